@@ -249,6 +249,8 @@ pub struct History {
     pub is_cluster: bool,
     /// Whether partitions have several replicas: a leader may have to wait for the others.
     pub is_replicated: bool,
+    /// Whether the readers have read every partition to its end, after the last write.
+    pub is_drained: bool,
     /// The operations.
     pub operations: Vec<Operation>,
     /// Every topic there was, in the order in which clients came to know of them.
@@ -365,9 +367,14 @@ impl History {
     /// nothing then, but tells what it knows.
     #[must_use]
     pub fn may_be_outdated(&self, op: &Operation) -> bool {
+        self.server_had(TroubleKind::Apart, op)
+    }
+
+    /// Whether the replica that answered had this trouble at the time.
+    #[must_use]
+    pub fn server_had(&self, kind: TroubleKind, op: &Operation) -> bool {
         let is_its = |trouble: &Trouble| op.server.is_some_and(|server| server.machine == trouble.machine);
-        let mut apart = self.troubles.iter().filter(|trouble| trouble.kind == TroubleKind::Apart);
-        apart.any(|trouble| is_its(trouble) && trouble.touches(op))
+        self.troubles.iter().any(|trouble| trouble.kind == kind && is_its(trouble) && trouble.touches(op))
     }
 
     /// Whether what was told of an offset at some time does not bind any more, because the disk lied about it.

@@ -62,7 +62,7 @@ const fn anomalies_of(plant: Plant) -> &'static [&'static str] {
         Plant::RetentionIsEarly => &["A29"],
         Plant::OffsetIsOff => &["A15"],
         Plant::RecoveryCutsTooMuch => &["A4"],
-        Plant::ProducersAreForgotten => &["A2"],
+        Plant::ProducersAreForgotten => &["I23"],
         Plant::FailedFlushIsBelieved => &["A1", "A3", "A4", "I5"],
         Plant::NamesakeInheritsTheLog => &["I38"],
         Plant::DeletionIsForgotten => &["A27"],

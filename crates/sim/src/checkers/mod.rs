@@ -1,5 +1,6 @@
 //! What must hold of a history. One checker a file, named for the anomaly it finds.
 
+mod acknowledged;
 mod compaction_loss;
 mod delivery_skip;
 mod double_owner;
@@ -11,14 +12,19 @@ mod lost_commit;
 mod lost_write;
 mod mangled;
 mod nonmonotonic_poll;
+mod nonmonotonic_send;
 mod offset_mismatch;
+mod phantom;
 mod poll_skip;
 mod reading;
+mod realtime_inversion;
 mod resurrected;
 mod retention_overreach;
+mod stale_end;
 #[cfg(test)]
 mod tests;
 mod timestamp_lookup;
+mod unseen;
 mod watermark_regress;
 mod wrong_answer;
 
@@ -52,8 +58,12 @@ pub const CHECKERS: &[(&str, &str, Checker)] = &[
     ("A2", "duplicate", duplicate::check),
     ("A3", "lost-write", lost_write::check_passed),
     ("A4", "lost-tail", lost_write::check_tail),
+    ("A6", "phantom", phantom::check),
     ("A9", "poll-skip", poll_skip::check),
     ("A10", "nonmonotonic-poll", nonmonotonic_poll::check),
+    ("A11", "nonmonotonic-send", nonmonotonic_send::check),
+    ("A13", "realtime-inversion", realtime_inversion::check),
+    ("A14", "stale-end", stale_end::check),
     ("A15", "offset-mismatch", offset_mismatch::check),
     ("A16", "mangled", mangled::check),
     ("A18", "watermark-regress", watermark_regress::check),
@@ -63,6 +73,7 @@ pub const CHECKERS: &[(&str, &str, Checker)] = &[
     ("A27", "resurrected", resurrected::check),
     ("A28", "compaction-loss", compaction_loss::check),
     ("A29", "retention-overreach", retention_overreach::check),
+    ("A30", "unseen", unseen::check),
     ("A32", "timestamp-lookup", timestamp_lookup::check),
     ("A33", "wrong-answer", wrong_answer::check),
     ("I32", "epoch-regress", epoch_regress::check),

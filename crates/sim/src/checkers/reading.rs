@@ -76,9 +76,14 @@ pub(super) fn newest(truth: &Truth) -> BTreeMap<u64, i64> {
 pub(super) fn lasting(history: &History) -> BTreeMap<&Tp, BTreeSet<i64>> {
     let mut lasting = BTreeMap::new();
     for (tp, truth) in &history.truth {
-        let lied_from = history.losses_of(tp).map(|loss| loss.from).min().unwrap_or(i64::MAX);
+        let lied_from = lied_from(history, tp);
         let offsets = constant(history, truth).filter(|record| record.value.is_ok()).map(|record| record.offset);
         lasting.insert(tp, offsets.filter(|offset| *offset < lied_from).collect());
     }
     lasting
+}
+
+/// The first offset of a partition that a disk lied about; `i64::MAX` if none did.
+pub(super) fn lied_from(history: &History, tp: &Tp) -> i64 {
+    history.losses_of(tp).map(|loss| loss.from).min().unwrap_or(i64::MAX)
 }

@@ -1,6 +1,7 @@
 //! Every checker on a history that has its anomaly, and on one that nearly has it.
 
 mod groups;
+mod order;
 
 use std::sync::Arc;
 
@@ -183,8 +184,8 @@ fn a27_deleted_and_served_again() {
     let sent = send(0, Outcome::Unknown, &[1], None);
     let delete = |at| op(at, Outcome::Ok, What::DeleteRecords { tp: tp(0), before: 1, low_watermark: Some(1) });
     let read = poll(20, 0, vec![record(0, 1)], 1);
-    assert_eq!(codes(&history(vec![sent.clone(), delete(10), read.clone()], vec![])), ["A27"]);
-    assert_eq!(codes(&history(vec![sent, read, delete(18)], vec![])), [""; 0]);
+    assert_eq!(codes(&history(vec![sent.clone(), delete(10), read.clone()], vec![record(0, 1)])), ["A27"]);
+    assert_eq!(codes(&history(vec![sent, read, delete(18)], vec![record(0, 1)])), [""; 0]);
 }
 
 /// The former topic was there from 10 on, was doomed at 50 and gone at 60; the other was asked for at 70 and there at 80.

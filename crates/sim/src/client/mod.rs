@@ -62,6 +62,8 @@ pub(crate) struct ClientIo<'a> {
     pub(crate) server: Option<Server>,
     /// No new work: finish what is begun, and read to the end.
     pub(crate) is_draining: bool,
+    /// While draining: every producer has finished, so the logs have their last ends.
+    pub(crate) is_written: bool,
     pub(crate) next_value: &'a mut u64,
     pub(crate) next_correlation: &'a mut i32,
     pub(crate) sends: Vec<(i32, i16, RequestBody)>,
@@ -76,6 +78,11 @@ pub(crate) trait Client {
 
     /// While draining: nothing is left to do.
     fn is_done(&self) -> bool;
+
+    /// Whether records of it are on their way to a log.
+    fn is_writing(&self) -> bool {
+        false
+    }
 
     /// The world ends: what is not written down yet is.
     fn end(&mut self, _io: &mut ClientIo<'_>) {}

@@ -255,6 +255,10 @@ impl Client for Producer {
         self.go_on(woken || may_begin, io);
     }
 
+    fn is_writing(&self) -> bool {
+        !self.is_done()
+    }
+
     fn is_done(&self) -> bool {
         self.pending.is_empty()
     }

@@ -69,7 +69,7 @@ impl Reader {
             return;
         }
         // Answers lead to the next question only while draining: else the clock does.
-        if !woken && !io.is_draining {
+        if !woken && !io.is_written {
             return;
         }
         if let Some(question) = self.next_question(io) {
@@ -83,7 +83,7 @@ impl Reader {
         if let Some(tp) = self.lost.pop() {
             return Some(Question::Start(tp));
         }
-        if io.is_draining {
+        if io.is_written {
             return self.next_of_drain(io);
         }
         if io.random.chance(1, 25)
@@ -161,7 +161,7 @@ impl Reader {
                 let told = (code == 0).then_some(offset);
                 let what = match question {
                     Question::End(tp) => {
-                        if let Some(end) = told.filter(|_| io.is_draining) {
+                        if let Some(end) = told.filter(|_| io.is_written) {
                             self.ends.insert(tp.clone(), end);
                         }
                         What::EndOffset { tp: named(tp), offset: told }

@@ -134,3 +134,16 @@ pub(super) fn compare_state(state: &LogState, log: LogId, headers: &[BatchHeader
     }
     found
 }
+
+/// I23: the batches of one producer in one epoch follow each other without a gap or a repeat in their sequence numbers.
+pub(super) fn compare_sequences(log: LogId, headers: &[BatchHeader]) -> Option<Anomaly> {
+    let mut expected = BTreeMap::new();
+    headers.iter().find_map(|header| {
+        let (producer, sequence) = header.producer_id.zip(header.base_sequence)?;
+        let next = sequence.advance_wrapping(header.record_count);
+        let expected = expected.insert((producer, header.producer_epoch), next).filter(|it| *it != sequence)?;
+        let detail =
+            format!("{log}@{}: producer {producer} has sequence {sequence}, not {expected}", header.base_offset);
+        Some(Anomaly { code: "I23", name: "sequence-broken", detail })
+    })
+}

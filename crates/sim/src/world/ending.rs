@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use super::{Machine, PlannedTopic, Report, World};
+use ottla_protocol::ids::PartitionId;
+use ottla_protocol::log::LogId;
+
+use super::{Anomaly, Machine, PlannedTopic, Report, World, dump};
 use crate::client::{Topic, value};
 use crate::history::{Loss, Tp, Truth, What};
 
@@ -23,6 +26,10 @@ impl World {
             for partition in 0..topic.partitions {
                 let tp = Tp { topic: Arc::clone(&topic.name), partition, id: Some(topic.id) };
                 let truth = self.truth(topic, &tp);
+                // A leader forgets a producer with its last record, and then takes any sequence number of it.
+                if !truth.is_compacted && truth.log_start_offset == 0 && self.history.losses_of(&tp).next().is_none() {
+                    self.anomalies.extend(self.check_sequences(topic, partition));
+                }
                 self.history.truth.push((tp, truth));
             }
         }
@@ -34,6 +41,13 @@ impl World {
             crashes: self.machines.iter().map(Machine::crashes).sum(),
             elapsed_us: self.now,
         }
+    }
+
+    fn check_sequences(&self, topic: &Topic, partition: i32) -> Option<Anomaly> {
+        let leader = self.machines.get(self.leader_of(topic.id, partition)?)?;
+        let log = LogId { topic_id: topic.id, partition: PartitionId::new(partition) };
+        let (headers, _) = dump::headers(log, &leader.dump(topic.id, partition));
+        dump::compare_sequences(log, &headers)
     }
 
     fn name_losses(&mut self) {

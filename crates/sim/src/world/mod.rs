@@ -15,6 +15,7 @@ mod decisions;
 mod dump;
 mod ending;
 mod faults;
+mod images;
 mod leaders;
 mod machine;
 mod network;
@@ -37,6 +38,7 @@ use ottla_protocol::log::LogId;
 use self::clients::SimClient;
 use self::connections::{Connections, Packet};
 use self::decisions::Decisions;
+use self::images::Images;
 use self::leaders::Leaders;
 use self::machine::Machine;
 use self::network::Network;
@@ -129,6 +131,7 @@ pub struct World {
     spread: Spread,
     leaders: Leaders,
     decisions: Decisions,
+    images: Images,
     /// Of which log the disk took what from which offset on, and when that was found. Clients may not know its topic's name yet.
     losses: Vec<(LogId, Offset, u64)>,
     anomalies: Vec<Anomaly>,
@@ -164,6 +167,7 @@ impl World {
             spread: Spread::default(),
             leaders: Leaders::default(),
             decisions: Decisions::default(),
+            images: Images::default(),
             losses: Vec::new(),
             anomalies: Vec::new(),
             events: Vec::new(),
@@ -183,6 +187,7 @@ impl World {
             if self.is_draining {
                 let began = *drain_began.get_or_insert(self.now);
                 if self.is_done() {
+                    self.history.is_drained = true;
                     if self.history.is_replicated {
                         self.join_replicas();
                     }
@@ -268,6 +273,7 @@ impl World {
         }
         // A node may have answered because of them.
         self.follow_decisions();
+        self.check_images();
         for machine in 0..self.machines.len() {
             self.follow(machine);
         }

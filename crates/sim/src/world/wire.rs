@@ -99,6 +99,7 @@ impl World {
 
     pub(super) fn with_client(&mut self, client: usize, act: impl FnOnce(&mut dyn Client, &mut ClientIo<'_>)) {
         let (now, wall) = (self.now, self.wall());
+        let is_written = self.is_draining && !self.clients.iter().any(|member| member.client.is_writing());
         let Some(member) = self.clients.get_mut(client) else { return };
         let mut io = ClientIo {
             now,
@@ -108,6 +109,7 @@ impl World {
             incarnations: &mut self.history.incarnations,
             server: member.server.take(),
             is_draining: self.is_draining,
+            is_written,
             next_value: &mut self.next_value,
             next_correlation: &mut self.next_correlation,
             sends: Vec::new(),

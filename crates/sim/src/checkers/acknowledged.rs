@@ -1,0 +1,43 @@
+//! The batches whose offsets a producer was told.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use crate::history::{History, Operation, Outcome, Tp};
+
+/// A batch that was acknowledged.
+pub(super) struct Acknowledged<'a> {
+    pub(super) send: &'a Operation,
+    pub(super) offsets: Range<i64>,
+}
+
+/// The acknowledged batches of one partition, in the order of their acknowledgements.
+#[derive(Default)]
+pub(super) struct Batches<'a> {
+    pub(super) all: Vec<Acknowledged<'a>>,
+    /// For each batch: the highest end offset among it and the batches before it.
+    ends: Vec<i64>,
+}
+
+impl Batches<'_> {
+    /// The offset after the last record that was acknowledged before this time.
+    pub(super) fn end_before(&self, us: u64) -> Option<i64> {
+        let count = self.all.partition_point(|batch| batch.send.completed < us);
+        self.ends.get(count.checked_sub(1)?).copied()
+    }
+}
+
+/// Every acknowledged batch of a known topic, unless a lie of the disk took it back.
+pub(super) fn by_partition(history: &History) -> BTreeMap<&Tp, Batches<'_>> {
+    let mut partitions: BTreeMap<_, Batches<'_>> = BTreeMap::new();
+    for (send, tp, values, base) in history.sends() {
+        let Some(base) = base.filter(|_| send.outcome == Outcome::Ok && tp.id.is_some()) else { continue };
+        let end = base.saturating_add_unsigned(values.len() as u64);
+        if !history.is_void(tp, end - 1, send.completed) {
+            let batches = partitions.entry(tp).or_default();
+            batches.ends.push(batches.ends.last().map_or(end, |highest| end.max(*highest)));
+            batches.all.push(Acknowledged { send, offsets: base..end });
+        }
+    }
+    partitions
+}

@@ -1,0 +1,24 @@
+//! A11: a producer's batches lie in a partition in another order than it sent them in, although it is idempotent or never retries.
+
+use super::Anomaly;
+use super::acknowledged::by_partition;
+use crate::history::{History, What};
+
+pub(super) fn check(history: &History) -> Vec<Anomaly> {
+    let mut found = Vec::new();
+    for (tp, batches) in by_partition(history) {
+        let mut batches = batches.all;
+        batches.retain(|batch| matches!(batch.send.what, What::Send { is_exactly_once: true, .. }));
+        batches.sort_by_key(|batch| (batch.send.process, batch.send.invoked, batch.offsets.start));
+        for (first, next) in batches.iter().zip(batches.iter().skip(1)) {
+            if first.send.process == next.send.process && next.offsets.start < first.offsets.start {
+                let detail = format!(
+                    "process {} sent {tp}@{} at {} us, and @{} later, at {} us",
+                    next.send.process, first.offsets.start, first.send.invoked, next.offsets.start, next.send.invoked
+                );
+                found.push(Anomaly { code: "A11", name: "nonmonotonic-send", detail });
+            }
+        }
+    }
+    found
+}
