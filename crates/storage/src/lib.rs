@@ -18,8 +18,10 @@ mod manager;
 mod segment;
 mod slice;
 
+#[cfg(unix)]
+pub use disk::RealDisk;
 pub use disk::{
-    CrashKind, Disk, DiskFile, DiskLock, DiskSpace, Entry, FaultPlan, FileMode, Job, MemDisk, Operation, RealDisk,
+    CrashKind, Descriptor, Disk, DiskFile, DiskLock, DiskSpace, Entry, FaultPlan, FileMode, Job, MemDisk, Operation,
 };
 pub use journal::JournalPlan;
 pub use manager::{FolderOwner, LogManager, ManagerSetup, StartError, folder_owner};

@@ -1,16 +1,18 @@
 //! The only way from a log to its bytes.
 
 mod atomic;
+#[cfg(unix)]
 mod beside;
 mod memory;
+#[cfg(unix)]
 mod real;
+#[cfg(unix)]
 mod write_out;
 
 use std::any::Any;
 use std::fmt;
 use std::io::{self, IoSlice};
 use std::ops::Range;
-use std::os::fd::BorrowedFd;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -18,7 +20,15 @@ use ottla_protocol::ids::Timestamp;
 
 pub(crate) use atomic::{create_folder_durably, read_whole, replace_file};
 pub use memory::{CrashKind, FaultPlan, MemDisk, Operation};
+#[cfg(unix)]
 pub use real::RealDisk;
+
+/// An open file of the operating system's.
+#[cfg(unix)]
+pub type Descriptor<'a> = std::os::fd::BorrowedFd<'a>;
+/// A type without values: in WebAssembly there are only disks in memory.
+#[cfg(not(unix))]
+pub type Descriptor<'a> = &'a std::convert::Infallible;
 
 /// How a file is opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -148,7 +158,7 @@ pub trait DiskFile: Any + fmt::Debug + Send + Sync {
     }
 
     /// The descriptor, where these bytes lie in a file of the operating system's: for `sendfile`.
-    fn descriptor(&self, range: Range<u64>) -> Option<BorrowedFd<'_>>;
+    fn descriptor(&self, range: Range<u64>) -> Option<Descriptor<'_>>;
 }
 
 impl dyn DiskFile {

@@ -2,12 +2,11 @@
 
 use std::io::{self, IoSlice};
 use std::ops::Range;
-use std::os::fd::BorrowedFd;
 use std::sync::Arc;
 
 use super::tail::{Amount, Whereabouts};
 use super::{Append, Journal, Tail};
-use crate::DiskFile;
+use crate::{Descriptor, DiskFile};
 
 /// An open file of a segment.
 #[derive(Debug)]
@@ -119,7 +118,7 @@ impl DiskFile for JournaledFile {
         if is_told { self.journal.flush(&self.tail) } else { Ok(()) }
     }
 
-    fn descriptor(&self, range: Range<u64>) -> Option<BorrowedFd<'_>> {
+    fn descriptor(&self, range: Range<u64>) -> Option<Descriptor<'_>> {
         let is_in_file = self.tail.end().is_none() || matches!(self.tail.start(), Some(start) if range.end <= start);
         if is_in_file { self.file.descriptor(range) } else { None }
     }
@@ -169,7 +168,7 @@ mod tests {
             Ok(())
         }
 
-        fn descriptor(&self, _range: Range<u64>) -> Option<BorrowedFd<'_>> {
+        fn descriptor(&self, _range: Range<u64>) -> Option<Descriptor<'_>> {
             None
         }
     }

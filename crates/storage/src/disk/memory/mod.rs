@@ -6,7 +6,6 @@ mod tree;
 
 use std::io::{self, IoSlice};
 use std::ops::Range;
-use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -17,7 +16,7 @@ use self::faults::Gate;
 pub use self::faults::{CrashKind, FaultPlan, Operation};
 use self::inode::Inode;
 use self::tree::{Node, Tree};
-use super::{Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode};
+use super::{Descriptor, Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode};
 
 /// The size that a disk reports when it has no limit.
 const NOMINAL_BYTES: u64 = 1 << 40;
@@ -367,7 +366,7 @@ impl DiskFile for MemFile {
         Ok(())
     }
 
-    fn descriptor(&self, _range: Range<u64>) -> Option<BorrowedFd<'_>> {
+    fn descriptor(&self, _range: Range<u64>) -> Option<Descriptor<'_>> {
         None
     }
 }
