@@ -1,0 +1,97 @@
+import type { ComponentChildren } from "preact";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { clamp } from "../marks/geometry";
+import { useRefusal, type Action } from "./action";
+
+export interface MenuItem extends Action {
+  /** Given for the items of a choice. */
+  isChosen?: boolean;
+}
+
+interface MenuProps {
+  /** The class of the button: `button`, `quiet` or `word`. */
+  look: string;
+  /** The spoken name, if the words on the button do not say enough. */
+  name?: string;
+  shortcut?: string;
+  items: MenuItem[];
+  children: ComponentChildren;
+}
+
+/** A button that opens a short list. */
+export function Menu({ look, name, shortcut, items, children }: MenuProps) {
+  const id = useId();
+  const [button, menu] = [useRef<HTMLButtonElement>(null), useRef<HTMLElement>(null)];
+  // The items stay as they were at opening: the run plays on, and nothing may change under the pointer.
+  const [shown, setShown] = useState<MenuItem[] | null>(null);
+  const [attempt, refusal] = useRefusal();
+  useLayoutEffect(() => {
+    if (shown && button.current && menu.current) present(menu.current, button.current);
+  }, [shown]);
+  const choose = ({ run }: MenuItem) => {
+    menu.current?.hidePopover();
+    button.current?.focus();
+    void attempt(run);
+  };
+  return (
+    <>
+      <button
+        ref={button}
+        type="button"
+        class={look}
+        popovertarget={id}
+        aria-haspopup="menu"
+        aria-label={name}
+        aria-keyshortcuts={shortcut}
+      >
+        {children}
+      </button>
+      <span
+        ref={menu}
+        id={id}
+        class="menu"
+        popover="auto"
+        role="menu"
+        onToggle={({ newState }) => setShown(newState === "open" ? items : null)}
+        onKeyDown={moveFocus}
+      >
+        {shown?.map((item) => (
+          <button
+            type="button"
+            role={item.isChosen === undefined ? "menuitem" : "menuitemradio"}
+            aria-checked={item.isChosen}
+            aria-disabled={Boolean(item.disabled)}
+            onClick={() => item.disabled || choose(item)}
+          >
+            <span>{item.label}</span> <small>{item.disabled ?? item.note}</small>
+          </button>
+        ))}
+      </span>
+      {refusal}
+    </>
+  );
+}
+
+const MARGIN = 8;
+
+/** Puts the menu on that side of its button which has more room, and the focus on the chosen item. */
+function present(menu: HTMLElement, button: HTMLElement) {
+  const at = button.getBoundingClientRect();
+  const below = innerHeight - at.bottom;
+  menu.style.maxHeight = `${Math.max(at.top, below) - 2 * MARGIN}px`;
+  const left = at.left > innerWidth * 0.6 ? at.right - menu.offsetWidth : at.left - 20;
+  menu.style.left = `${clamp(left, MARGIN, innerWidth - menu.offsetWidth - MARGIN)}px`;
+  menu.style.top = `${below > at.top ? at.bottom + MARGIN : at.top - MARGIN - menu.offsetHeight}px`;
+  (menu.querySelector<HTMLElement>('[aria-checked="true"]') ?? menu.querySelector("button"))?.focus();
+}
+
+function moveFocus(event: KeyboardEvent) {
+  const menu = event.currentTarget as HTMLElement;
+  if (event.key === "Tab") return menu.hidePopover();
+  const items = [...menu.querySelectorAll("button")];
+  const at = items.findIndex((item) => item === event.target);
+  const next = { ArrowDown: (at + 1) % items.length, ArrowUp: at - 1, Home: 0, End: -1 }[event.key];
+  if (next === undefined) return;
+  event.preventDefault();
+  items.at(next)?.focus();
+}

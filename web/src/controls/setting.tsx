@@ -1,0 +1,35 @@
+import { Menu } from "./menu";
+
+export interface Choice<T> {
+  value: T;
+  label?: string;
+  note?: string;
+  disabled?: string;
+}
+
+interface SettingProps<T> {
+  /** What is set. The word is spoken as "<name>: <label>". */
+  name: string;
+  value: T;
+  choices: readonly (T | Choice<T>)[];
+  /** Return the player's promise, and a refusal is shown at the word. */
+  onChange(value: T): unknown;
+}
+
+/** A word of the settings sentence that can change. */
+export function Setting<T extends string | number | boolean>({ name, value, choices, onChange }: SettingProps<T>) {
+  const items = choices
+    .map((choice): Choice<T> => (typeof choice === "object" ? choice : { value: choice }))
+    .map((choice) => ({
+      ...choice,
+      label: choice.label ?? String(choice.value),
+      isChosen: choice.value === value,
+      run: () => choice.value !== value && onChange(choice.value),
+    }));
+  const word = items.find((item) => item.isChosen)?.label ?? String(value);
+  return (
+    <Menu look="word" name={`${name}: ${word}`} items={items}>
+      {word}
+    </Menu>
+  );
+}

@@ -1,0 +1,20 @@
+import { useLayoutEffect, useRef } from "preact/hooks";
+
+/** Keys of the whole page, by `KeyboardEvent.key`, letters in lower case. Fields, menus and dialogs keep theirs, and a button its Space. */
+export function useKeys(keys: Record<string, () => unknown>) {
+  const latest = useRef(keys);
+  latest.current = keys;
+  useLayoutEffect(() => {
+    const onKeyDown = (event: KeyboardEvent) => {
+      const action = latest.current[event.key] ?? latest.current[event.key.toLowerCase()];
+      const isChord = (event.ctrlKey || event.metaKey || event.altKey) && !event.getModifierState("AltGraph");
+      const owners = `input, textarea, select${event.key === " " ? ", button, summary" : ""}`;
+      if (!action || isChord || event.defaultPrevented || (event.target as Element).closest(owners)) return;
+      if (document.querySelector(":popover-open, dialog[open]")) return;
+      event.preventDefault();
+      action();
+    };
+    addEventListener("keydown", onKeyDown);
+    return () => removeEventListener("keydown", onKeyDown);
+  }, []);
+}

@@ -1,0 +1,57 @@
+import type { Signal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useRef } from "preact/hooks";
+import type { Id } from "../contract";
+import { Picking, unpick } from "../marks/drawing";
+import { Bar } from "../shell/bar";
+import { useTitle } from "../shell/route";
+import { Story } from "../shell/story";
+import type { Say } from "../words/format";
+import { useKeys } from "./keys";
+
+interface LayoutProps {
+  title: string;
+  say: Say;
+  picked: Signal<Id | null>;
+  isBusy?: boolean;
+  /** Under the story: a `<p class="notice">`. */
+  notice?: ComponentChildren;
+  stage: ComponentChildren;
+  settings?: ComponentChildren;
+  time?: ComponentChildren;
+  panel: ComponentChildren;
+}
+
+/** Bar, story, stage, settings sentence, time and panel. It knows no player, so the live page has it too. */
+export function Layout({ title, say, picked, isBusy = false, notice, stage, settings, time, panel }: LayoutProps) {
+  const stageRef = useRef<HTMLDivElement>(null);
+  const skip = () => (stageRef.current?.querySelector<SVGElement>('[tabindex="0"]') ?? stageRef.current)?.focus();
+  useTitle(title);
+  useKeys({ Escape: () => unpick(picked) });
+  return (
+    <Picking.Provider value={picked}>
+      <div class="app">
+        <button class="skip button" onClick={skip}>
+          Skip to the stage
+        </button>
+        <Bar />
+        <main class="scene" aria-busy={isBusy}>
+          <Story say={say} />
+          {notice}
+          <div class="stage" ref={stageRef} tabindex={-1}>
+            {stage}
+          </div>
+          {settings && <div class="rule">{settings}</div>}
+          {time && (
+            <section class="transport" aria-label="Time">
+              {time}
+            </section>
+          )}
+        </main>
+        <aside class="panel" aria-label="Details">
+          {panel}
+        </aside>
+      </div>
+    </Picking.Provider>
+  );
+}

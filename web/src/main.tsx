@@ -1,0 +1,22 @@
+import { render, type ComponentType } from "preact";
+import { Hatch } from "./marks/strip";
+import { Apology, Guarded } from "./shell/apology";
+import { route, type PageProps } from "./shell/route";
+
+// Each page is a chunk of its own. Links are plain links: leaving a page closes its worlds.
+const pages = import.meta.glob<ComponentType<PageProps>>("./pages/*/page.tsx", { import: "default" });
+
+async function load() {
+  const Page = await pages[`./pages/${route.page}/page.tsx`]?.();
+  if (!Page) return <Apology say={["There is no page at this address.", "The bar above leads to those that exist."]} />;
+  return (
+    <Guarded>
+      <Hatch />
+      <Page slug={route.slug} />
+    </Guarded>
+  );
+}
+
+void load()
+  .catch((error: unknown) => <Apology say={["This page did not load.", "The node may have stopped, or been upgraded."]} error={error} />)
+  .then((page) => render(page, document.getElementById("page") ?? document.body));

@@ -1,0 +1,114 @@
+import type { Signal } from "@preact/signals";
+import { createContext, type ComponentChildren } from "preact";
+import { useContext, useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { Id } from "../contract";
+import type { Box } from "./geometry";
+
+/** The picked thing. Where nobody provides it, as in a figure of the guide, nothing can be picked. */
+export const Picking = createContext<Signal<Id | null> | null>(null);
+
+/** The width of an element's content; 0 before it is known. */
+export function useWidth<E extends Element>() {
+  const ref = useRef<E>(null);
+  const [width, setWidth] = useState(0);
+  useLayoutEffect(() => {
+    // Drawing within the observer's call would resize what it observes.
+    const observer = new ResizeObserver(([entry]) => requestAnimationFrame(() => setWidth(Math.floor(entry?.contentRect.width ?? 0))));
+    if (ref.current) observer.observe(ref.current);
+    return () => observer.disconnect();
+  }, []);
+  return [ref, width] as const;
+}
+
+/** Tells a drawing how wide it may be: drawings are laid out, never scaled. */
+export function Sized({ children }: { children: (width: number) => ComponentChildren }) {
+  const [ref, width] = useWidth<HTMLDivElement>();
+  return (
+    <div class="sized" ref={ref}>
+      {width > 0 && children(width)}
+    </div>
+  );
+}
+
+/** An SVG in pixels. It is one tab stop; arrows move between the things in it. */
+export function Drawing({ width, height, label, children }: { width: number; height: number; label: string; children: ComponentChildren }) {
+  const ref = useRef<SVGSVGElement>(null);
+  const things = () => [...(ref.current?.querySelectorAll<SVGElement>(".pick") ?? [])];
+  const makeTabStop = (stop: unknown) => things().forEach((thing) => (thing.tabIndex = thing === stop ? 0 : -1));
+  useLayoutEffect(() => {
+    if (!ref.current?.querySelector('[tabindex="0"]')) makeTabStop(things()[0]);
+  });
+  const onKeyDown = (event: KeyboardEvent) => {
+    const direction = DIRECTIONS[event.key];
+    if (!direction || event.altKey) return;
+    event.preventDefault();
+    const next = neighbour(event.target as Element, things(), direction);
+    if (next) makeTabStop(next);
+    next?.focus();
+  };
+  return (
+    <svg ref={ref} class="drawing" width={width} height={height} role="group" aria-label={label} onKeyDown={onKeyDown}>
+      {children}
+    </svg>
+  );
+}
+
+interface PickProps {
+  id: Id;
+  /** The spoken sentence: "P0 on Broker 3, out of sync, 212 records missing". */
+  label: string;
+  /** What takes the click, and is raised when the thing is picked. */
+  box: Box;
+  children?: ComponentChildren;
+}
+
+/** A thing that can be picked. Do not nest them. */
+export function Pick({ id, label, box, children }: PickProps) {
+  const picked = useContext(Picking);
+  if (!picked)
+    return (
+      <g role="img" aria-label={label}>
+        {children}
+      </g>
+    );
+  const isPicked = picked.value === id;
+  const pick = () => (picked.value = id);
+  return (
+    <g
+      class="pick"
+      role="button"
+      tabindex={-1}
+      data-id={id}
+      aria-label={label}
+      aria-current={isPicked}
+      onClick={pick}
+      onKeyDown={({ key }) => key === "Enter" && pick()}
+    >
+      <rect class={isPicked ? "picked" : "target"} x={box.x + 0.5} y={box.y + 0.5} width={box.width - 1} height={box.height - 1} rx={8} />
+      {children}
+    </g>
+  );
+}
+
+/** Lets go of the picked thing, and gives it the focus back. */
+export function unpick(picked: Signal<Id | null>) {
+  document.querySelector<SVGElement>('.pick[aria-current="true"]')?.focus();
+  picked.value = null;
+}
+
+const DIRECTIONS: Record<string, [number, number]> = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
+
+/** The nearest thing in a direction. Leaving the row or column counts threefold. */
+function neighbour(from: Element, things: SVGElement[], [dx, dy]: [number, number]): SVGElement | undefined {
+  const place = (thing: Element) => {
+    const { left, top, height } = thing.getBoundingClientRect();
+    return { x: left, y: top + height / 2 };
+  };
+  const origin = place(from);
+  const ahead = things.flatMap((thing) => {
+    const { x, y } = place(thing);
+    const along = (x - origin.x) * dx + (y - origin.y) * dy;
+    return along > 12 ? [{ thing, distance: along + 3 * Math.abs((x - origin.x) * dy + (y - origin.y) * dx) }] : [];
+  });
+  return ahead.sort((a, b) => a.distance - b.distance)[0]?.thing;
+}

@@ -1,0 +1,22 @@
+export interface Point {
+  x: number;
+  y: number;
+}
+
+export interface Box extends Point {
+  width: number;
+  height: number;
+}
+
+export const clamp = (value: number, least: number, most: number) => Math.max(least, Math.min(most, value));
+
+/** The whole numbers from `from` to before `to`. */
+export const range = (from: number, to: number) => Array.from({ length: Math.max(0, to - from) }, (_, index) => from + index);
+
+/** The path of a thread: it leaves and arrives level. */
+export function curve(from: Point, to: Point): string {
+  const pull = (to.x - from.x) * 0.6;
+  return `M${from.x} ${from.y}C${from.x + pull} ${from.y} ${to.x - pull} ${to.y} ${to.x} ${to.y}`;
+}
+
+export const line = (from: Point, to: Point) => `M${from.x} ${from.y}L${to.x} ${to.y}`;

@@ -1,0 +1,34 @@
+// SVG neither wraps nor cuts text, and system fonts differ. So words are measured.
+
+/** The classes of text in `marks.css`. */
+const FONTS = { caption: "400 12px", label: "400 13px", strong: "600 13px", name: "600 15px" };
+export type Font = keyof typeof FONTS;
+
+const MAX_REMEMBERED = 2000;
+const widths = new Map<string, number>();
+const canvas = document.createElement("canvas").getContext("2d");
+let family = "";
+
+export function textWidth(text: string, font: Font = "caption"): number {
+  // Figures are tabular on the page, and not on a canvas.
+  const shape = text.replace(/\d/g, "0");
+  let width = widths.get(font + shape);
+  if (width === undefined && canvas) {
+    family ||= getComputedStyle(document.body).fontFamily;
+    canvas.font = `${FONTS[font]} ${family}`;
+    width = Math.ceil(canvas.measureText(shape).width);
+    if (widths.size >= MAX_REMEMBERED) widths.clear();
+    widths.set(font + shape, width);
+  }
+  return width ?? text.length * 8;
+}
+
+/** The first of the wordings that fits into `room`. If none does, the last one ends in an ellipsis. */
+export function fit(wordings: string | string[], room: number, font: Font = "caption"): string {
+  const all = [wordings].flat();
+  const whole = all.find((text) => textWidth(text, font) <= room);
+  if (whole !== undefined) return whole;
+  const letters = [...(all.at(-1) ?? "")].slice(0, Math.max(0, room / 4));
+  while (letters.length > 0 && textWidth(`${letters.join("")}…`, font) > room) letters.pop();
+  return letters.length > 0 ? `${letters.join("")}…` : "";
+}

@@ -1,0 +1,65 @@
+import { isMotionReduced } from "../shell/preferences";
+import { clamp, curve, type Box, type Point } from "./geometry";
+
+/** How much of a session is left, from 1 to 0. It is full where the last heartbeat is not known. */
+export const sessionLeft = (t_us: number, heard_us: number | null, session_us: number) =>
+  heard_us === null || session_us <= 0 ? 1 : clamp(1 - (t_us - heard_us) / session_us, 0, 1);
+
+/** A timer: full at `left` = 1, empty and red at 0. */
+export function Ring({ x, y, left }: Point & { left: number }) {
+  if (left <= 0) return <circle class="ring-empty" cx={x} cy={y} r={5} />;
+  const percent = isMotionReduced.value ? Math.ceil(left * 4) * 25 : Math.ceil(left * 100);
+  return (
+    <>
+      <circle class="ring" cx={x} cy={y} r={5} />
+      <circle class="beat" cx={x} cy={y} r={5} pathLength={100} stroke-dasharray={`${percent} 100`} transform={`rotate(-90 ${x} ${y})`} />
+    </>
+  );
+}
+
+/** A machine. One that is gone keeps its place. */
+export function Plate({ x, y, width, height, isGone }: Box & { isGone?: boolean }) {
+  const inset = isGone ? 0.5 : 0;
+  return (
+    <rect
+      class={isGone ? "plate-gone" : "plate"}
+      x={x + inset}
+      y={y + inset}
+      width={width - 2 * inset}
+      height={height - 2 * inset}
+      rx={12}
+    />
+  );
+}
+
+/** The controller, or a coordinator. */
+export function Diamond({ x, y, look = "decider" }: Point & { look?: "decider" | "told-fill" | "ring-empty" }) {
+  return <path class={look} d={`m${x} ${y - 6} 6 6-6 6-6-6z`} />;
+}
+
+/** An election or an assignment: an arrow from a diamond up to a ring. It bows to the left. */
+export function Decision({ from, to }: { from: Point; to: Point }) {
+  const bow = Math.min(36, (from.y - to.y) / 3);
+  return (
+    <>
+      <path
+        class="told"
+        d={`M${from.x - 8} ${from.y - 4}C${from.x - 21} ${from.y - 4 - bow} ${to.x - 23} ${to.y + 10 + bow} ${to.x - 10} ${to.y + 10}`}
+      />
+      <path class="told-tip" d={`m${to.x - 16.5} ${to.y + 12.5} 7.5-4.5 1.5 8.5`} />
+    </>
+  );
+}
+
+/** The two red bars of a cut connection. */
+export const Severed = ({ x, y }: Point) => <path class="severed" d={`M${x - 2.5} ${y - 6}v12m5 0v-12`} />;
+
+/** A connection. It is in ink while the told request is open on it. */
+export function Thread({ from, to, isInk, isCut }: { from: Point; to: Point; isInk?: boolean; isCut?: boolean }) {
+  return (
+    <>
+      <path class={isInk ? "told" : "thread"} d={curve(from, to)} />
+      {isCut && <Severed x={(from.x + to.x) / 2} y={(from.y + to.y) / 2} />}
+    </>
+  );
+}

@@ -1,0 +1,82 @@
+import { range, type Box, type Point } from "./geometry";
+
+const GAP = 2;
+
+/** The pattern of records above the high watermark. A page has it once. */
+export function Hatch() {
+  return (
+    <svg class="marks" aria-hidden="true">
+      <pattern id="hatch" width="5" height="5" patternUnits="userSpaceOnUse" patternTransform="rotate(45)">
+        <path class="hatch" d="M0 0V5" />
+      </pattern>
+    </svg>
+  );
+}
+
+/** The outline of a cell, open at the left. The last one of a log is round at the right. */
+export function cellPath({ x, y, width, height }: Box, isLast = false): string {
+  if (!isLast) return `M${x} ${y}h${width}v${height}H${x}`;
+  return `M${x} ${y}h${width - 2.5}a2.5 2.5 0 0 1 2.5 2.5v${height - 5}a2.5 2.5 0 0 1-2.5 2.5H${x}`;
+}
+
+/** A record that was promised and is lost. */
+export function LostCell(box: Box) {
+  const arm = Math.min(4, box.width / 2 - 2);
+  return (
+    <>
+      <path class="lost" d={cellPath(box)} />
+      <path
+        class="lost-cross"
+        d={`M${box.x + box.width / 2 - arm} ${box.y + box.height / 2 - arm}l${2 * arm} ${2 * arm}m0 ${-2 * arm}l${-2 * arm} ${2 * arm}`}
+      />
+    </>
+  );
+}
+
+export interface StripProps extends Point {
+  /** From one cell to the next: 22 for cells of 20. */
+  pitch: number;
+  height: number;
+  /** The offset of the cell at `x`. All copies of a partition get the same, so that a column is an offset. */
+  first: number;
+  /** Cells are drawn for the offsets from `start` to before `end`. */
+  start?: number;
+  end: number;
+  isLeader: boolean;
+  /** Filled cells from this offset on are hatched. */
+  hw?: number;
+  /** The offsets in ink. */
+  ink?: number[];
+}
+
+/** The newest end of a log. `y` is its middle line. */
+export function Strip({ x, y, pitch, height, first, start = 0, end, isLeader, hw = Infinity, ink = [] }: StripProps) {
+  const from = Math.max(first, start);
+  const offsets = range(from, end);
+  const top = y - height / 2;
+  const left = (offset: number) => x + (offset - first) * pitch;
+  const cells = (some: number[]) =>
+    some.map((offset) => cellPath({ x: left(offset), y: top, width: pitch - GAP, height }, offset === end - 1)).join("");
+  const inked = offsets.filter((offset) => ink.includes(offset));
+  // An empty log is a stub, so that its place is seen.
+  const outline = cellPath(
+    { x: left(from), y: top + 0.5, width: Math.max(4, offsets.length * pitch - GAP - 0.5), height: height - 1 },
+    true,
+  );
+  return (
+    <>
+      {!isLeader && (
+        <path
+          class="cut"
+          d={offsets
+            .slice(1)
+            .map((offset) => `M${left(offset) - 1} ${top + 1}v${height - 2}`)
+            .join("")}
+        />
+      )}
+      <path class={isLeader ? "lead" : "copy"} d={(isLeader && cells(offsets)) || outline} />
+      {inked.length > 0 && <path class="told-fill" d={cells(inked)} />}
+      {end > hw && <path fill="url(#hatch)" d={cells((isLeader ? offsets : inked).filter((offset) => offset >= hw))} />}
+    </>
+  );
+}

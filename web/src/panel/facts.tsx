@@ -1,0 +1,42 @@
+import type { ComponentChildren } from "preact";
+import { number } from "../words/format";
+
+export interface Fact {
+  name: ComponentChildren;
+  note?: string;
+  value: string | number | null;
+  /** In ink, under a line, or in red. */
+  look?: "now" | "sum" | "bad";
+  testId?: string;
+}
+
+/** The numbers of the panel. A row that is `false` is left out. */
+export function Facts({ rows }: { rows: (Fact | false)[] }) {
+  return (
+    <table class="facts">
+      <tbody>
+        {rows.map(
+          (row) =>
+            row && (
+              <tr class={row.look}>
+                <th scope="row" colSpan={row.note ? 1 : 2}>
+                  {row.name}
+                </th>
+                {row.note && <td>{row.note}</td>}
+                <td data-testid={row.testId}>{typeof row.value === "string" ? row.value : number(row.value)}</td>
+              </tr>
+            ),
+        )}
+      </tbody>
+    </table>
+  );
+}
+
+export function Section({ title, children }: { title: string; children: ComponentChildren }) {
+  return (
+    <section aria-label={title}>
+      <h2>{title}</h2>
+      {children}
+    </section>
+  );
+}

@@ -1,0 +1,40 @@
+import { isDark } from "./preferences";
+import { route } from "./route";
+
+const SCENES = {
+  cluster: "Cluster",
+  produce: "Producing",
+  groups: "Groups",
+  offsets: "Offsets",
+  replication: "Replication",
+  lifecycle: "One record",
+  walkthrough: "Walkthrough",
+  sandbox: "Sandbox",
+};
+
+export function Bar() {
+  const link = (page: string, href: string, name: string, look?: string) => (
+    <a href={href} class={look} aria-current={route.page === page ? "page" : undefined}>
+      {name}
+    </a>
+  );
+  const others = (look: string) => [link("key", "explore/key", "Key", look), link("live", "./", "Live cluster", look)];
+  const scenes = Object.entries(SCENES);
+  return (
+    <header class="bar">
+      <a class="brand" href="./">
+        ottla
+      </a>
+      <button class="scenes-open" popovertarget="scenes">
+        {scenes.find(([page]) => page === route.page)?.[1] ?? "Explore"}
+      </button>
+      <nav id="scenes" popover="auto" aria-label="Scenes">
+        {scenes.map(([page, name]) => link(page, `explore/${page}`, name))}
+        {others("narrow")}
+      </nav>
+      {link("learn", "learn", "Guide", "push")}
+      {others("wide")}
+      <button onClick={isDark.toggle}>{isDark.value ? "Light" : "Dark"}</button>
+    </header>
+  );
+}

@@ -1,0 +1,20 @@
+import { useEffect } from "preact/hooks";
+
+export interface PageProps {
+  /** The last part of `learn/<slug>` and `explore/run/<slug>`. */
+  slug?: string;
+}
+
+/** The page that the address names: a folder of `pages/`. The address is read below `<base>`, so a proxy may add any prefix. */
+export const route = parse(location.pathname.slice(new URL(document.baseURI).pathname.length));
+
+function parse(path: string): PageProps & { page: string | null } {
+  const [first, second, third] = path.split("/").filter((part) => part && part !== "index.html");
+  if (first === undefined) return { page: "live" };
+  if (first === "learn") return { page: "learn", slug: second };
+  return { page: first === "explore" ? (second ?? "cluster") : null, slug: third };
+}
+
+export function useTitle(title: string) {
+  useEffect(() => void (document.title = `${title} · ottla explorer`), [title]);
+}

@@ -1,0 +1,35 @@
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Say } from "../words/format";
+import { isQuiet } from "./preferences";
+
+const SPEAK_EVERY_MS = 2000;
+
+export function Story({ say }: { say: Say }) {
+  const spoken = useThrottled(say.join(" "));
+  return (
+    <>
+      <h1 class="story">
+        {say[0]} <small>{say[1]}</small>
+      </h1>
+      <div class="spoken" aria-live="polite">
+        {isQuiet.value ? "" : spoken}
+      </div>
+    </>
+  );
+}
+
+function useThrottled(text: string): string {
+  const [shown, show] = useState("");
+  const shownAt = useRef(0);
+  useEffect(() => {
+    const timer = setTimeout(
+      () => {
+        shownAt.current = performance.now();
+        show(text);
+      },
+      shownAt.current + SPEAK_EVERY_MS - performance.now(),
+    );
+    return () => clearTimeout(timer);
+  }, [text]);
+  return shown;
+}

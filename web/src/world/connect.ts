@@ -1,0 +1,16 @@
+import type { Frame, Operations } from "../contract";
+import { Connection, type Ask } from "./carrier";
+import { openSocket } from "./socket";
+
+/** Opens a world. This is the one place that chooses the carrier. */
+export const connect = () => new Connection(openSocket);
+
+export type Move = Operations["go"][0];
+
+/** Makes a whole move: a world cuts long ones short, and is asked again for as long as the move `isWanted`. */
+export async function travel(ask: Ask, move: Move, isWanted = () => true): Promise<Frame> {
+  for (;;) {
+    const { frame } = await ask("go", move);
+    if (frame.stopped !== "busy" || !isWanted()) return frame;
+  }
+}

@@ -1,0 +1,16 @@
+import { Gone, type OpenCarrier } from "./carrier";
+
+const PUT_AWAY = 4000;
+
+/** A world in the process of the node that served the page. */
+export const openSocket: OpenCarrier = (on) => {
+  const socket = new WebSocket(new URL("api/v1/sim", document.baseURI).href.replace(/^http/, "ws"));
+  const early: string[] = [];
+  socket.onopen = () => early.splice(0).forEach((text) => socket.send(text));
+  socket.onmessage = ({ data }) => on.message(data);
+  socket.onclose = ({ code, reason }) => on.closed(new Gone(reason || "The node does not answer.", code === PUT_AWAY));
+  return {
+    send: (text) => (socket.readyState === WebSocket.CONNECTING ? early.push(text) : socket.send(text)),
+    close: () => socket.close(),
+  };
+};

@@ -1,0 +1,36 @@
+import { useEffect, useMemo } from "preact/hooks";
+import type { Run } from "../contract";
+import { reason } from "../words/format";
+import { readLink } from "./permalink";
+import { Player } from "./player";
+import type { Director } from "./view";
+
+/** A player that lives as long as its component. It has no world until `open`. A page may have several. */
+export function usePlayer(director?: Director): Player {
+  const player = useMemo(() => new Player(director), []);
+  useEffect(() => () => player.close(), []);
+  return player;
+}
+
+/**
+ * The player of a scene. It opens `run` (at `run.t_us`, if given), changed by what the address says. Then it calls `begin`, which by
+ * default plays; but a link to a moment stays paused there.
+ */
+export function useScenePlayer(run: Run, director?: Director, begin: (player: Player) => unknown = (player) => player.play()): Player {
+  const player = usePlayer(director);
+  useEffect(() => {
+    const open = async () => {
+      const link = await readLink(new URL(location.href));
+      const act = link.act ? [{ kinds: ["story.act"], d: { id: link.act } }] : undefined;
+      if (await player.open({ ...run, ...link.run }, act)) return;
+      player.picked.value = link.picked;
+      if (link.run.t_us === undefined) begin(player);
+    };
+    open().catch((error: unknown) => (player.failure.value = reason(error)));
+    // A browser does not load a link that differs only in its fragment.
+    const reload = () => location.reload();
+    addEventListener("hashchange", reload);
+    return () => removeEventListener("hashchange", reload);
+  }, []);
+  return player;
+}

@@ -1,0 +1,43 @@
+import AxeBuilder from "@axe-core/playwright";
+import { expect, type Page } from "@playwright/test";
+
+/** No two words of a drawing overlap, none leaves its drawing, no text is cut, and the page does not scroll sideways. */
+export async function expectTidy(page: Page) {
+  await expect.poll(() => page.evaluate(flaws), { timeout: 10_000 }).toEqual([]);
+}
+
+export async function expectAccessible(page: Page) {
+  const { violations } = await new AxeBuilder({ page })
+    .setLegacyMode()
+    .options({ resultTypes: ["violations"] })
+    .analyze();
+  const grave = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
+  expect(grave.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html).join(" ")}`)).toEqual([]);
+}
+
+/** Runs in the page. */
+function flaws(): string[] {
+  const found: string[] = [];
+  const isShown = (element: Element) => element.checkVisibility({ opacityProperty: true }) && !element.closest(".spoken");
+  if (document.documentElement.scrollWidth > innerWidth) found.push("The page scrolls sideways");
+  for (const drawing of document.querySelectorAll("svg")) {
+    const edge = drawing.getBoundingClientRect();
+    const words = [...drawing.querySelectorAll("text")]
+      .filter((text) => text.textContent && isShown(text))
+      .map((text) => ({ text: text.textContent, box: text.getBoundingClientRect() }));
+    words.forEach(({ text, box }, index) => {
+      // The box of a line is some pixels higher than its letters.
+      if (box.left < edge.left - 2 || box.right > edge.right + 2 || box.top < edge.top - 4 || box.bottom > edge.bottom + 4)
+        found.push(`"${text}" leaves its drawing`);
+      for (const other of words.slice(0, index)) {
+        const across = Math.min(box.right, other.box.right) - Math.max(box.left, other.box.left);
+        const down = Math.min(box.bottom, other.box.bottom) - Math.max(box.top, other.box.top);
+        if (across > 1 && down > 4) found.push(`"${text}" overlaps "${other.text}"`);
+      }
+    });
+  }
+  for (const block of document.querySelectorAll("h1, h2, p, th, td, .panel")) {
+    if (isShown(block) && block.scrollWidth > block.clientWidth + 1) found.push(`"${block.textContent?.slice(0, 40)}" is cut`);
+  }
+  return found;
+}

@@ -1,0 +1,48 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+export interface Node {
+  /** Where the page is, with a slash at the end. */
+  url: string;
+  /** Gives the process a line on its standard input. */
+  say(line: string): void;
+  stop(): Promise<void>;
+}
+
+/** Runs `ottla start` on free ports and a new data folder. */
+export async function startNode(...args: string[]): Promise<Node> {
+  const data = mkdtempSync(join(tmpdir(), "ottla-web-"));
+  const child = spawn(process.env.OTTLA_BIN ?? "../target/debug/ottla", [
+    "start",
+    "--data",
+    data,
+    "--port",
+    "0",
+    "--http-port",
+    "0",
+    ...args,
+  ]);
+  const exited = once(child, "exit").finally(() => rmSync(data, { recursive: true, force: true }));
+  const origin = await new Promise<string>((resolve, reject) => {
+    let output = "";
+    const read = (chunk: Buffer) => {
+      output += chunk;
+      const address = /http:\/\/[\w.]+:\d+(?=\D)/.exec(output);
+      if (address) resolve(address[0]);
+    };
+    child.stdout.on("data", read);
+    child.stderr.on("data", read);
+    exited.then(() => reject(new Error(`ottla ended before it printed its address:\n${output}`)), reject);
+  });
+  return {
+    url: `${origin}/`,
+    say: (line) => void child.stdin.write(`${line}\n`),
+    async stop() {
+      child.kill("SIGKILL");
+      await exited;
+    },
+  };
+}

@@ -1,0 +1,38 @@
+// What a person does in any scene.
+
+import { expect, type Page } from "@playwright/test";
+
+/** Waits until the world has answered all that it was asked. */
+export const settled = (page: Page) => expect(page.getByRole("main")).toHaveAttribute("aria-busy", "false", { timeout: 120_000 });
+
+/** Opens a scene, such as `explore/cluster?t=5`. A link with `t` opens paused. */
+export async function open(page: Page, path: string) {
+  await page.goto(path);
+  await settled(page);
+}
+
+export async function press(page: Page, ...keys: string[]) {
+  for (const key of keys) {
+    await page.keyboard.press(key);
+    await settled(page);
+  }
+}
+
+/** Opens a menu or a setting word, and takes the item whose first line is `item`. */
+export async function choose(page: Page, menu: string | RegExp, item: string | RegExp) {
+  await page.getByRole("button", { name: menu }).and(page.locator("[aria-haspopup]")).click();
+  await page.getByRole("menu").getByText(item, { exact: true }).click();
+  await settled(page);
+}
+
+/** Pauses, and moves the time line by whole seconds. */
+export async function advance(page: Page, seconds: number) {
+  const times = (count: number, key: string) => Array<string>(Math.floor(count)).fill(key);
+  await page.getByRole("slider", { name: "Time" }).focus();
+  await press(page, ...times(seconds / 10, "PageUp"), ...times(seconds % 10, "ArrowRight"));
+}
+
+export const story = (page: Page) => page.getByRole("heading", { level: 1 });
+
+/** A thing on the stage, by its spoken name. */
+export const thing = (page: Page, name: string | RegExp) => page.locator(".drawing").getByRole("button", { name });
