@@ -52,7 +52,7 @@ use crate::group::lag::GroupReport;
 use crate::input::RequestId;
 use crate::produce::Produces;
 use crate::query::Queries;
-use crate::replica::{Completion, Replica, Replicas, ReplicationReport, Waiter};
+use crate::replica::{Completion, LeaderReport, Replica, Replicas, ReplicationReport, Waiter};
 use crate::time::Mono;
 
 use channel::ControllerChannel;
@@ -167,6 +167,11 @@ impl Broker {
     /// How the partitions of this broker are replicated.
     pub(crate) fn replication(&self) -> ReplicationReport {
         self.replicas.report()
+    }
+
+    /// A partition that this broker leads.
+    pub(crate) fn leader_report(&self, log: LogId) -> Option<LeaderReport> {
+        self.replicas.get(log)?.leader_report()
     }
 
     /// Every group of consumers that this broker coordinates, as it was last looked at.

@@ -28,6 +28,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{BrokerEpoch, Uuid};
+use ottla_protocol::log::LogId;
 
 use crate::broker::Broker;
 use crate::config::NodeConfig;
@@ -45,7 +46,7 @@ use broker_connections::BrokerConnections;
 use leaderless::Leaderless;
 use remote_controller::RemoteController;
 
-pub use crate::replica::ReplicationReport;
+pub use crate::replica::{LeaderReport, ReplicationReport};
 
 /// What a node is made of.
 #[derive(Debug, Clone)]
@@ -267,6 +268,12 @@ impl Node {
     #[must_use]
     pub fn replication(&self) -> ReplicationReport {
         self.broker.replication()
+    }
+
+    /// A partition as its leader sees it; `None` unless this node leads it.
+    #[must_use]
+    pub fn leader_report(&self, log: LogId) -> Option<LeaderReport> {
+        self.broker.leader_report(log)
     }
 
     /// Every group of consumers that this node coordinates, as it was last looked at (`ottla.group.lag.interval.ms`).

@@ -95,6 +95,11 @@ impl Leadership {
         &self.isr
     }
 
+    /// When each follower last had everything, if it had in this epoch.
+    pub(super) fn caught_up(&self) -> impl Iterator<Item = (NodeId, Mono)> {
+        self.followers.iter().filter_map(|(node, follower)| Some((*node, follower.caught_up_at?)))
+    }
+
     /// Notes a fetch. Returns whether the follower got further.
     pub(super) fn fetched(&mut self, by: FollowerPosition, leader_end: Offset, now: Mono) -> bool {
         let Some(follower) = self.followers.get_mut(&by.node) else { return false };

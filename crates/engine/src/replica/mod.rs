@@ -60,7 +60,7 @@ pub(crate) use leadership::FollowerPosition;
 pub(crate) use leading::{IsrAnswer, IsrProposal};
 pub(crate) use progress::{Advance, Reach};
 pub(crate) use replicas::Replicas;
-pub use report::ReplicationReport;
+pub use report::{LeaderReport, ReplicationReport};
 
 use acks::AckQueue;
 use append::InFlight;

@@ -1,6 +1,28 @@
-//! How many partitions are replicated as they should be.
+//! How well partitions are replicated.
+
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{NodeId, Offset};
 
 use super::{Replica, Replicas};
+use crate::time::Mono;
+
+/// One partition as its leader sees it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LeaderReport {
+    /// The end of what is committed, exclusive.
+    pub high_watermark: Offset,
+    /// When each follower last had everything: `replica.lag.time.max.ms` counts from then.
+    pub caught_up: Vec<(NodeId, Mono)>,
+}
+
+impl Replica {
+    /// `None` unless this replica leads.
+    pub(crate) fn leader_report(&self) -> Option<LeaderReport> {
+        let caught_up = self.leadership.as_ref()?.caught_up().collect();
+        Some(LeaderReport { high_watermark: self.high_watermark, caught_up })
+    }
+}
 
 /// The partitions of one broker, counted. Each counts where it is led, so that the sum over all brokers is that of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

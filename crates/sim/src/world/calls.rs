@@ -26,10 +26,13 @@ impl World {
         let Some((to, listener)) = found.filter(is_there) else {
             if let Some((to, _)) = found {
                 let way = (Place::Machine(from), Place::Machine(to));
+                let patience = timeout_ms.unsigned_abs() * 1000;
+                if self.hindrances.is_cut(way) {
+                    return self.fail_call(from, Input::Answered(call, None), patience);
+                }
                 if self.ways.is_cut(way, self.now) {
                     // Nobody refuses before the cut has healed.
                     let healed = self.ways.arrival(way, self.now, self.now + delay, true) - self.now;
-                    let patience = timeout_ms.unsigned_abs() * 1000;
                     return self.fail_call(from, Input::Answered(call, None), healed.min(patience));
                 }
             }
@@ -89,8 +92,9 @@ impl World {
         let Some(connection) = self.connections.get_mut(id) else { return };
         match decode_node_request(frame) {
             Ok(request) => {
-                let origin = connection.origin.clone();
-                if let Some(machine) = self.machines.get_mut(connection.machine) {
+                let (at, caller, origin) = (connection.machine, connection.caller, connection.origin.clone());
+                self.observe_request(at, caller.into(), &request.body);
+                if let Some(machine) = self.machines.get_mut(at) {
                     machine.request(self.now, EPOCH_MS, origin, request);
                 }
             }

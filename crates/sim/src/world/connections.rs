@@ -13,13 +13,15 @@ use ottla_protocol::messages::ApiKey;
 
 use super::clients::SimClient;
 use super::machine::{Listener, Task, host};
-use super::{CLOSED_WITHIN_US, EPOCH_MS, ScheduledEvent, World};
+use super::{CLOSED_WITHIN_US, EPOCH_MS, Observation, ScheduledEvent, World};
 
 /// Who opened a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Caller {
     /// A client.
     Client(usize),
+    /// A client that the holder of the world has brought, and drives itself.
+    Guest(usize),
     /// The node of a machine.
     Node(usize),
 }
@@ -89,7 +91,7 @@ impl Connections {
         self.last += 1;
         let id = ConnectionId(self.last);
         let peer = match caller {
-            Caller::Client(_) => Arc::from("client"),
+            Caller::Client(_) | Caller::Guest(_) => Arc::from("client"),
             Caller::Node(at) => Arc::from(host(at)),
         };
         let origin = Origin {
@@ -126,6 +128,13 @@ impl Connections {
         self.open.remove(&id)
     }
 
+    /// Those of the holder's clients that lead to a machine.
+    fn of_guests(&self, machine: usize) -> impl Iterator<Item = ConnectionId> {
+        let open =
+            self.open.iter().filter(move |(_, it)| it.machine == machine && matches!(it.caller, Caller::Guest(_)));
+        open.map(|(id, _)| *id)
+    }
+
     /// Those that lead to a machine and have requests that are not taken.
     fn with_backlog(&self, machine: usize) -> Vec<ConnectionId> {
         let waiting = self.open.iter().filter(|(_, it)| it.machine == machine && !it.backlog.is_empty());
@@ -149,6 +158,7 @@ impl Connection {
 
 impl World {
     pub(super) fn arrive(&mut self, id: ConnectionId, packet: Packet) {
+        let Some(packet) = self.hold_back(id, packet) else { return };
         match packet {
             Packet::Request(frame) => {
                 if let Some(connection) = self.connections.get_mut(id).filter(|connection| !connection.is_lost) {
@@ -177,7 +187,7 @@ impl World {
             && let Some(frame) = connection.backlog.pop_front()
         {
             match connection.caller {
-                Caller::Client(client) => self.client_request(client, id, frame),
+                Caller::Client(client) | Caller::Guest(client) => self.client_request(client, id, frame),
                 Caller::Node(_) => {
                     connection.is_busy = true;
                     self.node_request(id, frame);
@@ -199,10 +209,7 @@ impl World {
         let Connection { caller, machine, life, listener, unanswered, .. } = connection;
         let task = Task::Disconnected(id, listener);
         self.queue.push(self.now, ScheduledEvent::Machine { machine, life, task });
-        match caller {
-            Caller::Client(client) => self.client_broken(client, id),
-            Caller::Node(_) => self.give_up_calls(id, caller, unanswered),
-        }
+        self.lose_connection(id, caller, unanswered);
     }
 
     /// A caller does not wait any longer.
@@ -210,8 +217,13 @@ impl World {
         let Some(connection) = self.connections.get_mut(id) else { return };
         let (caller, unanswered) = (connection.caller, std::mem::take(&mut connection.unanswered));
         self.send_soon(id, Packet::Goodbye);
+        self.lose_connection(id, caller, unanswered);
+    }
+
+    fn lose_connection(&mut self, id: ConnectionId, caller: Caller, unanswered: VecDeque<Unanswered>) {
         match caller {
             Caller::Client(client) => self.client_broken(client, id),
+            Caller::Guest(_) => self.observations.push(Observation::Closed(id)),
             Caller::Node(_) => self.give_up_calls(id, caller, unanswered),
         }
     }
@@ -219,7 +231,8 @@ impl World {
     /// A machine is gone: everybody who is connected to it will hear of it, and everybody whom its node called.
     pub(super) fn close_all(&mut self, machine: usize) {
         let to_machine = |member: &SimClient| member.connections.get(&machine).copied();
-        let clients: Vec<ConnectionId> = self.clients.iter().filter_map(to_machine).collect();
+        let mut clients: Vec<ConnectionId> = self.clients.iter().filter_map(to_machine).collect();
+        clients.extend(self.connections.of_guests(machine));
         for id in clients {
             self.send_soon(id, Packet::Reset);
         }

@@ -59,13 +59,19 @@ impl World {
         } else if is_serving && self.faults.chance(1, 5) {
             self.stop(at);
         } else if machine.is_running() {
-            machine.crash();
-            self.begin_trouble(at, TroubleKind::Down);
-            self.close_all(at);
-            self.resume(at);
+            self.crash(at);
             let pause = self.faults.between(CLOSED_WITHIN_US, 800_000);
             self.queue.push(self.now + pause, ScheduledEvent::Boot { machine: at });
         }
+    }
+
+    /// Ends a machine's node at once.
+    pub(super) fn crash(&mut self, at: usize) {
+        let Some(machine) = self.machines.get_mut(at) else { return };
+        machine.crash();
+        self.begin_trouble(at, TroubleKind::Down);
+        self.close_all(at);
+        self.resume(at);
     }
 
     /// Has a machine's node stop in good order.

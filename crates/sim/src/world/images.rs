@@ -109,8 +109,7 @@ mod tests {
     fn images_agree_and_go_forward() {
         let mut world = cluster();
         let early = image_of(&world);
-        world.machines[2].crash();
-        world.close_all(2);
+        world.crash(2);
         while world.now < 5_000_000 && world.step() {}
         let late = image_of(&world);
         let after_late = |server, image: &Image| {

@@ -15,10 +15,13 @@ mod decisions;
 mod dump;
 mod ending;
 mod faults;
+mod held;
+mod hindrances;
 mod images;
 mod leaders;
 mod machine;
 mod network;
+mod observation;
 mod pauses;
 mod plan;
 mod plant;
@@ -38,10 +41,15 @@ use ottla_protocol::log::LogId;
 use self::clients::SimClient;
 use self::connections::{Connections, Packet};
 use self::decisions::Decisions;
+pub use self::held::HeldWorld;
+pub use self::hindrances::Hindrance;
+use self::hindrances::Hindrances;
 use self::images::Images;
 use self::leaders::Leaders;
 use self::machine::Machine;
 use self::network::Network;
+pub use self::network::Place;
+pub use self::observation::Observation;
 use self::pauses::Pauses;
 pub use self::plan::{Apartness, GroupProtocol, Plan, PlannedGroup, PlannedTopic};
 pub use self::plant::Plant;
@@ -91,6 +99,8 @@ enum ScheduledEvent {
     Connect { client: usize },
     /// A client's clock.
     Wake { client: usize, set: u64 },
+    /// The clock of a client that the holder of a world has brought.
+    Alarm { client: usize },
     /// The next fault.
     Fault,
     /// A full disk has free space again.
@@ -124,6 +134,7 @@ pub struct World {
     clients: Vec<SimClient>,
     topics: Vec<Topic>,
     ways: Network,
+    hindrances: Hindrances,
     pauses: Pauses,
     network: Random,
     faults: Random,
@@ -136,6 +147,8 @@ pub struct World {
     losses: Vec<(LogId, Offset, u64)>,
     anomalies: Vec<Anomaly>,
     events: Vec<String>,
+    /// For the holder, if the world has one.
+    observations: Vec<Observation>,
     is_draining: bool,
     next_value: u64,
     next_correlation: i32,
@@ -154,12 +167,13 @@ impl World {
         Self {
             machines: (0..plan.machines).map(|at| Machine::new(seed, &plan, at)).collect(),
             connections: Connections::default(),
-            clients: clients::of(seed, &plan),
+            clients: if plan.is_held { Vec::new() } else { clients::of(seed, &plan) },
             plan,
             now: 0,
             queue,
             topics: Vec::new(),
             ways: Network::new(seed),
+            hindrances: Hindrances::default(),
             pauses: Pauses::default(),
             network: Random::stream(seed, "network"),
             faults: Random::stream(seed, "faults"),
@@ -171,6 +185,7 @@ impl World {
             losses: Vec::new(),
             anomalies: Vec::new(),
             events: Vec::new(),
+            observations: Vec::new(),
             is_draining: false,
             next_value: 0,
             next_correlation: 0,
@@ -267,13 +282,17 @@ impl World {
                     self.deliver(client, ClientEvent::Wake);
                 }
             }
+            ScheduledEvent::Alarm { client } => self.observations.push(Observation::Alarm(client)),
             ScheduledEvent::Fault => self.fault(),
             ScheduledEvent::SpaceFreed { machine, life } => self.free_disk(machine, life),
             ScheduledEvent::Drain => self.drain(),
         }
-        // A node may have answered because of them.
-        self.follow_decisions();
-        self.check_images();
+        // The holder of a world breaks promises on purpose: nothing is checked there.
+        if !self.plan.is_held {
+            // A node may have answered because of them.
+            self.follow_decisions();
+            self.check_images();
+        }
         for machine in 0..self.machines.len() {
             self.follow(machine);
         }
@@ -291,6 +310,7 @@ impl World {
     /// Carries out what a machine wants done.
     fn follow(&mut self, at: usize) {
         let Some(machine) = self.machines.get_mut(at) else { return };
+        machine.move_observations(&mut self.observations);
         self.anomalies.extend(machine.take_anomalies());
         self.events.extend(machine.take_events());
         let cuts = machine.take_cuts();
@@ -317,6 +337,9 @@ impl World {
         if has_stopped {
             self.begin_trouble(at, TroubleKind::Down);
             self.close_all(at);
+            if self.plan.is_held {
+                return self.observations.push(Observation::Stopped(at));
+            }
             let pause = self.faults.between(CLOSED_WITHIN_US, 500_000);
             self.queue.push(self.now + pause, ScheduledEvent::Boot { machine: at });
         }
@@ -329,7 +352,7 @@ impl World {
         }
         if !self.topics.is_empty() {
             self.connect_all();
-        } else if self.machines.iter().all(Machine::is_serving) {
+        } else if !self.plan.is_held && self.machines.iter().all(Machine::is_serving) {
             self.set_up();
         }
         self.take_backlog(machine);

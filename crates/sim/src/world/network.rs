@@ -20,15 +20,17 @@ const SENT_AGAIN_MAX_US: u64 = 200_000;
 
 /// An end of a way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Place {
+pub enum Place {
+    /// A machine, counted from 0.
     Machine(usize),
+    /// A client, counted from 0.
     Client(usize),
 }
 
 impl From<Caller> for Place {
     fn from(caller: Caller) -> Self {
         match caller {
-            Caller::Client(at) => Self::Client(at),
+            Caller::Client(at) | Caller::Guest(at) => Self::Client(at),
             Caller::Node(at) => Self::Machine(at),
         }
     }
@@ -106,7 +108,7 @@ impl Network {
 
 impl Connection {
     /// The way that a packet takes.
-    fn way_of(&self, packet: &Packet) -> (Place, Place) {
+    pub(super) fn way_of(&self, packet: &Packet) -> (Place, Place) {
         let (caller, machine) = (self.caller.into(), Place::Machine(self.machine));
         match packet {
             Packet::Request(_) | Packet::Goodbye => (caller, machine),
@@ -121,7 +123,7 @@ impl World {
         let Some(connection) = self.connections.get_mut(id) else { return };
         let way = connection.way_of(&packet);
         let is_urgent = matches!(packet, Packet::Reset);
-        let at = self.ways.arrival(way, self.now, self.now + delay, is_urgent);
+        let at = self.ways.arrival(way, self.now, self.now + delay + self.hindrances.delay_us(way), is_urgent);
         let at = connection.arrival(&packet, at);
         let awaits = matches!(packet, Packet::Request(_) | Packet::Response { .. });
         if awaits && self.ways.is_cut(way, self.now) && !std::mem::replace(&mut connection.is_doubted, true) {

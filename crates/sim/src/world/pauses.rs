@@ -13,6 +13,11 @@ const PAUSE_MAX_US: u64 = 4_000_000;
 pub(super) struct Pauses(BTreeMap<usize, Vec<ScheduledEvent>>);
 
 impl Pauses {
+    /// A machine stands still from now on.
+    pub(super) fn begin(&mut self, at: usize) {
+        self.0.entry(at).or_default();
+    }
+
     /// Whether a machine stands still.
     pub(super) fn has(&self, at: usize) -> bool {
         self.0.contains_key(&at)
@@ -26,7 +31,7 @@ impl World {
         let Some(machine) = self.machines.get_mut(at) else { return };
         machine.note_fault(self.now, format_args!("it stands still for {us} us"));
         let life = machine.life();
-        self.pauses.0.entry(at).or_default();
+        self.pauses.begin(at);
         self.queue.push(self.now + us, ScheduledEvent::Resume { machine: at, life });
         self.note_absence(at, self.now + us);
     }
@@ -58,7 +63,7 @@ impl World {
         let mut ends = |id| self.connections.get_mut(id).map(|connection| (connection.caller, connection.machine));
         let caller = |(caller, _)| match caller {
             Caller::Node(at) => Some(at),
-            Caller::Client(_) => None,
+            Caller::Client(_) | Caller::Guest(_) => None,
         };
         match event {
             ScheduledEvent::Machine { machine, .. } => Some(*machine),
@@ -72,6 +77,7 @@ impl World {
             | ScheduledEvent::SetUp
             | ScheduledEvent::Connect { .. }
             | ScheduledEvent::Wake { .. }
+            | ScheduledEvent::Alarm { .. }
             | ScheduledEvent::Fault
             | ScheduledEvent::SpaceFreed { .. }
             | ScheduledEvent::Drain => None,

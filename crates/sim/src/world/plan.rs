@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_storage::{CrashKind, JournalPlan};
 
@@ -180,6 +181,8 @@ pub struct Plan {
     pub plant: Plant,
     /// Whether the node's events are kept.
     pub keeps_events: bool,
+    /// Whether it is a [`HeldWorld`](super::HeldWorld). Its controllers are no brokers.
+    pub is_held: bool,
 }
 
 impl Plan {
@@ -239,6 +242,7 @@ impl Plan {
             group: PlannedGroup::of(seed),
             plant: Plant::Nothing,
             keeps_events: false,
+            is_held: false,
         };
         // One protocol speaks of topics' names and the other of their ids.
         if plan.recreates_topics && plan.group.protocol == GroupProtocol::Both {
@@ -275,6 +279,35 @@ impl Plan {
             recreates_topics: false,
             ..Self::of_cluster(seed, 3)
         }
+    }
+
+    /// The plan of a world that somebody holds, and adds machines to.
+    pub(super) fn held(voters: usize) -> Self {
+        Self {
+            machines: 0,
+            voters,
+            topics: Vec::new(),
+            crash: CrashKind::Process,
+            folders: &["/data"],
+            journal: JournalPlan { areas: 0, ..journal_of(0) },
+            is_held: true,
+            ..Self::of(0)
+        }
+    }
+
+    /// Whether nodes work together.
+    pub(super) const fn is_cluster(&self) -> bool {
+        self.machines > 1 || self.is_held
+    }
+
+    /// The id of a machine's node. Brokers are counted from 1, and nodes that are only controllers from 101.
+    pub(super) fn node_id(&self, at: usize) -> NodeId {
+        let id = match at.checked_sub(self.voters) {
+            _ if !self.is_held => at + 1,
+            Some(broker) => broker + 1,
+            None => at + 101,
+        };
+        NodeId::new(i32::try_from(id).unwrap_or(i32::MAX))
     }
 
     /// The topic of this name, unless nobody planned it.

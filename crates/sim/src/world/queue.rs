@@ -54,6 +54,10 @@ impl<T> Queue<T> {
         self.next += 1;
     }
 
+    pub(super) fn next_time(&self) -> Option<u64> {
+        self.items.peek().map(|Reverse(due)| due.at)
+    }
+
     pub(super) fn pop(&mut self) -> Option<(u64, T)> {
         self.items.pop().map(|Reverse(due)| (due.at, due.item))
     }

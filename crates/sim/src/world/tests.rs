@@ -5,7 +5,6 @@ mod scenarios;
 use ottla_engine::Node;
 
 use super::{Machine, Plan, ScheduledEvent, World};
-use crate::history::TroubleKind;
 
 impl World {
     /// Lets the world go on until something is so. Returns how long that took, in µs.
@@ -22,12 +21,6 @@ impl World {
     fn pass(&mut self, us: u64) {
         let until = self.now + us;
         while self.now < until && self.step() {}
-    }
-
-    fn crash(&mut self, at: usize) {
-        self.machines[at].crash();
-        self.begin_trouble(at, TroubleKind::Down);
-        self.close_all(at);
     }
 
     fn boot_in(&mut self, at: usize, us: u64) {

@@ -6,7 +6,7 @@ use ottla_protocol::messages::{ApiKey, RequestBody};
 
 use super::connections::{Caller, Packet};
 use super::machine::Answered;
-use super::{ConnectionId, EPOCH_MS, SETUP, ScheduledEvent, World};
+use super::{ConnectionId, EPOCH_MS, Observation, Place, SETUP, ScheduledEvent, World};
 use crate::checkers::Anomaly;
 use crate::client::{Client, ClientEvent, ClientIo};
 use crate::history::Server;
@@ -22,6 +22,7 @@ impl World {
                 if matches!(&request.body, RequestBody::Produce(body) if body.acks == -1) {
                     connection.awaits_all.insert(correlation_id);
                 }
+                self.observe_request(machine, Place::Client(client), &request.body);
                 self.plan.plant.spoil_request(&mut request.body);
                 if let Some(body) = self.plan.plant.answers_early(&request.body) {
                     self.answer(life, Answered { connection: id, correlation_id, version, body: Some(body) });
@@ -39,6 +40,13 @@ impl World {
         }
     }
 
+    /// Tells the holder of the world, if it has one, of a sign of life.
+    pub(super) fn observe_request(&mut self, machine: usize, from: Place, body: &RequestBody) {
+        if self.plan.is_held {
+            self.observations.extend(Observation::of_request(machine, from, body));
+        }
+    }
+
     /// A node answers, in one of its lives.
     pub(super) fn answer(&mut self, life: u32, answered: Answered) {
         let Answered { connection: id, correlation_id, version, body } = answered;
@@ -47,7 +55,7 @@ impl World {
             return self.set_up_on(&body);
         }
         let Some(connection) = self.connections.get_mut(id) else { return };
-        let (is_client, is_gone) = (matches!(connection.caller, Caller::Client(_)), connection.life != life);
+        let (is_client, is_gone) = (!matches!(connection.caller, Caller::Node(_)), connection.life != life);
         let machine = connection.machine;
         if is_client {
             let acks_all = connection.awaits_all.remove(&correlation_id);
@@ -75,7 +83,11 @@ impl World {
     /// An answer has arrived.
     pub(super) fn response(&mut self, id: ConnectionId, api: ApiKey, version: i16, frame: Bytes) {
         let Some(connection) = self.connections.get_mut(id) else { return };
-        let Caller::Client(client) = connection.caller else { return self.node_response(id, api, version, frame) };
+        let client = match connection.caller {
+            Caller::Client(client) => client,
+            Caller::Guest(_) => return self.observations.push(Observation::Frame(id, frame)),
+            Caller::Node(_) => return self.node_response(id, api, version, frame),
+        };
         let server = Server { machine: connection.machine, life: connection.life };
         let server = self.history.is_replicated.then_some(server);
         match decode_response(api, version, frame) {

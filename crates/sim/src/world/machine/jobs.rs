@@ -56,6 +56,7 @@ impl Machine {
         if self.plan.plant != Plant::Nothing {
             self.spoil_report(&asked, &mut report);
         }
+        self.observe_job(asked, &report);
         Some(report)
     }
 

@@ -2,6 +2,7 @@
 
 mod jobs;
 mod namesakes;
+mod observed;
 mod recovery;
 mod spoil;
 mod starting;
@@ -11,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_engine::config::Properties;
 use ottla_engine::effect::{Answer, CheckJob, Effect};
 use ottla_engine::input::{ConnectionId, Input, Origin, Request, RequestId};
 use ottla_engine::metadata::MetadataEventKind;
@@ -27,8 +29,8 @@ use ottla_storage::{CrashKind, Disk as _, FaultPlan, LogManager, MemDisk, Operat
 use self::namesakes::Namesakes;
 use self::recovery::Memory;
 pub(super) use self::starting::{CLIENTS, CONTROLLER, Listener, host};
-use super::dump;
 use super::plan::Plan;
+use super::{Observation, dump};
 use crate::checkers::Anomaly;
 use crate::random::Random;
 
@@ -98,6 +100,8 @@ pub(crate) struct Machine {
     at: usize,
     seed: u64,
     plan: Plan,
+    /// The node's settings, where the holder of the world gives them.
+    given: Option<Properties>,
     disk: MemDisk,
     /// How the disk fails at present.
     trouble: FaultPlan,
@@ -113,6 +117,7 @@ pub(crate) struct Machine {
     became_ready: bool,
     became_stopped: bool,
     events: Vec<String>,
+    observations: Vec<Observation>,
     namesakes: Namesakes,
     memory: Memory,
     cuts: Vec<(LogId, Offset, Offset)>,
@@ -131,6 +136,7 @@ impl Machine {
             at,
             seed,
             plan: plan.clone(),
+            given: None,
             disk: MemDisk::new(if at == 0 { seed } else { stream("disk").next() }),
             trouble: FaultPlan::default(),
             delays: stream("delays"),
@@ -145,6 +151,7 @@ impl Machine {
             became_ready: false,
             became_stopped: false,
             events: Vec::new(),
+            observations: Vec::new(),
             namesakes: Namesakes::default(),
             memory: Memory::default(),
             cuts: Vec::new(),
@@ -400,9 +407,10 @@ impl Machine {
         life.node.step(clock, input, &mut effects, &mut events);
         events.iter().for_each(|event| self.hear(&event.kind));
         if self.plan.keeps_events {
-            let node = (self.plan.machines > 1).then(|| self.node_id());
+            let node = self.plan.is_cluster().then(|| self.node_id());
             self.events.extend(events.iter().map(|event| crate::events::line(node, self.number, now, event)));
         }
+        self.observe(events.into_iter().map(|event| Observation::Event(Box::new(event))));
         for effect in effects {
             self.effect(now, effect);
         }
@@ -439,7 +447,7 @@ impl Machine {
                 let Some((connection, correlation_id, version)) = life.requests.remove(&id) else { return };
                 let body = match answer {
                     Answer::Body(body) => Some(*body),
-                    Answer::Close(_) if self.plan.machines > 1 => None,
+                    Answer::Close(_) if self.plan.is_cluster() => None,
                     // The only machine closes every connection a little later.
                     Answer::Close(_) | Answer::Silent => return,
                 };
@@ -458,6 +466,7 @@ impl Machine {
             }
             Effect::Fatal(why) => {
                 self.events.push(serde_json::json!({ "fatal": why }).to_string());
+                self.observe([Observation::Failed(self.at, why)]);
                 // Whoever repairs the disk turns the machine off.
                 self.fall();
                 self.became_stopped = true;

@@ -83,21 +83,33 @@ impl Machine {
             folders: self.plan.folders.iter().map(Into::into).collect(),
             metadata_folder: None,
             node_id: self.node_id(),
-            cluster_id: (self.plan.machines > 1).then(named),
+            cluster_id: self.plan.is_cluster().then(named),
             journal: self.plan.journal,
         }
     }
 
     pub(crate) fn node_id(&self) -> NodeId {
-        NodeId::new(i32::try_from(self.at).unwrap_or(i32::MAX).saturating_add(1))
+        self.plan.node_id(self.at)
     }
 
     fn properties(&self, cluster_id: &str) -> Properties {
-        let mut properties = Properties::new();
+        let mut properties = self.given.clone().unwrap_or_default();
         let mut set = |key: &str, value: &str| {
             properties.insert(key.to_owned(), value.to_owned());
         };
         set("node.id", &self.node_id().to_string());
+        set("ottla.cluster.id", cluster_id);
+        if self.plan.is_cluster() {
+            self.join_others(&mut set);
+        }
+        if self.given.is_none() {
+            self.shorten_times(&mut set);
+        }
+        properties
+    }
+
+    /// Times are shorter than the defaults, so that much happens in a short world.
+    fn shorten_times(&self, set: &mut impl FnMut(&str, &str)) {
         set("log.retention.check.interval.ms", "1000");
         set("log.cleaner.backoff.ms", "1000");
         set("offsets.topic.num.partitions", "1");
@@ -109,19 +121,23 @@ impl Machine {
             // For some keys only: rounds end before the dirty part does.
             set("log.cleaner.dedupe.buffer.size", "1000");
         }
-        set("ottla.cluster.id", cluster_id);
-        if self.plan.machines > 1 {
-            self.join_others(&mut set);
+        if self.plan.is_cluster() {
+            set("broker.heartbeat.interval.ms", "300");
+            set("broker.session.timeout.ms", "1500");
+            set("replica.lag.time.max.ms", "1500");
+            set("offsets.topic.replication.factor", &self.plan.replication_factor().to_string());
         }
-        properties
     }
 
-    /// What nodes in a cluster need to know. Times are shorter than the defaults, so that much happens in a short world.
+    /// What nodes in a cluster need to know.
     fn join_others(&self, set: &mut impl FnMut(&str, &str)) {
         let address = |listener: Listener, at| format!("{}:{}", host(at), listener.port);
         let own = |listener: Listener| format!("{}://{}", listener.name, address(listener, self.at));
         set("controller.listener.names", CONTROLLER.name);
-        if self.at < self.plan.voters {
+        if self.at < self.plan.voters && self.plan.is_held {
+            set("process.roles", "controller");
+            set("listeners", &own(CONTROLLER));
+        } else if self.at < self.plan.voters {
             set("process.roles", "broker,controller");
             set("listeners", &format!("{},{}", own(CLIENTS), own(CONTROLLER)));
         } else {
@@ -129,15 +145,11 @@ impl Machine {
             set("listeners", &own(CLIENTS));
         }
         let controllers = (0..self.plan.voters).map(|at| address(CONTROLLER, at));
-        if self.plan.voters > 1 {
-            let voters = (1..).zip(controllers).map(|(id, address)| format!("{id}@{address}"));
+        if self.plan.voters > 1 || self.plan.is_held {
+            let voters = controllers.enumerate().map(|(at, address)| format!("{}@{address}", self.plan.node_id(at)));
             set("controller.quorum.voters", &voters.collect::<Vec<_>>().join(","));
         } else if self.at > 0 {
             set("controller.quorum.bootstrap.servers", &controllers.collect::<Vec<_>>().join(","));
         }
-        set("broker.heartbeat.interval.ms", "300");
-        set("broker.session.timeout.ms", "1500");
-        set("replica.lag.time.max.ms", "1500");
-        set("offsets.topic.replication.factor", &self.plan.replication_factor().to_string());
     }
 }

@@ -1,0 +1,167 @@
+//! A world that somebody holds. It has the machines and the network of every world, but no clients and no faults of its own: the holder brings
+//! both, and moves the clock. The same seed and the same calls give the same observations.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use ottla_engine::Node;
+use ottla_engine::config::Properties;
+use ottla_engine::input::ConnectionId;
+use ottla_engine::peer::Endpoint;
+use ottla_protocol::ids::NodeId;
+
+use super::connections::{Caller, Packet};
+use super::machine::{CLIENTS, Machine, host};
+use super::{EPOCH_MS, Hindrance, Observation, Place, Plan, ScheduledEvent, World};
+
+/// A world that does nothing by itself. Times are µs since its beginning.
+///
+/// Machines are counted from 0: first the controllers, with the node ids 101, 102, ..., then the brokers, with 1, 2, ...
+pub struct HeldWorld {
+    seed: u64,
+    world: World,
+}
+
+impl HeldWorld {
+    /// A world without machines. So many of the first that are added are controllers.
+    #[must_use]
+    pub fn new(seed: u64, controllers: usize) -> Self {
+        Self { seed, world: World::new(seed, Plan::held(controllers)) }
+    }
+
+    /// The time.
+    #[must_use]
+    pub const fn now(&self) -> u64 {
+        self.world.now
+    }
+
+    /// The wall clock, in ms since 1970.
+    #[must_use]
+    pub fn wall_ms(&self) -> i64 {
+        self.world.wall()
+    }
+
+    /// Lets the next thing happen, if it is due by this time, and says so. Otherwise the clock goes to that time.
+    pub fn step(&mut self, until: u64) -> bool {
+        if self.world.queue.next_time().is_some_and(|at| at <= until) {
+            return self.world.step();
+        }
+        self.world.now = self.world.now.max(until);
+        false
+    }
+
+    /// What has happened since the last call, in order.
+    pub fn take_observations(&mut self) -> Vec<Observation> {
+        std::mem::take(&mut self.world.observations)
+    }
+
+    /// Adds a machine whose node has these settings besides its addresses. It does not run yet.
+    pub fn add_machine(&mut self, properties: Properties) -> usize {
+        let at = self.world.machines.len();
+        self.world.machines.push(Machine::new(self.seed, &self.world.plan, at).with_properties(properties));
+        at
+    }
+
+    /// How many machines there are.
+    #[must_use]
+    pub const fn machines(&self) -> usize {
+        self.world.machines.len()
+    }
+
+    /// The id of a machine's node.
+    #[must_use]
+    pub fn node_id(&self, machine: usize) -> NodeId {
+        self.world.plan.node_id(machine)
+    }
+
+    /// The machine of a node.
+    #[must_use]
+    pub fn machine_of(&self, node: NodeId) -> Option<usize> {
+        (0..self.machines()).find(|at| self.node_id(*at) == node)
+    }
+
+    /// The node of a machine while it runs, and the time at which the node's own clock began.
+    #[must_use]
+    pub fn node(&self, machine: usize) -> Option<(&Node, u64)> {
+        let machine = self.world.machines.get(machine)?;
+        machine.node().zip(machine.began())
+    }
+
+    /// Where clients reach the brokers.
+    pub fn endpoints(&self) -> impl Iterator<Item = Endpoint> {
+        (self.world.plan.voters..self.machines()).map(|at| Endpoint { host: host(at), port: CLIENTS.port })
+    }
+
+    /// Starts a machine's node, unless it runs.
+    pub fn boot(&mut self, machine: usize) {
+        let Some(stopped) = self.world.machines.get_mut(machine).filter(|it| !it.is_running()) else { return };
+        if let Some(anomaly) = stopped.boot(self.world.now, EPOCH_MS) {
+            self.world.observations.push(Observation::Failed(machine, anomaly.detail));
+        }
+        self.world.follow(machine);
+    }
+
+    /// Has a node hand over and stop. [`Observation::Stopped`] follows.
+    pub fn stop(&mut self, machine: usize) {
+        self.world.resume(machine);
+        self.world.stop(machine);
+        self.world.follow(machine);
+    }
+
+    /// Ends a node's process at once. Its connections close, and its files stay.
+    pub fn kill(&mut self, machine: usize) {
+        if self.node(machine).is_some() {
+            self.world.crash(machine);
+        }
+    }
+
+    /// The same, and the machine gets an empty disk.
+    pub fn wipe(&mut self, machine: usize) {
+        self.kill(machine);
+        if let Some(machine) = self.world.machines.get_mut(machine) {
+            machine.replace_disk();
+        }
+    }
+
+    /// Has a node stand still until [`Self::thaw`].
+    pub fn freeze(&mut self, machine: usize) {
+        self.world.pauses.begin(machine);
+    }
+
+    /// Has a node go on.
+    pub fn thaw(&mut self, machine: usize) {
+        self.world.resume(machine);
+    }
+
+    /// From now on these ways are hindered, and no others. A way leads from the first place to the second.
+    pub fn hinder(&mut self, ways: BTreeMap<(Place, Place), Hindrance>) {
+        self.world.hinder(ways);
+    }
+
+    /// Connects a client, whose number the holder chooses. `None`: no machine has this address.
+    pub fn connect(&mut self, client: usize, to: &Endpoint) -> Option<ConnectionId> {
+        let (at, listener) = self.world.resolve(to)?;
+        let machine = self.world.machines.get(at)?;
+        let id = self.world.connections.open(Caller::Guest(client), at, machine.life(), listener);
+        if !machine.is_running() {
+            self.world.send_soon(id, Packet::Reset);
+        }
+        Some(id)
+    }
+
+    /// Sends a client's request: a frame without its length.
+    pub fn send(&mut self, connection: ConnectionId, frame: Bytes) {
+        let delay = self.world.network.between(20, 3_000);
+        self.world.send(connection, Packet::Request(frame), delay);
+    }
+
+    /// Closes a client's connection.
+    pub fn close(&mut self, connection: ConnectionId) {
+        self.world.send_soon(connection, Packet::Goodbye);
+    }
+
+    /// Has [`Observation::Alarm`] happen at this time.
+    pub fn set_alarm(&mut self, client: usize, at: u64) {
+        self.world.queue.push(at, ScheduledEvent::Alarm { client });
+    }
+}

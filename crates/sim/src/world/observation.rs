@@ -1,0 +1,56 @@
+//! What a [`HeldWorld`](super::HeldWorld) tells whoever holds it.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use ottla_engine::Event;
+use ottla_engine::input::ConnectionId;
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{LogId, PendingBatch};
+use ottla_protocol::messages::RequestBody;
+
+use super::network::Place;
+
+/// Something that happened in one step. Machines are counted from 0.
+#[derive(Debug)]
+pub enum Observation {
+    /// A node reports an event.
+    Event(Box<Event>),
+    /// The disk of a machine took these batches.
+    Appended(usize, LogId, Vec<PendingBatch>),
+    /// A log of a machine was opened, cut or begun anew, and has these offsets now.
+    Opened(usize, LogId, Range<Offset>),
+    /// A heartbeat of a broker or of a consumer has reached a machine.
+    Heartbeat {
+        /// Where it arrived.
+        machine: usize,
+        /// Who sent it.
+        from: Place,
+        /// The id that a consumer gives as a member of its group.
+        member_id: Option<String>,
+    },
+    /// The node of a machine cannot start or go on, for this reason.
+    Failed(usize, String),
+    /// The node of a machine has ended by itself.
+    Stopped(usize),
+    /// An answer has reached a client: a frame without its length.
+    Frame(ConnectionId, Bytes),
+    /// A client hears that its connection is gone.
+    Closed(ConnectionId),
+    /// The alarm of a client rings.
+    Alarm(usize),
+}
+
+impl Observation {
+    /// What a request tells, if it is a sign of life.
+    pub(super) fn of_request(machine: usize, from: Place, body: &RequestBody) -> Option<Self> {
+        let member_id = match body {
+            RequestBody::BrokerHeartbeat(_) => None,
+            RequestBody::Heartbeat(request) => Some(request.member_id.clone()),
+            RequestBody::SyncGroup(request) => Some(request.member_id.clone()),
+            RequestBody::ConsumerGroupHeartbeat(request) => Some(request.member_id.clone()),
+            _ => return None,
+        };
+        Some(Self::Heartbeat { machine, from, member_id })
+    }
+}
