@@ -1,0 +1,58 @@
+import { range } from "../marks/geometry";
+
+/** The offsets from `from` to before `to`. */
+export interface Span {
+  from: number;
+  to: number;
+}
+
+/** Where offsets stand. A long log is folded: cells are drawn around the offsets that matter, and each fold takes the room of one cell. */
+export interface Axis {
+  pitch: number;
+  /** The offsets that have a cell, rising. */
+  offsets: number[];
+  /** The same as unbroken spans. There is at least one, though it may be empty. */
+  spans: Span[];
+  folds: Span[];
+  /** The left edge of an offset's cell. An offset within a fold stands in the fold's middle. */
+  x(offset: number): number;
+}
+
+interface Room {
+  x: number;
+  pitch: number;
+  slots: number;
+}
+
+/** Lays out a log that ends at `end`. Earlier `marks` get their cells first. */
+export function layAxis({ x, pitch, slots }: Room, end: number, marks: number[]): Axis {
+  const offsets = chooseOffsets(slots, end, marks);
+  const spans = offsets.length > 0 ? spansOf(offsets) : [{ from: end, to: end }];
+  const folds = spans.slice(1).map((span, index) => ({ from: spans[index]?.to ?? 0, to: span.from }));
+  const slot = (offset: number) =>
+    offsets.filter((other) => other < offset).length +
+    folds.reduce((sum, { from, to }) => sum + (offset >= to ? 1 : offset > from ? 0.5 : 0), 0);
+  return { pitch, offsets, spans, folds, x: (offset) => x + slot(offset) * pitch };
+}
+
+function chooseOffsets(slots: number, end: number, marks: number[]): number[] {
+  const lowest = Math.max(0, Math.min(end, ...marks) - 2);
+  if (end - lowest <= slots) return range(Math.max(0, end - slots), end);
+  const nearestFirst = range(0, slots).flatMap((distance) => [end, ...marks].flatMap((mark) => [mark + distance, mark - 1 - distance]));
+  let chosen: number[] = [];
+  for (const offset of new Set(nearestFirst)) {
+    const more = [...chosen, offset].sort((a, b) => a - b);
+    if (offset >= lowest && offset < end && more.length + spansOf(more).length - 1 <= slots) chosen = more;
+  }
+  return chosen;
+}
+
+function spansOf(offsets: number[]): Span[] {
+  const spans: Span[] = [];
+  for (const offset of offsets) {
+    const last = spans.at(-1);
+    if (last?.to === offset) last.to++;
+    else spans.push({ from: offset, to: offset + 1 });
+  }
+  return spans;
+}

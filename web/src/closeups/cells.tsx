@@ -1,0 +1,57 @@
+import type { Box } from "../marks/geometry";
+import { textWidth } from "../marks/measure";
+import { Strip, type StripProps } from "../marks/strip";
+import { number } from "../words/format";
+import type { Axis, Span } from "./axis";
+
+/** A row of cells on an axis. `y` is its middle line. */
+export interface Lane {
+  axis: Axis;
+  y: number;
+  height: number;
+}
+
+export const cellBox = ({ axis, y, height }: Lane, offset: number): Box => ({
+  x: axis.x(offset),
+  y: y - height / 2,
+  width: axis.pitch - 2,
+  height,
+});
+
+export const cellMiddle = (axis: Axis, offset: number) => axis.x(offset) + axis.pitch / 2 - 1;
+
+/** The records of a span, with three dots for those that are folded away. */
+export function Cells({ axis, y, height, from, to, ...look }: Lane & Span & Pick<StripProps, "isLeader" | "hw" | "ink">) {
+  const within = (spans: Span[]) =>
+    spans.map((span) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to) })).filter((span) => span.from < span.to);
+  return (
+    <>
+      {within(axis.spans).map((span) => (
+        <Strip x={axis.x(span.from)} y={y} pitch={axis.pitch} height={height} first={span.from} end={span.to} {...look} />
+      ))}
+      {axis.folds
+        .filter((fold) => within([fold]).length > 0)
+        .map((fold) => [-6, 0, 6].map((dx) => <circle class="record" cx={cellMiddle(axis, fold.from) + dx} cy={y} r={1.5} />))}
+    </>
+  );
+}
+
+/** The place of records that are not there. */
+export function Absent({ axis, y, height, from, to }: Lane & Span) {
+  const [left, right] = [axis.x(from) + 3, axis.x(to) - 2];
+  return right > left ? <path class="late" d={`M${left} ${y - height / 2 + 0.5}H${right}m0 ${height - 1}H${left}`} /> : null;
+}
+
+/** The offset of each column. Where the numbers are wider than a cell, their last two digits. */
+export function OffsetNumbers({ axis, y }: { axis: Axis; y: number }) {
+  const isShort = textWidth(number(axis.offsets.at(-1))) > axis.pitch - 4;
+  return (
+    <g class="mid" aria-hidden="true">
+      {axis.offsets.map((offset) => (
+        <text x={cellMiddle(axis, offset)} y={y}>
+          {isShort && offset > 99 ? `’${String(offset).slice(-2)}` : number(offset)}
+        </text>
+      ))}
+    </g>
+  );
+}

@@ -1,0 +1,74 @@
+// A close-up shows one partition or group of many: the picked one, else the one that the story is about, else the first.
+
+import { useContext } from "preact/hooks";
+import type { Group, Id, Partition, State, Topic } from "../contract";
+import { Pick, Picking } from "../marks/drawing";
+import { fit, textWidth } from "../marks/measure";
+import { nameOf, splitId } from "../words/names";
+
+/** What every close-up takes. It needs no player, and sizes itself. */
+export interface CloseUpProps {
+  state: State;
+  t_us: number;
+  /** The subject of the story: an id, or `rec:17`. */
+  ink?: string | null;
+}
+
+export interface Log {
+  topic: Topic;
+  partition: Partition;
+}
+
+export const partOf = ({ topic, partition }: Log) => `${topic.id}/${partition.id}`;
+
+/** The picked thing, then the one in ink. */
+export const useSubjects = (ink?: string | null): Id[] => [useContext(Picking)?.value, ink].flatMap((id) => id ?? []);
+
+/** The partitions that a group reads; without a group, all. */
+export const logsOf = (state: State, group?: Group): Log[] =>
+  state.topics
+    .filter(({ id }) => !group || id === group.topic)
+    .flatMap((topic) => topic.partitions.map((partition) => ({ topic, partition })));
+
+export function focusGroup({ groups }: State, subjects: Id[]): Group | undefined {
+  const isAbout = (id: Id, group: Group) =>
+    [`group:${group.id}`, `coordinator:${group.id}`].includes(id) || id.startsWith(`cons:${group.id}/`);
+  return subjects.flatMap((id) => groups.filter((group) => isAbout(id, group)))[0] ?? groups[0];
+}
+
+export function focusLog(state: State, subjects: Id[], group?: Group): Log | undefined {
+  const logs = logsOf(state, group);
+  const about = (id: Id) => {
+    const [kind, name] = splitId(id);
+    if (kind === "rec") return logs.filter(({ partition }) => findCell(partition, id));
+    if (kind !== "cons") return logs.filter((log) => partOf(log) === name.split("@")[0]);
+    const held = group?.members.find((member) => `${group.id}/${member.id}` === name)?.assigned ?? [];
+    const taken = held.filter((partition) => group?.rebalance?.moved.some((move) => move.partition === partition));
+    return [...taken, ...held].flatMap((partition) => logs[partition] ?? []);
+  };
+  return subjects.flatMap(about)[0] ?? logs[0];
+}
+
+/** The record that `ink` names, if a replica has it among its newest. The leader's comes first. */
+export function findCell({ replicas, leader }: Partition, ink?: string | null) {
+  const leaderLast = replicas.toSorted((a, b) => Number(a.id === leader) - Number(b.id === leader));
+  return leaderLast.flatMap(({ tail }) => tail).findLast(({ rec }) => `rec:${rec}` === ink);
+}
+
+export const CHOICES_HEIGHT = 36;
+
+/** The names of what the close-up could show, at its top. */
+export function Choices({ ids, shown, width }: { ids: Id[]; shown: Id[]; width: number }) {
+  const pitch = Math.min(width / ids.length, Math.max(...ids.map((id) => textWidth(nameOf(id), "strong"))) + 24);
+  return (
+    <>
+      {ids.map((id, index) => (
+        <Pick id={id} label={`Show ${nameOf(id)}`} box={{ x: index * pitch - 8, y: 0, width: pitch, height: 28 }}>
+          <text class={shown.includes(id) ? "label strong" : undefined} x={index * pitch} y={18}>
+            {fit(nameOf(id), pitch - 2, "strong")}
+          </text>
+        </Pick>
+      ))}
+    </>
+  );
+}

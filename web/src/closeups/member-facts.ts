@@ -1,0 +1,59 @@
+// What can be said of a group and its consumers.
+
+import type { Group, Member, Move } from "../contract";
+import { sessionLeft } from "../marks/shapes";
+import { duration, SECOND } from "../words/format";
+import { faultCaption } from "../words/names";
+
+/** For so long after a rebalance, picture and story show what it moved. */
+export const MOVES_SHOWN_US = 6 * SECOND;
+
+export const isRebalancing = ({ rebalance, state }: Group) => rebalance?.ended_us === null && state !== "Empty";
+
+/** The rebalance that formed the group before the run began is no news. */
+export const freshMoves = ({ rebalance }: Group, t_us: number): Move[] =>
+  rebalance?.ended_us && t_us - rebalance.ended_us < MOVES_SHOWN_US ? rebalance.moved : [];
+
+export const silence = ({ heard_us }: Member, t_us: number) => t_us - (heard_us ?? t_us);
+
+export function memberRing(group: Group, member: Member, t_us: number): number {
+  const isOut = member.state === "out" || (member.state === "dead" && member.assigned.length === 0);
+  return isOut ? 0 : sessionLeft(t_us, member.heard_us, group.session_us);
+}
+
+/** The red words at a consumer. */
+export function memberTrouble(member: Member, t_us: number): string | null {
+  if (member.state === "dead" && member.assigned.length > 0) return `silent for ${duration(silence(member, t_us))}`;
+  const words = [faultCaption(member.faults, t_us), member.state === "out" && "out of the group"];
+  return words.filter(Boolean).join(", ") || null;
+}
+
+/** From long to short. A consumer that reads needs no words. */
+export const MEMBER_WORDS: Record<Member["state"], string[]> = {
+  active: [],
+  out: [],
+  dead: ["stopped"],
+  joining: ["joining"],
+  idle: ["idle: no partition left", "idle"],
+  paused: ["paused for the rebalance", "paused"],
+};
+
+const PHASES: Record<string, string> = {
+  Empty: "hears nobody",
+  PreparingRebalance: "waits for all to join again",
+  CompletingRebalance: "waits for the assignment",
+  Reconciling: "hands partitions over",
+};
+
+/** All that a `Listener` needs to be the group's coordinator, but its place. */
+export function coordinatorOf(group: Group, ink?: string | null) {
+  const missed = group.members.find(({ state, assigned }) => state === "dead" && assigned.length > 0);
+  const doing = PHASES[group.state] ?? (missed && `waits ${duration(group.session_us)} for ${missed.id}`);
+  const [id, isGone] = [`coordinator:${group.id}`, group.coordinator === null];
+  const words = isGone
+    ? ["has no broker"]
+    : doing
+      ? [doing]
+      : [`on Broker ${group.coordinator}, generation ${group.gen}`, `generation ${group.gen}`];
+  return { id, name: "Coordinator", words, isGone, isInk: ink === id };
+}

@@ -1,0 +1,236 @@
+import type { Group, Member, Move } from "../contract";
+import { Drawing, Pick, Sized } from "../marks/drawing";
+import { clamp, type Point } from "../marks/geometry";
+import { fit, textWidth } from "../marks/measure";
+import { Plate, Ring } from "../marks/shapes";
+import { count, number } from "../words/format";
+import { partitionNames } from "../words/names";
+import { focusGroup, focusLog, logsOf, partOf, useSubjects, type CloseUpProps, type Log } from "./focus";
+import { Listener } from "./listener";
+import { coordinatorOf, freshMoves, MEMBER_WORDS, memberRing, memberTrouble } from "./member-facts";
+import { Progress, progressHeight, spokenProgress } from "./progress";
+
+interface MembersProps extends CloseUpProps {
+  hide?: ("deciders" | "progress")[];
+}
+
+/** Rows get lower to keep all groups within this height, as far as their words allow. */
+const WANTED_HEIGHT = 380;
+/** A lag bar is at full length for the worst lag, and never for less than this. */
+const FULL_LAG = 20;
+
+/** Every group: a row for each consumer, a column for each partition. One partition is shown close up below. */
+export function Members(props: MembersProps) {
+  return <Sized>{(width) => <Picture {...props} width={width} />}</Sized>;
+}
+
+function Picture(props: MembersProps & { width: number }) {
+  const { state, ink, hide, width } = props;
+  const subjects = useSubjects(ink);
+  const group = focusGroup(state, subjects);
+  const log = hide?.includes("progress") ? undefined : focusLog(state, subjects, group);
+  const offsets = log && group?.offsets[log.partition.id];
+  const boards = lay(props);
+  const y = boards.at(-1)?.bottom ?? 0;
+  const x = state.groups.length > 1 ? 64 : 42;
+  return (
+    <Drawing width={width} height={y + (offsets ? progressHeight() + 4 : 0)} label="Consumer groups and their partitions">
+      {boards.map((board) => (
+        <GroupBoard key={`${board.group.id}/${board.group.topic}`} {...board} />
+      ))}
+      {group && offsets && (
+        <g role="img" aria-label={`${group.id} on ${spokenProgress(log.partition, offsets)}`}>
+          <text class="label strong" y={y + 53}>
+            P{offsets.id}
+          </text>
+          {state.groups.length > 1 && <text y={y + 69}>{fit(group.id, x - 10)}</text>}
+          <Progress
+            x={x}
+            y={y + 4}
+            right={width}
+            partition={log.partition}
+            offsets={offsets}
+            isInk={isAbout(ink, group, offsets.id, offsets.owner)}
+          />
+        </g>
+      )}
+    </Drawing>
+  );
+}
+
+const isAbout = (ink: CloseUpProps["ink"], group: Group, partition: number, owner: string | null) =>
+  [`group:${group.id}`, `cons:${group.id}/${owner}`, `part:${group.topic}/${partition}`].includes(ink ?? "");
+
+type Board = ReturnType<typeof lay>[number];
+
+function lay({ state, t_us, ink, hide, width }: MembersProps & { width: number }) {
+  const [isSmall, hasCoordinator] = [width < 560, !hide?.includes("deciders")];
+  const [head, foot] = [isSmall ? 44 : 32, hasCoordinator ? 40 : 12];
+  const rows = state.groups.reduce((sum, { members }) => sum + members.length, 0);
+  const pitch = isSmall ? 56 : clamp(Math.floor((WANTED_HEIGHT - state.groups.length * (head + foot)) / Math.max(1, rows)), 28, 56);
+  const height = pitch - (pitch > 44 ? 8 : 4);
+  const worst = Math.max(FULL_LAG, ...state.groups.flatMap(({ offsets }) => offsets.map(({ lag }) => lag)));
+  const left = isSmall ? 76 : clamp(Math.floor(width / 4), 220, 260);
+  let bottom = 0;
+  return state.groups.map((group) => {
+    const [top, logs] = [bottom, logsOf(state, group)];
+    const column = Math.floor((width - left - 4) / Math.max(1, logs.length));
+    bottom += head + group.members.length * pitch + foot;
+    return {
+      ...{ group, logs, t_us, ink, width, isSmall, hasCoordinator, top, bottom, height, left, column, worst },
+      ringX: isSmall ? 18 : 26,
+      chip: { width: Math.min(40, column - 2), height: Math.min(isSmall ? 22 : 26, height - 4) },
+      moves: freshMoves(group, t_us).filter(({ partition, to }) => isAbout(ink, group, partition, to)),
+      columnX: (partition: number) => left + partition * column,
+      rowY: (index: number) => top + head + index * pitch + height / 2,
+    };
+  });
+}
+
+function GroupBoard(board: Board) {
+  const { group, logs, ink, width, height, bottom, ringX, rowY } = board;
+  return (
+    <>
+      <GroupName {...board} />
+      {logs.map((log) => (
+        <ColumnName {...board} log={log} />
+      ))}
+      {group.members.map(({ state }, index) => (
+        <Plate x={0} y={rowY(index) - height / 2} width={width} height={height} isGone={state === "dead"} />
+      ))}
+      {group.members.map((member, index) => (
+        <MemberRow key={member.id} {...board} member={member} y={rowY(index)} />
+      ))}
+      {!board.isSmall && board.moves.map((move) => <Handover {...board} move={move} />)}
+      {board.hasCoordinator && (
+        <Listener
+          {...coordinatorOf(group, ink)}
+          rings={group.members.map((_, index) => rowY(index))}
+          x={ringX}
+          y={bottom - 24}
+          width={width}
+        />
+      )}
+    </>
+  );
+}
+
+function GroupName(board: Board) {
+  const { group, logs, left } = board;
+  const [got, all] = [number(group.delivered - group.duplicates), number(logs.reduce((sum, { partition }) => sum + partition.hw, 0))];
+  const words = [`got ${got} of ${all} records`, `${got} of ${all}`];
+  return <Heading {...board} id={`group:${group.id}`} font="name" names={[group.id]} words={words} x={0} room={left} />;
+}
+
+function ColumnName({ log, ...board }: Board & { log: Log }) {
+  const { id, leo } = log.partition;
+  const offsets = board.group.offsets[id];
+  const words = offsets?.owner === null ? [`no reader, ${number(offsets.lag)} behind`, "no reader"] : [count(leo, "record"), number(leo)];
+  return (
+    <Heading
+      {...board}
+      id={`part:${partOf(log)}`}
+      font="strong"
+      names={[`P${id}`, `${id}`]}
+      words={words}
+      x={board.columnX(id)}
+      room={board.column}
+    />
+  );
+}
+
+type HeadingProps = Board & { id: string; font: "name" | "strong"; names: string[]; words: string[]; x: number; room: number };
+
+function Heading({ id, font, names, words, x, room, top, isSmall, ink }: HeadingProps) {
+  const name = fit(names, room - 4, font);
+  const indent = isSmall ? 0 : textWidth(name, font) + 6;
+  return (
+    <Pick id={id} label={`${names[0]}, ${words[0]}`} box={{ x: x - 6, y: top, width: room, height: isSmall ? 42 : 28 }}>
+      <text class={`label ${font}${ink === id ? " now" : ""}`} x={x} y={top + 19}>
+        {name}
+      </text>
+      <text x={x + indent} y={top + (isSmall ? 35 : 19)}>
+        {fit([...words, ""], room - indent - 8)}
+      </text>
+    </Pick>
+  );
+}
+
+function MemberRow({ member, y, ...board }: Board & { member: Member; y: number }) {
+  const { group, t_us, ink, width, height, left, ringX, isSmall, moves } = board;
+  const id = `cons:${group.id}/${member.id}`;
+  const taken = moves.filter(({ to, from }) => to === member.id && from !== null).map(({ partition }) => partition);
+  const trouble = memberTrouble(member, t_us);
+  const words = trouble ? [trouble] : taken.length > 0 ? [`takes over ${partitionNames(taken)}`, "takes over"] : MEMBER_WORDS[member.state];
+  const name = fit(member.id, isSmall ? left - ringX - 20 : 90, "name");
+  const isStacked = isSmall && words.length > 0 && member.assigned.length > 0;
+  const wordsX = isSmall ? left : ringX + 26 + textWidth(name, "name");
+  const spoken = [`${member.id} of ${group.id}`, words[0], member.assigned.length > 0 && `holds ${partitionNames(member.assigned)}`];
+  return (
+    <Pick id={id} label={spoken.filter(Boolean).join(", ")} box={{ x: 0, y: y - height / 2, width, height }}>
+      <Ring x={ringX} y={y} left={memberRing(group, member, t_us)} />
+      <text class="name" x={ringX + 16} y={y + 5}>
+        {name}
+      </text>
+      <text class={trouble ? "bad" : ink === id || taken.length > 0 ? "now" : undefined} x={wordsX} y={y + (isStacked ? 18 : 5)}>
+        {fit(words, (isSmall ? width : left) - wordsX - 6)}
+      </text>
+      {member.assigned.map((partition) => (
+        <Held {...board} member={member} partition={partition} y={isStacked ? y - 8 : y} />
+      ))}
+    </Pick>
+  );
+}
+
+/** A partition in a consumer's hands, and its lag. */
+function Held({
+  group,
+  ink,
+  moves,
+  member,
+  partition,
+  y,
+  chip,
+  column,
+  columnX,
+  worst,
+}: Board & { member: Member; partition: number; y: number }) {
+  const [x, lag] = [columnX(partition), group.offsets[partition]?.lag ?? 0];
+  const isInk = moves.length > 0 ? moves.some((move) => move.partition === partition) : isAbout(ink, group, partition, member.id);
+  const longest = clamp(column - 140, 0, 100);
+  const bar = longest > 0 && lag > 0 ? Math.max(2, (longest * lag) / worst) : 0;
+  const indent = chip.width + (bar > 0 ? bar + 20 : 6);
+  return (
+    <>
+      <Chip look={member.state === "dead" ? "held-gone" : isInk ? "held told-fill" : "held"} x={x} y={y} chip={chip} />
+      <text class="held-name" x={x + chip.width / 2} y={y + 4.5}>
+        {fit([`P${partition}`, `${partition}`], chip.width - 1, "strong")}
+      </text>
+      {bar > 0 && <rect class={isInk ? "lag told-fill" : "lag"} x={x + chip.width + 12} y={y - 4} width={bar} height={8} rx={1} />}
+      {lag > 0 && (
+        <text class={isInk ? "now" : undefined} x={x + indent} y={y + 4}>
+          {fit([`${number(lag)} behind`, `lag ${number(lag)}`, number(lag), ""], column - indent - 2)}
+        </text>
+      )}
+    </>
+  );
+}
+
+function Chip({ look, x, y, chip }: Point & { look: string; chip: Board["chip"] }) {
+  return (
+    <rect class={look} x={x + 0.5} y={y - chip.height / 2 + 0.5} width={Math.max(0, chip.width - 1)} height={chip.height - 1} rx={5} />
+  );
+}
+
+/** The empty place where a partition was, and its way to the new owner. */
+function Handover({ group: { members }, move, chip, columnX, rowY }: Board & { move: Move }) {
+  const [from, to] = [members.findIndex(({ id }) => id === move.from), members.findIndex(({ id }) => id === move.to)];
+  if (from < 0 || to < 0 || from === to) return null;
+  const [x, clear] = [columnX(move.partition), Math.sign(to - from) * (chip.height / 2 + 4)];
+  return (
+    <>
+      <Chip look={members[from]?.state === "dead" ? "held-gone" : "late"} x={x} y={rowY(from)} chip={chip} />
+      <path class="told-next" d={`M${x + chip.width / 2} ${rowY(from) + clear}V${rowY(to) - clear}`} />
+    </>
+  );
+}

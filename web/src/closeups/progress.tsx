@@ -1,0 +1,129 @@
+// How far a group has come in one partition: three offsets, three shapes, and the lag between them.
+
+import type { GroupOffset, Partition } from "../contract";
+import { clamp, type Point } from "../marks/geometry";
+import { fit, textWidth } from "../marks/measure";
+import { cellPath } from "../marks/strip";
+import { number } from "../words/format";
+import { layAxis } from "./axis";
+import { Absent, cellBox, cellMiddle, Cells, OffsetNumbers, type Lane } from "./cells";
+import "./closeups.css";
+
+interface ProgressProps extends Point {
+  /** The right edge. */
+  right: number;
+  partition: Partition;
+  offsets: GroupOffset;
+  /** Whether the records between committed and position are in ink. */
+  isInk: boolean;
+  /** Larger cells, each with its offset and with what became of its record. */
+  isTall?: boolean;
+  /** The offsets that the group got more than once. */
+  again?: (offset: number) => boolean;
+}
+
+export const progressHeight = (isTall = false) => (isTall ? 136 : 106);
+
+export const spokenProgress = (partition: Partition, { committed, position, lag }: GroupOffset) =>
+  `P${partition.id}, log end ${partition.leo}, position ${position ?? "none"}, committed ${committed ?? "none"}, lag ${lag}`;
+
+export function Progress(props: ProgressProps) {
+  const { x, y, right, partition, offsets, isInk, isTall } = props;
+  const { start, hw, leo } = partition;
+  // Without a commit, lag counts from where the group began. Without a reader, the last one's position still tells what was read.
+  const [base, reached] = [offsets.committed ?? leo - offsets.lag, offsets.position ?? offsets.delivered_to];
+  const [room, least] = [right - x - 56, right < 560 ? (isTall ? 36 : 24) : isTall ? 54 : 46];
+  const slots = Math.max(4, Math.floor(room / least));
+  const axis = layAxis({ x, slots, pitch: Math.floor(room / slots) }, leo, [base, reached, ...(isTall && start > 0 ? [start] : [])]);
+  const lane = { axis, y: y + (isTall ? 69 : 45), height: isTall ? 34 : 28 };
+  const [under, endX] = [lane.y + lane.height / 2, axis.x(leo) - 1];
+  const filled = clamp(Math.max(base, reached), start, leo);
+  const pointer = (offset: number | null, fallback: number) => ({ offset, x: axis.x(offset ?? fallback) - 1, from: 0, to: right });
+  return (
+    <>
+      <LagBracket from={axis.x(base) - 1} to={endX} y={y + 19} lag={offsets.lag} />
+      {isTall && <OffsetNumbers axis={axis} y={y + 44} />}
+      <Absent {...lane} from={0} to={start} />
+      <Cells {...lane} from={start} to={filled} isLeader ink={isInk ? axis.offsets.filter((offset) => offset >= base) : []} />
+      <Cells {...lane} from={filled} to={hw} isLeader={false} />
+      <Cells {...lane} from={Math.max(filled, hw)} to={leo} isLeader hw={hw} />
+      {axis.offsets.map((offset) => (
+        <Fate {...props} lane={lane} offset={offset} base={base} reached={reached} />
+      ))}
+      <path class="mark" d={`M${endX} ${under - lane.height - 3}V${under + 3}`} />
+      <text class="label strong" x={endX + 10} y={lane.y - 3} data-testid="leo">
+        {number(leo)}
+      </text>
+      <text x={endX + 10} y={lane.y + 13}>
+        log end
+      </text>
+      <Pointer kind="committed" name="committed" {...pointer(offsets.committed, base)} y={under + 8} />
+      <Pointer kind="position" name="position" {...pointer(offsets.position, reached)} y={under + 28} />
+    </>
+  );
+}
+
+function LagBracket({ from, to, y, lag }: { from: number; to: number; y: number; lag: number }) {
+  return (
+    <>
+      <path class="bracket" d={`M${from} ${y + 6}v-6H${to}v6`} />
+      <text class="label mid" x={Math.max((from + to) / 2, textWidth(`lag ${number(lag)}`, "label") / 2)} y={y - 7}>
+        lag <tspan data-testid="lag">{number(lag)}</tspan>
+      </text>
+    </>
+  );
+}
+
+/** What became of a record that is not committed: read, done, read again, or seen by an earlier reader and due again. */
+function Fate({
+  partition,
+  offsets,
+  isInk,
+  isTall,
+  again,
+  lane,
+  offset,
+  base,
+  reached,
+}: ProgressProps & { lane: Lane; offset: number; base: number; reached: number }) {
+  const word = (words: string[], look: string) =>
+    isTall && (
+      <text class={`mid ${look}`} x={cellMiddle(lane.axis, offset)} y={lane.y + 4}>
+        {fit([...words, ""], lane.axis.pitch - 4)}
+      </text>
+    );
+  if (offset < partition.start) return <>{word(["deleted", "gone"], "")}</>;
+  if (!isInk || offset < base || offset >= offsets.delivered_to) return null;
+  if (offset < reached)
+    return <>{word([again?.(offset) ? "again" : offset <= (offsets.last_processed ?? -1) ? "done" : "read"], "on-ink")}</>;
+  return (
+    <>
+      <path class="told-open" d={`${cellPath(cellBox(lane, offset))}z`} />
+      {word(["seen"], "now")}
+    </>
+  );
+}
+
+interface PointerProps extends Point {
+  kind: "committed" | "position";
+  name: string;
+  /** Without one there is no triangle. */
+  offset: number | null;
+  /** The edges that the words keep within. */
+  from: number;
+  to: number;
+  isInk?: boolean;
+}
+
+/** A triangle that points up at an offset, with its name and number on the side that has more room. */
+export function Pointer({ kind, name, offset, x, y, from, to, isInk }: PointerProps) {
+  const isLeft = x - from > to - x;
+  return (
+    <>
+      {offset !== null && <path class={kind} d={`M${x} ${y}l6 9h-12z`} />}
+      <text class={isLeft ? "end" : undefined} x={x + (isLeft ? -12 : 12)} y={y + 9}>
+        <tspan class={`label strong${isInk ? " now" : ""}`}>{name}</tspan> <tspan data-testid={kind}>{number(offset)}</tspan>
+      </text>
+    </>
+  );
+}

@@ -1,0 +1,176 @@
+import type { Event, Group, GroupOffset, Member } from "../contract";
+import { Drawing, Pick, Sized } from "../marks/drawing";
+import { Flights } from "../marks/flights";
+import { curve, type Point } from "../marks/geometry";
+import { fit, textWidth } from "../marks/measure";
+import { Plate, Ring } from "../marks/shapes";
+import { number } from "../words/format";
+import { ofKind, type View } from "../world/view";
+import { Choices, CHOICES_HEIGHT, focusGroup, focusLog, logsOf, partOf, useSubjects, type CloseUpProps, type Log } from "./focus";
+import { Listener } from "./listener";
+import { coordinatorOf, MEMBER_WORDS, memberRing, memberTrouble } from "./member-facts";
+import { Progress, progressHeight, spokenProgress } from "./progress";
+
+interface ReadingProps extends CloseUpProps {
+  /** Earlier polls and commits. With them, repeated records are named and replaced commits are shown. */
+  past?: Event[];
+  /** With it, commits fly. */
+  passed?: Pick<View, "events" | "isJump">;
+  /** Leaves out the consumer and its coordinator. */
+  isLogOnly?: boolean;
+}
+
+type Laid = ReadingProps & Log & { group: Group; offsets: GroupOffset; width: number };
+
+const RING_X = 26;
+const TEXT_X = RING_X + 16;
+const PLATE_HEIGHT = 64;
+
+/** One group in one partition: the log, the consumer that reads it, and the commits that outlive the consumer. */
+export function Reading(props: ReadingProps) {
+  const subjects = useSubjects(props.ink);
+  const group = focusGroup(props.state, subjects);
+  const log = focusLog(props.state, subjects, group);
+  if (!log) return null;
+  return <Sized>{(width) => <Picture {...props} {...log} group={group} width={width} />}</Sized>;
+}
+
+function Picture(props: ReadingProps & Log & { group: Group | undefined; width: number }) {
+  const { state, topic, partition, group, past = [], width, isLogOnly } = props;
+  const [part, { id, start, leo }] = [partOf(props), partition];
+  const unread = {
+    id,
+    owner: null,
+    from: null,
+    committed: null,
+    position: null,
+    last_processed: null,
+    delivered_to: start,
+    lag: leo - start,
+  };
+  const offsets = group?.offsets[id] ?? unread;
+  const choices = [state.groups.map((one) => `group:${one.id}`), logsOf(state, group).map((log) => `part:${partOf(log)}`)]
+    .filter((ids) => ids.length > 1)
+    .flat();
+  const top = choices.length > 0 ? CHOICES_HEIGHT : 0;
+  const bottom = top + 40 + progressHeight(true);
+  const own = ofKind(past, "consumer.polled", "commit.stored").filter(({ d }) => d.part === part && d.group === group?.id);
+  const again = (offset: number) => ofKind(own, "consumer.polled").some(({ d }) => d.offset <= offset && offset < d.offset + d.again);
+  const title = fit(`P${id} of ${topic.id}`, width / 2, "name");
+  const remark = start > 0 ? `log start ${number(start)}` : leo === 0 ? "no records yet" : "only grows at its end";
+  return (
+    <Drawing width={width} height={bottom + (isLogOnly ? 0 : 236)} label={`How far ${group?.id ?? "a group"} has read P${id}`}>
+      <Choices ids={choices} shown={[`part:${part}`, `group:${group?.id}`]} width={width} />
+      <Pick
+        id={`part:${part}`}
+        label={spokenProgress(partition, offsets)}
+        box={{ x: -10, y: top, width: width + 20, height: bottom - top }}
+      >
+        <text y={top + 22}>
+          <tspan class="name">{title}</tspan>
+          <tspan dx={8}>{remark}</tspan>
+        </text>
+        <Progress
+          x={width < 560 ? 7 : TEXT_X}
+          y={top + 40}
+          right={width}
+          partition={partition}
+          offsets={offsets}
+          again={again}
+          isInk
+          isTall
+        />
+      </Pick>
+      {group && !isLogOnly && <Keepers {...props} past={own} group={group} offsets={offsets} y={bottom + 20} />}
+    </Drawing>
+  );
+}
+
+/** Who knows which offset: the consumer its position, the coordinator the commit. */
+function Keepers({ y, ...laid }: Laid & { y: number }) {
+  const { group, offsets, ink, passed, width } = laid;
+  const member = group.members.find(({ id }) => id === offsets.owner) ?? group.members[0];
+  const [ringY, listenerY] = [y + PLATE_HEIGHT / 2, y + PLATE_HEIGHT + 40];
+  const path = `${curve({ x: RING_X, y: ringY }, { x: RING_X, y: listenerY + 46 })}H${TEXT_X + 20}`;
+  return (
+    <>
+      {member && <Consumer {...laid} member={member} y={y} />}
+      <Listener {...coordinatorOf(group, ink)} rings={member ? [ringY] : []} x={RING_X} y={listenerY} width={width} />
+      <Commits {...laid} x={TEXT_X} y={listenerY + 30} />
+      {passed && (
+        <Flights view={passed} route={(event) => (event.kind === "commit.stored" && event.d.group === group.id ? { path } : null)} />
+      )}
+    </>
+  );
+}
+
+function Consumer({ group, offsets, member, t_us, width, y }: Laid & { member: Member; y: number }) {
+  const box = { x: 0, y, width, height: PLATE_HEIGHT };
+  const trouble = memberTrouble(member, t_us);
+  const words = trouble
+    ? [trouble]
+    : member.state === "active"
+      ? ["keeps its position in memory only", "knows the position"]
+      : MEMBER_WORDS[member.state];
+  const name = `${member.id} of ${group.id}`;
+  return (
+    <>
+      <Plate {...box} isGone={member.state === "dead"} />
+      <Pick
+        id={`cons:${group.id}/${member.id}`}
+        label={`${name}, ${words[0]}, last processed ${offsets.last_processed ?? "none"}`}
+        box={box}
+      >
+        <Ring x={RING_X} y={y + 32} left={memberRing(group, member, t_us)} />
+        <text class="name" x={TEXT_X} y={y + 29}>
+          {fit(name, width - 150, "name")}
+        </text>
+        <text class={trouble ? "bad" : undefined} x={TEXT_X} y={y + 47}>
+          {fit(words, width - 156)}
+        </text>
+        <text class="label strong end" x={width - 20} y={y + 29}>
+          {number(offsets.last_processed)}
+        </text>
+        <text class="end" x={width - 20} y={y + 47}>
+          last processed
+        </text>
+      </Pick>
+    </>
+  );
+}
+
+/** The group's records in `__consumer_offsets`. All have one key, so each replaces the one before. */
+function Commits({ group, offsets, past = [], width, x, y }: Laid & Point) {
+  const { id, committed } = offsets;
+  const [room, pitch] = [width - x, 46];
+  const wordings = [
+    `group: ${group.id}, topic: ${group.topic}, partition: ${id}, offset: ${committed}`,
+    `${group.id}, ${group.topic}, ${id}: ${committed}`,
+  ];
+  const record = committed === null ? "no commit yet" : fit(wordings, room - 24, "label");
+  const length = textWidth(record, "label") + 24;
+  const older = ofKind(past, "commit.stored").slice(-1 - Math.min(5, Math.floor((room - length) / pitch)), -1);
+  const newestX = x + older.length * pitch;
+  return (
+    <>
+      {older.map(({ d }, index) => (
+        <>
+          <rect class="late" x={x + index * pitch + 0.5} y={y + 0.5} width={pitch - 4} height={32} rx={3} />
+          <text class="mid replaced" x={x + index * pitch + 21} y={y + 21}>
+            {number(d.offset)}
+          </text>
+        </>
+      ))}
+      <rect class={committed === null ? "late" : "held"} x={newestX + 0.5} y={y + 0.5} width={length} height={32} rx={3} />
+      <text class={committed === null ? "mid" : "label mid"} x={newestX + length / 2} y={y + 21}>
+        {record}
+      </text>
+      <text x={x} y={y + 54}>
+        P{group.offsets_partition} of <tspan class="code">__consumer_offsets</tspan>
+      </text>
+      <text x={x} y={y + 72}>
+        {fit(["a compacted topic: only the newest commit has to stay", "compacted: the newest commit stays"], room)}
+      </text>
+    </>
+  );
+}

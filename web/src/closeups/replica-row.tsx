@@ -1,0 +1,157 @@
+import type { Broker, Cell, Replica } from "../contract";
+import { Pick } from "../marks/drawing";
+import type { Box } from "../marks/geometry";
+import { fit, textWidth } from "../marks/measure";
+import { Ring, sessionLeft } from "../marks/shapes";
+import { cellPath, LostCell, Strip } from "../marks/strip";
+import { count, duration, number } from "../words/format";
+import { faultCaption } from "../words/names";
+import type { Axis } from "./axis";
+import { Absent, cellBox, Cells } from "./cells";
+import { partOf, type Log } from "./focus";
+import { awaited, behindFor, isLost, missing, roleWords, stranded } from "./replica-facts";
+
+/** One copy of a partition, and its place. */
+export interface Row extends Log {
+  replica: Replica;
+  broker: Broker | undefined;
+  box: Box;
+  /** The middle line. */
+  y: number;
+}
+
+/** What the rows of a picture have in common. */
+export interface Columns {
+  axis: Axis;
+  ringX: number;
+  /** The log end stands under the name, and remarks under the strip. */
+  isSmall: boolean;
+}
+
+type RowProps = Row & Columns & { t_us: number; isInk: boolean; told: Cell | undefined };
+
+export const LEADER_HEIGHT = 34;
+export const FOLLOWER_HEIGHT = 26;
+
+export function ReplicaRow(row: RowProps) {
+  const { partition, replica, broker, box, y, axis, ringX, isSmall, t_us, isInk } = row;
+  const [fault, role, remark] = [faultCaption(broker?.faults ?? [], t_us), roleWords(partition, replica), remarkOn(row)];
+  const [x, top] = [ringX + (isSmall ? 13 : 16), y - (isSmall ? 12 : 3)];
+  const shortFault = faultCaption(broker?.faults ?? []) ?? "";
+  const caption = fault ? [broker?.is_running ? `${fault}, ${role.at(-1)}` : fault, shortFault] : role;
+  const spoken = [`P${partition.id} on Broker ${replica.id}`, fault, role[0], `log end ${number(replica.leo)}`, remark?.words[0]];
+  const leo = <tspan data-testid={`leo-${replica.id}`}>{number(replica.leo)}</tspan>;
+  return (
+    <Pick id={`rep:${partOf(row)}@${replica.id}`} label={spoken.filter(Boolean).join(", ")} box={box}>
+      <Ring x={ringX} y={y} left={!broker || broker.is_fenced ? 0 : sessionLeft(t_us, broker.heard_us, broker.session_us)} />
+      <text class="name" x={x} y={top}>
+        Broker {replica.id}
+      </text>
+      <text class={fault ? "bad" : isInk ? "now" : undefined} x={x} y={top + 18}>
+        {fit(caption, axis.x(0) - x - 6)}
+      </text>
+      <Copy {...row} />
+      {partition.leader === replica.id && <EpochTick {...row} />}
+      {remark && <RemarkText {...row} {...remark} />}
+      {isSmall ? (
+        <text x={x} y={top + 34}>
+          log end {leo}
+        </text>
+      ) : (
+        <g class="end">
+          <text class="label strong" x={box.width - 20} y={top}>
+            {leo}
+          </text>
+          <text x={box.width - 20} y={top + 18}>
+            log end
+          </text>
+        </g>
+      )}
+    </Pick>
+  );
+}
+
+function Copy({ partition, replica, broker, axis, y, told }: RowProps) {
+  const isLeader = partition.leader === replica.id && Boolean(broker?.is_running);
+  const lane = { axis, y, height: isLeader ? LEADER_HEIGHT : FOLLOWER_HEIGHT };
+  const alone = stranded(partition, replica, broker);
+  const leo = replica.leo ?? partition.hw;
+  const ink = replica.tail.filter(({ rec }) => rec === told?.rec).map(({ offset }) => offset);
+  return (
+    <>
+      {axis.x(leo) === axis.x(0) && <Strip x={axis.x(0) - 4} y={y} pitch={0} height={lane.height} first={0} end={0} isLeader={isLeader} />}
+      <Absent {...lane} from={0} to={replica.start} />
+      <Cells {...lane} from={replica.start} to={alone[0]?.offset ?? leo} isLeader={isLeader} hw={partition.hw} ink={ink} />
+      {alone.length === 0 && !partition.isr.includes(replica.id) && <Absent {...lane} from={leo} to={partition.leo} />}
+      {alone
+        .filter(({ offset }) => axis.offsets.includes(offset))
+        .map((cell) =>
+          isLost(partition, cell) ? (
+            <LostCell {...cellBox(lane, cell.offset)} />
+          ) : (
+            <path class="orphan" d={cellPath(cellBox(lane, cell.offset), true)} />
+          ),
+        )}
+    </>
+  );
+}
+
+/** Where the newest epoch in the log began. */
+function EpochTick({ partition, replica: { tail }, axis, y, box, told }: RowProps) {
+  const first = tail.findLast((cell, index) => cell.epoch > (tail[index - 1]?.epoch ?? Infinity));
+  if (!first || !axis.offsets.includes(first.offset) || box.height < 76) return null;
+  const [x, words] = [axis.x(first.offset) - 1, `epoch ${first.epoch}`];
+  const end = x + 10 + textWidth(words);
+  const hasRoom = !told && end < (partition.hw > first.offset ? axis.x(partition.hw) : box.width);
+  return (
+    <>
+      <path class="mark" d={`M${x} ${y - LEADER_HEIGHT / 2}v-11h5`} />
+      {hasRoom && (
+        <text x={x + 8} y={y - 24}>
+          {words}
+        </text>
+      )}
+    </>
+  );
+}
+
+interface Remark {
+  /** From long to short. */
+  words: string[];
+  isBad?: boolean;
+  /** How much of `replica.lag.time.max.ms` is left. */
+  left?: number;
+}
+
+function remarkOn({ topic, partition, replica, broker, t_us }: RowProps): Remark | null {
+  const alone = stranded(partition, replica, broker);
+  if (alone.some((cell) => isLost(partition, cell))) return { words: ["written, then lost", "lost"], isBad: true };
+  if (alone.length > 0) return { words: ["never copied"], isBad: true };
+  if (partition.leader === replica.id) {
+    if (partition.leo <= partition.hw) return null;
+    const [wait, [first, second]] = [count(partition.leo - partition.hw, "waits", "wait"), awaited(partition)];
+    return { words: first ? [`${wait} for ${second ? "copies" : `Broker ${first.id}`}`, wait] : [wait] };
+  }
+  if (!partition.isr.includes(replica.id)) {
+    const lacks = missing(partition, replica);
+    return { words: lacks > 0 ? [`left ISR, ${number(lacks)} missing`, "left ISR"] : ["left ISR"] };
+  }
+  const behind_us = behindFor(partition, replica, t_us);
+  if (behind_us === null) return null;
+  return { words: [`behind for ${duration(behind_us)}`, duration(behind_us)], left: 1 - behind_us / topic.lag_max_us };
+}
+
+/** A remark keeps clear of the high watermark's line: it stands behind the strips, or under its own on the side with more room. */
+function RemarkText({ partition, replica, axis, box, y, isSmall, words, isBad, left }: RowProps & Remark) {
+  const [start, hw, end] = [axis.x(0), axis.x(partition.hw), axis.x(Math.max(partition.leo, replica.leo ?? 0))];
+  const [from, to] = !isSmall ? [end + 12, box.width - 68] : hw - start > box.width - hw ? [start, hw - 4] : [hw + 6, box.width - 4];
+  const [x, middle] = [from + (left === undefined ? 0 : 18), isSmall ? y + 28 : y];
+  return (
+    <>
+      {left !== undefined && <Ring x={from + 6} y={middle} left={left} />}
+      <text class={isBad ? "bad" : undefined} x={x} y={middle + 4}>
+        {fit(words, to - x)}
+      </text>
+    </>
+  );
+}

@@ -1,0 +1,251 @@
+import type { Cell, Event, Producer, State } from "../contract";
+import { Drawing, Pick, Sized } from "../marks/drawing";
+import { Flights, type Flight } from "../marks/flights";
+import { clamp } from "../marks/geometry";
+import { fit, textWidth } from "../marks/measure";
+import { Decision, Plate } from "../marks/shapes";
+import { cellPath, LostCell } from "../marks/strip";
+import { isMotionReduced } from "../shell/preferences";
+import { count, duration, number, SECOND } from "../words/format";
+import { faultCaption } from "../words/names";
+import type { View } from "../world/view";
+import { layAxis } from "./axis";
+import { cellBox, cellMiddle, OffsetNumbers } from "./cells";
+import { Choices, CHOICES_HEIGHT, findCell, focusLog, logsOf, partOf, useSubjects, type CloseUpProps, type Log } from "./focus";
+import { Listener } from "./listener";
+import { Pointer } from "./progress";
+import { brokerOf, isLost } from "./replica-facts";
+import { FOLLOWER_HEIGHT, LEADER_HEIGHT, ReplicaRow, type Row } from "./replica-row";
+import "./closeups.css";
+
+interface ReplicasProps extends CloseUpProps {
+  /** With it, copies fly and the high watermark glides. */
+  passed?: Pick<View, "events" | "isJump">;
+  hide?: ("producers" | "groups" | "deciders")[];
+}
+
+/** The copies of one partition: a row for each broker, a column for each offset. */
+export function Replicas(props: ReplicasProps) {
+  const log = focusLog(props.state, useSubjects(props.ink));
+  return log ? <Sized>{(width) => <Picture {...lay(props, log, width)} />}</Sized> : null;
+}
+
+type Laid = ReturnType<typeof lay>;
+
+function lay(props: ReplicasProps, log: Log, width: number) {
+  const [{ state, ink, hide = [] }, { topic, partition }] = [props, log];
+  const [isSmall, isLarge] = [width < 760, width >= 900];
+  const choices = logsOf(state).map((other) => `part:${partOf(other)}`);
+  const producer = hide.includes("producers") ? undefined : state.producers.find((one) => one.topic === topic.id);
+  const group = hide.includes("groups") ? undefined : state.groups.find((one) => one.topic === topic.id);
+  const head = choices.length > 1 ? CHOICES_HEIGHT : 0;
+  const top = head + (isSmall && producer ? 84 : 58);
+  const [height, gap] = partition.replicas.length > 3 && !isSmall ? [56, 20] : isLarge ? [88, 26] : [78, 20];
+  const right = width - (width < 560 ? 12 : 64);
+  const rows = partition.replicas
+    .toSorted((a, b) => a.id - b.id)
+    .map((replica, index): Row => {
+      const box = { x: 0, y: top + index * (height + gap), width: right, height };
+      return { ...log, replica, broker: brokerOf(state, replica.id), box, y: box.y + height / 2 };
+    });
+  const x = isSmall ? 134 : 192;
+  const room = right - x - (isSmall ? 12 : 212);
+  const slots = clamp(Math.floor(room / 27), 4, 10);
+  const told = findCell(partition, ink);
+  const lost = partition.replicas.flatMap(({ tail }) => tail).filter((cell) => isLost(partition, cell));
+  const end = Math.max(partition.leo, ...partition.replicas.map(({ leo }) => leo ?? 0));
+  const marks = [partition.hw, told?.offset, lost[0]?.offset, lost.at(-1)?.offset].flatMap((offset) => offset ?? []);
+  const columns = { axis: layAxis({ x, slots, pitch: Math.floor(room / slots) }, end, marks), ringX: isSmall ? 18 : 30, isSmall };
+  const bottom = top + rows.length * (height + gap) - gap;
+  const foot = bottom + (group ? 52 : 34);
+  return { ...props, ...log, ...columns, columns, hide, width, choices, producer, group, told, rows, head, top, right, bottom, foot };
+}
+
+function Picture(laid: Laid) {
+  const { state, t_us, ink, passed, hide, partition, columns, axis, ringX, width, choices, producer, told, rows, top, foot } = laid;
+  const part = partOf(laid);
+  const isInk = ({ replica: { id } }: Row) => ink === `broker:${id}` || ink === `rep:${part}@${id}`;
+  const leader = rows.find(({ replica }) => replica.id === partition.leader);
+  const isElected = leader && isInk(leader) && partition.epoch > 0 && leader.broker?.faults.length === 0;
+  const lossY = laid.isSmall ? foot + 30 : foot;
+  return (
+    <Drawing width={width} height={(partition.lost.length > 0 ? lossY : foot) + 16} label={`The copies of P${partition.id}`}>
+      {choices.length > 1 && <Choices ids={choices} shown={[`part:${part}`]} width={width} />}
+      {producer && <Writer {...laid} producer={producer} />}
+      <OffsetNumbers axis={axis} y={top - 12} />
+      {rows.map(({ box, broker }) => (
+        <Plate {...box} isGone={!broker?.is_running} />
+      ))}
+      {rows.map((row) => (
+        <ReplicaRow key={row.replica.id} {...row} {...columns} t_us={t_us} told={told} isInk={isInk(row)} />
+      ))}
+      <InSync {...laid} />
+      <HighWatermark {...laid} />
+      <Reader {...laid} />
+      {!hide.includes("deciders") && (
+        <>
+          <Listener
+            id="ctrl:active"
+            name="Controller"
+            words={controllerWords(state, t_us)}
+            rings={rows.map(({ y }) => y)}
+            x={ringX}
+            y={foot}
+            width={width}
+            isGone={state.controller.active === null}
+            isInk={Boolean(ink?.startsWith("ctrl:"))}
+          />
+          {isElected && <Decision from={{ x: ringX, y: foot }} to={{ x: ringX, y: leader.y }} />}
+        </>
+      )}
+      {partition.lost.length > 0 && <Loss {...laid} y={lossY} />}
+      {told && leader?.broker?.is_running && <Told {...laid} told={told} leader={leader} />}
+      {passed && <Flights view={passed} route={(event) => route(laid, event)} />}
+    </Drawing>
+  );
+}
+
+function Writer({ producer, t_us, ink, head, isSmall, width }: Laid & { producer: Producer }) {
+  const waiting_us = t_us - (producer.batches[0]?.opened_us ?? t_us);
+  const trouble = faultCaption(producer.faults) ?? producer.error;
+  const words = trouble ?? (waiting_us > SECOND / 2 ? `waiting for ${duration(waiting_us)}` : `writes with acks=${producer.config.acks}`);
+  const name = fit(producer.id, 150, "name");
+  const x = isSmall ? textWidth(name, "name") + 8 : 0;
+  const box = { x: -8, y: head, width: isSmall ? width : 184, height: isSmall ? 26 : 46 };
+  return (
+    <Pick id={`prod:${producer.id}`} label={`Producer ${producer.id}, ${words}`} box={box}>
+      <text class={ink === `prod:${producer.id}` ? "name now" : "name"} y={head + 18}>
+        {name}
+      </text>
+      <text class={trouble ? "bad" : undefined} x={x} y={head + (isSmall ? 18 : 36)}>
+        {fit(words, box.width - x)}
+      </text>
+    </Pick>
+  );
+}
+
+function Reader({ group, partition, axis, bottom, right, ink, width }: Laid) {
+  const position = group?.offsets[partition.id]?.position;
+  if (!group || position == null) return null;
+  const name = `${fit(group.id, 72, "strong")}’s position`;
+  return (
+    <Pick
+      id={`group:${group.id}`}
+      label={`Group ${group.id}, position ${position}`}
+      box={{ x: 48, y: bottom + 10, width: right - 48, height: 26 }}
+    >
+      <Pointer
+        kind="position"
+        name={name}
+        offset={position}
+        x={axis.x(position) - 1}
+        y={bottom + 18}
+        from={40}
+        to={width}
+        isInk={ink === `group:${group.id}`}
+      />
+    </Pick>
+  );
+}
+
+function HighWatermark(laid: Laid) {
+  const { partition, axis, top, bottom, width, passed, ink } = laid;
+  const [x, isInk] = [axis.x(partition.hw) - 1, ink === `part:${partOf(laid)}`];
+  const half = textWidth(`high watermark ${number(partition.hw)}`, "strong") / 2;
+  return (
+    <g class={passed && !passed.isJump && !isMotionReduced.value ? "glides" : undefined} style={{ transform: `translateX(${x}px)` }}>
+      <path class={isInk ? "told" : "mark"} d={`M0 ${top - 32}V${bottom + 12}`} />
+      <text class="mid" x={clamp(x, axis.x(0) + half - 20, width - half) - x} y={top - 40}>
+        <tspan class={`label strong${isInk ? " now" : ""}`}>high watermark</tspan> <tspan data-testid="hw">{number(partition.hw)}</tspan>
+      </text>
+    </g>
+  );
+}
+
+/** A bracket around the rows of the ISR. It is broken where a row between them is out. */
+function InSync({ topic, partition, rows, right, width, top, bottom }: Laid) {
+  const isIn = (row?: Row) => row !== undefined && partition.isr.includes(row.replica.id);
+  const pieces = rows.map((row, index) => {
+    const opening = isIn(rows[index - 1]) ? "" : `M${right + 6} ${row.box.y + 10}h5`;
+    return !isIn(row) ? "" : isIn(rows[index + 1]) ? opening : `${opening}V${row.box.y + row.box.height - 10}h-5`;
+  });
+  const middle = ((rows.find(isIn)?.y ?? top) + (rows.findLast(isIn)?.y ?? bottom)) / 2;
+  const [x, y] = width - right > 50 ? [right + 19, middle - 3] : [0, top - 28];
+  return (
+    <>
+      <path class="bracket" d={pieces.join("")} />
+      <text class={partition.leader === null ? "label bad" : "label"} x={x} y={y}>
+        {partition.leader === null ? "offline" : "in sync"}
+      </text>
+      <text class={partition.isr.length < topic.min_isr ? "bad" : undefined} x={x} y={y + 17}>
+        {partition.isr.length} of {rows.length}
+      </text>
+    </>
+  );
+}
+
+/** A loss stays in the picture after the last replica has dropped the records. */
+function Loss({ state, isSmall, right, y }: Laid & { y: number }) {
+  const words = `${count(state.ledger.lost_acked, "record")} lost for good`;
+  const x = isSmall ? 34 : right - textWidth(words, "label");
+  return (
+    <>
+      <LostCell x={x - 25} y={y - 9} width={18} height={18} />
+      <text class="label bad" x={x} y={y + 5}>
+        {words}
+      </text>
+    </>
+  );
+}
+
+/** The way of the told record from row to row: solid to a copy, dotted to an open cell. */
+function Told({ partition, rows, axis, width, isSmall, told, leader }: Laid & { told: Cell; leader: Row }) {
+  if (!axis.offsets.includes(told.offset)) return null;
+  const x = cellMiddle(axis, told.offset);
+  const isRight = told.offset >= partition.hw;
+  const name = fit([told.key ?? "", ""], isRight ? width - x - 12 : x - 48, "strong");
+  const ways = rows.map((row, index) => {
+    const hasIt = row.replica.tail.some(({ rec }) => rec === told.rec);
+    const down = Math.sign(row.y - leader.y);
+    const before = rows[index - down] ?? leader;
+    if (row === leader || !(hasIt || partition.isr.includes(row.replica.id))) return null;
+    // Remarks stand under the strips of the small drawing, and no line may cross them.
+    const clear = (one: Row, side: number) =>
+      one.y + (side * (isSmall && side > 0 ? one.box.height : one === leader ? LEADER_HEIGHT : FOLLOWER_HEIGHT)) / 2;
+    return (
+      <>
+        <path class={hasIt ? "told" : "told-next"} d={`M${x} ${clear(before, down)}V${clear(row, -down)}`} />
+        {!hasIt && <path class="told-open" d={`${cellPath(cellBox({ axis, y: row.y, height: FOLLOWER_HEIGHT }, told.offset), true)}z`} />}
+      </>
+    );
+  });
+  const [above = leader, below] = leader === rows.at(-1) ? rows.slice(-2) : rows.slice(rows.indexOf(leader));
+  return (
+    <>
+      {ways}
+      {below && (
+        <text class={`label strong now${isRight ? "" : " end"}`} x={x + (isRight ? 10 : -10)} y={(above.y + below.y) / 2 + 4}>
+          {name}
+        </text>
+      )}
+    </>
+  );
+}
+
+function controllerWords({ controller, brokers }: State, t_us: number): string[] {
+  if (controller.active === null) return ["none is active"];
+  const silent = brokers.filter((one) => one.is_fenced || !one.is_running || t_us - (one.heard_us ?? t_us) > one.session_us / 3);
+  const missed = silent.find(({ is_fenced }) => !is_fenced);
+  if (missed) return [`missed Broker ${missed.id} for ${duration(t_us - (missed.heard_us ?? t_us))}`];
+  if (silent.length > 0) return [`gave ${silent.length > 1 ? `${silent.length} brokers` : `Broker ${silent[0]?.id}`} up`];
+  return [brokers.length > 1 ? `hears all ${brokers.length} brokers` : "hears the broker"];
+}
+
+function route(laid: Laid, event: Event): Flight | null {
+  if (event.kind !== "log.copied" || event.d.part !== partOf(laid)) return null;
+  const [from, to] = [event.d.from, event.d.broker].map((id) => laid.rows.find(({ replica }) => replica.id === id));
+  if (!from || !to) return null;
+  const told = laid.told && event.recs.includes(laid.told.rec) ? laid.told : null;
+  const path = `M${cellMiddle(laid.axis, told?.offset ?? event.d.leo - 1)} ${from.y}V${to.y}`;
+  return { path, look: told ? "told" : "record", count: event.recs.length };
+}

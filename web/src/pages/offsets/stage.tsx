@@ -1,0 +1,6 @@
+import { Reading } from "../../closeups/reading";
+import type { StageProps } from "../../frame/scene";
+
+export default function Stage({ view, ink }: StageProps) {
+  return <Reading state={view.state} t_us={view.t_us} ink={ink} past={view.recalled} passed={view} />;
+}
