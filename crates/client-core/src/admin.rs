@@ -1,0 +1,132 @@
+//! A client for single requests of any kind.
+
+use alloc::collections::VecDeque;
+use core::mem;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::{RequestBody, ResponseBody};
+
+use crate::config::{ClientConfig, ConfigError};
+use crate::driver::{Client, Effect, Input, Now};
+use crate::metadata::Broker;
+use crate::network::{Call, Network, Peer, has_response};
+
+/// The most requests that wait for a connection.
+const WAITING_MAX: usize = 1024;
+
+/// Who is to get a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Target {
+    /// The least loaded broker.
+    Any,
+    /// This broker.
+    Broker(NodeId),
+}
+
+/// How a request has ended.
+#[derive(Debug, Clone, PartialEq)]
+pub struct AdminEvent {
+    /// The token that was given with the request.
+    pub token: u64,
+    /// The response, whose own error codes are not looked at. Without one:
+    ///
+    /// | error | meaning |
+    /// |---|---|
+    /// | `BROKER_NOT_AVAILABLE` | not sent: no connection within `request.timeout.ms`, or too many requests wait for one |
+    /// | `UNSUPPORTED_VERSION` | not sent: there is no common version, or the request does not fit the highest one |
+    /// | `INVALID_REQUIRED_ACKS` | not sent: a Produce with `acks=0` has no response |
+    /// | `NETWORK_EXCEPTION`, `REQUEST_TIMED_OUT` | sent, and perhaps carried out |
+    pub result: Result<ResponseBody, ErrorCode>,
+}
+
+#[derive(Debug, Clone)]
+struct Waiting {
+    token: u64,
+    target: Target,
+    body: RequestBody,
+    since_us: u64,
+}
+
+/// Sends requests at the highest common version. It sends each at most once: only the caller knows what is safe to repeat.
+#[derive(Debug, Clone)]
+pub struct Admin {
+    network: Network<u64>,
+    waiting: VecDeque<Waiting>,
+    events: VecDeque<AdminEvent>,
+}
+
+impl Admin {
+    /// A client whose random choices all follow from `seed`.
+    ///
+    /// # Errors
+    /// When a setting is out of range, or there is no bootstrap server.
+    pub fn new(config: ClientConfig, seed: u64) -> Result<Self, ConfigError> {
+        Ok(Self { network: Network::new(config, seed)?, waiting: VecDeque::new(), events: VecDeque::new() })
+    }
+
+    /// Sends a request. Exactly one event with this token follows.
+    pub fn send(&mut self, now: Now, token: u64, target: Target, body: RequestBody) {
+        if !has_response(&body) {
+            self.refuse(token, ErrorCode::InvalidRequiredAcks);
+        } else if self.waiting.len() >= WAITING_MAX {
+            self.refuse(token, ErrorCode::BrokerNotAvailable);
+        } else {
+            self.waiting.push_back(Waiting { token, target, body, since_us: now.mono_us });
+        }
+        self.step(now, Input::Tick);
+    }
+
+    /// The next request that has ended.
+    pub fn poll_event(&mut self) -> Option<AdminEvent> {
+        self.events.pop_front()
+    }
+
+    /// The brokers of the last metadata, in the order of their ids.
+    pub fn brokers(&self) -> impl Iterator<Item = &Broker> {
+        self.network.metadata.brokers.values()
+    }
+
+    /// Asks for the brokers without waiting for `metadata.max.age.ms`.
+    pub fn refresh_brokers(&mut self, now: Now) {
+        self.network.metadata.request_update();
+        self.step(now, Input::Tick);
+    }
+
+    fn dispatch(&mut self, request: Waiting) {
+        if self.network.clock.has_elapsed(request.since_us, self.network.config.request_timeout_ms) {
+            return self.refuse(request.token, ErrorCode::BrokerNotAvailable);
+        }
+        let peer = match request.target {
+            Target::Any => self.network.any_broker(),
+            Target::Broker(node) => self.network.connect(node).then_some(Peer::Broker(node)),
+        };
+        let Some(peer) = peer else { return self.waiting.push_back(request) };
+        self.network.send(Call::new(peer, request.body.api_key()), request.token, |_| request.body);
+    }
+
+    fn refuse(&mut self, token: u64, error: ErrorCode) {
+        self.events.push_back(AdminEvent { token, result: Err(error) });
+    }
+}
+
+impl Client for Admin {
+    fn step(&mut self, now: Now, input: Input) {
+        self.network.begin_step(now, input);
+        for request in mem::take(&mut self.waiting) {
+            self.dispatch(request);
+        }
+        while let Some((token, result)) = self.network.poll_completion() {
+            self.events.push_back(AdminEvent { token, result });
+        }
+        self.network.end_step();
+    }
+
+    fn poll_effect(&mut self) -> Option<Effect> {
+        self.network.poll_effect()
+    }
+
+    fn next_deadline(&self) -> Option<u64> {
+        self.network.next_deadline()
+    }
+}

@@ -1,0 +1,141 @@
+//! How the leader of a classic group shares out the partitions.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+
+use crate::topic::TopicPartition;
+
+/// How partitions are shared out. Members count in the order of their instance ids, then of their member ids. Racks play no part.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Assignor {
+    /// Each topic is cut into consecutive ranges. The first members get one partition more.
+    Range,
+    /// The partitions of all topics are dealt out in turn.
+    RoundRobin,
+    /// Members get back what they had, as far as the balance allows (KIP-54).
+    Sticky,
+    /// As `Sticky`, and members go on reading what they keep. A partition that moves takes a second rebalance (KIP-429).
+    CooperativeSticky,
+}
+
+/// What a member tells the group's leader.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Subscription {
+    pub(super) topics: BTreeSet<Arc<str>>,
+    /// What it has. A member with the `Sticky` assignor tells what it had.
+    pub(super) owned: Assignment,
+    /// The generation in which it got them.
+    pub(super) generation: Option<i32>,
+}
+
+pub(super) type Assignment = BTreeSet<TopicPartition>;
+pub(super) type PartitionCounts = BTreeMap<Arc<str>, u32>;
+
+impl Assignor {
+    /// One assignment for each member, in their order.
+    pub(super) fn assign(self, members: &[Subscription], counts: &PartitionCounts) -> Vec<Assignment> {
+        let mut plan = Plan { members, assignments: vec![Assignment::new(); members.len()] };
+        let all = counts.iter().flat_map(|(topic, count)| partitions(topic, *count));
+        match self {
+            Self::Range => counts.iter().for_each(|(topic, count)| plan.range(topic, *count)),
+            Self::RoundRobin => plan.round_robin(all),
+            Self::Sticky => plan.sticky(all),
+            Self::CooperativeSticky => {
+                plan.sticky(all);
+                plan.withhold_moving();
+            }
+        }
+        plan.assignments
+    }
+}
+
+/// Members are named by their index.
+struct Plan<'a> {
+    members: &'a [Subscription],
+    assignments: Vec<Assignment>,
+}
+
+impl Plan<'_> {
+    fn range(&mut self, topic: &Arc<str>, count: u32) {
+        let subscribers: Vec<_> = self.subscribers(topic).collect();
+        let mut rest = partitions(topic, count);
+        for (served, member) in subscribers.iter().enumerate() {
+            let share = rest.len().div_ceil(subscribers.len() - served);
+            self.assignments[*member].extend(rest.by_ref().take(share));
+        }
+    }
+
+    fn round_robin(&mut self, all: impl Iterator<Item = TopicPartition>) {
+        let mut turn = 0;
+        for partition in all {
+            let Some(member) = self.subscribers(&partition.topic).min_by_key(|member| *member < turn) else { continue };
+            self.assignments[member].insert(partition);
+            turn = member + 1;
+        }
+    }
+
+    fn sticky(&mut self, all: impl Iterator<Item = TopicPartition>) {
+        let mut free = Vec::new();
+        for partition in all {
+            match self.owners(&partition)[..] {
+                [owner] if self.members[owner].topics.contains(&partition.topic) => {
+                    self.assignments[owner].insert(partition);
+                }
+                _ => free.push(partition),
+            }
+        }
+        for partition in free {
+            let Some(member) = self.least_loaded(&partition.topic) else { continue };
+            self.assignments[member].insert(partition);
+        }
+        // Each move lowers the sum of the squares of the loads, so this ends.
+        while let Some((partition, from, to)) = self.next_move() {
+            self.assignments[from].remove(&partition);
+            self.assignments[to].insert(partition);
+        }
+    }
+
+    /// A partition of the most loaded member that can go to one with at least two fewer.
+    fn next_move(&self) -> Option<(TopicPartition, usize, usize)> {
+        let load = |member: usize| self.assignments[member].len();
+        let mut givers: Vec<_> = (0..self.members.len()).rev().collect();
+        givers.sort_by_key(|member| Reverse(load(*member)));
+        givers.into_iter().find_map(|from| {
+            self.assignments[from].iter().rev().find_map(|partition| {
+                let to = self.least_loaded(&partition.topic).filter(|to| load(*to) + 1 < load(from))?;
+                Some((partition.clone(), from, to))
+            })
+        })
+    }
+
+    /// Nobody gets a partition that another member still reads. That one gives it up and joins again.
+    fn withhold_moving(&mut self) {
+        let mut assignments = core::mem::take(&mut self.assignments);
+        for (member, assignment) in assignments.iter_mut().enumerate() {
+            assignment.retain(|partition| self.owners(partition).iter().all(|owner| *owner == member));
+        }
+        self.assignments = assignments;
+    }
+
+    /// The members with the latest claim to a partition (KIP-341).
+    fn owners(&self, partition: &TopicPartition) -> Vec<usize> {
+        let claims = self.members.iter().enumerate().filter(|(_, it)| it.owned.contains(partition));
+        let latest = claims.clone().filter_map(|(_, it)| it.generation).max();
+        claims.filter(|(_, it)| it.generation == latest).map(|(member, _)| member).collect()
+    }
+
+    fn least_loaded(&self, topic: &str) -> Option<usize> {
+        self.subscribers(topic).min_by_key(|member| self.assignments[*member].len())
+    }
+
+    fn subscribers(&self, topic: &str) -> impl Iterator<Item = usize> {
+        (0..self.members.len()).filter(move |member| self.members[*member].topics.contains(topic))
+    }
+}
+
+fn partitions(topic: &Arc<str>, count: u32) -> impl ExactSizeIterator<Item = TopicPartition> {
+    (0..count).map(|index| TopicPartition::new(Arc::clone(topic), index.cast_signed()))
+}

@@ -1,0 +1,198 @@
+//! The classic protocol: JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::mem;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
+use ottla_protocol::messages::join_group_response::JoinGroupResponseMember;
+use ottla_protocol::messages::leave_group_request::MemberIdentity;
+use ottla_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
+use ottla_protocol::messages::{
+    ApiKey, HeartbeatRequest, HeartbeatResponse, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest,
+    SyncGroupRequest, SyncGroupResponse,
+};
+
+use super::assignor::Subscription;
+use super::event::ConsumerEvent;
+use super::member::Phase;
+use super::{Consumer, Request, embedded};
+use crate::clock::later;
+use crate::config::Value;
+use crate::error::check;
+use crate::network::{Call, Peer};
+
+const PROTOCOL_TYPE: &str = "consumer";
+/// The coordinator may hold a join for the whole rebalance timeout. The response gets this much longer.
+const JOIN_GRACE_MS: u32 = 5_000;
+/// From here on LeaveGroup names a list of members (KIP-345).
+const FIRST_BATCHED_LEAVE_VERSION: i16 = 3;
+
+impl Consumer {
+    pub(super) fn send_classic_request(&mut self, coordinator: Peer) -> Result<(), ErrorCode> {
+        self.assign()?;
+        match &mut self.member.phase {
+            // The response to a commit of the old generation must not be taken for news of the new one.
+            Phase::Joining if self.member.commits.front().is_some_and(|commit| commit.is_in_flight) => {}
+            Phase::Joining => self.send_join(coordinator)?,
+            Phase::Syncing(assignments) => {
+                let assignments = mem::take(assignments);
+                self.send_sync(coordinator, assignments);
+            }
+            Phase::Stable => self.send_heartbeat(coordinator),
+            Phase::Out | Phase::Assigning { .. } => {}
+        }
+        Ok(())
+    }
+
+    /// The leader begins a rebalance when a topic of the group has come, gone or grown.
+    pub(super) fn watch_partition_counts(&mut self) {
+        let has_changed = |(topic, count): (&Arc<str>, &u32)| self.network.metadata.partition_count(topic) != *count;
+        self.member.needs_join |= self.member.is_stable() && self.member.partition_counts.iter().any(has_changed);
+    }
+
+    pub(super) fn handle_join_response(&mut self, response: JoinGroupResponse) -> Result<(), ErrorCode> {
+        let result = check(response.error_code);
+        // The first join only gets the member its id (KIP-394).
+        if result == Err(ErrorCode::MemberIdRequired) && self.member.id.is_empty() && !response.member_id.is_empty() {
+            self.member.id = response.member_id;
+            return Ok(());
+        }
+        result?;
+        self.member.id = response.member_id;
+        self.member.partition_counts.clear();
+        self.enter_generation(response.generation_id);
+        self.member.phase = if response.leader == self.member.id {
+            let (member_ids, subscriptions) = self.read_members(response.members);
+            Phase::Assigning { member_ids, subscriptions, is_skipped: response.skip_assignment }
+        } else {
+            Phase::Syncing(Vec::new())
+        };
+        Ok(())
+    }
+
+    pub(super) fn handle_sync_response(&mut self, response: SyncGroupResponse) -> Result<(), ErrorCode> {
+        check(response.error_code)?;
+        let assignment =
+            embedded::decode_assignment(response.assignment).map_err(|_| ErrorCode::InconsistentGroupProtocol)?;
+        let subscribed = assignment.iter().filter(|it| self.subscription.contains(&it.topic));
+        self.member.target = Some(subscribed.map(|partition| (partition.clone(), None)).collect());
+        self.member.last_assignment = (assignment, self.member.generation);
+        self.member.phase = Phase::Stable;
+        self.member.next_request_us = self.network.clock.after(self.config.heartbeat_interval_ms);
+        Ok(())
+    }
+
+    pub(super) fn handle_heartbeat_response(&mut self, response: &HeartbeatResponse) -> Result<(), ErrorCode> {
+        match check(response.error_code) {
+            // Heartbeats go on, and keep the member alive until the application polls.
+            Err(ErrorCode::RebalanceInProgress) => self.member.needs_join = true,
+            other => other?,
+        }
+        self.events.push_back(ConsumerEvent::HeartbeatAnswered);
+        Ok(())
+    }
+
+    pub(super) fn send_leave_group(&mut self, coordinator: Peer, member_id: String, reason: &str) {
+        let request = LeaveGroupRequest { group_id: self.config.group_id.clone(), ..Default::default() };
+        self.network.send(Call::new(coordinator, ApiKey::LeaveGroup), Request::Leave, |version| {
+            if version < FIRST_BATCHED_LEAVE_VERSION {
+                return LeaveGroupRequest { member_id, ..request };
+            }
+            let member = MemberIdentity { member_id, reason: Some(reason.into()), ..Default::default() };
+            LeaveGroupRequest { members: vec![member], ..request }
+        });
+    }
+
+    fn send_join(&mut self, coordinator: Peer) -> Result<(), ErrorCode> {
+        let config = &self.config;
+        let (last, generation) = &self.member.last_assignment;
+        let owned = if config.is_eager() { last.clone() } else { self.partitions.keys().cloned().collect() };
+        let subscription = Subscription { topics: self.subscription.clone(), owned, generation: *generation };
+        let metadata = embedded::encode_subscription(&subscription, config.assignor, config.client_rack.clone())
+            .map_err(|_| ErrorCode::InvalidTopicException)?;
+        let request = JoinGroupRequest {
+            group_id: config.group_id.clone(),
+            session_timeout_ms: config.session_timeout_ms.cast_signed(),
+            rebalance_timeout_ms: config.max_poll_interval_ms.cast_signed(),
+            member_id: self.member.id.clone(),
+            group_instance_id: config.group_instance_id.clone(),
+            protocol_type: PROTOCOL_TYPE.into(),
+            protocols: vec![JoinGroupRequestProtocol { name: config.assignor.show(), metadata, ..Default::default() }],
+            ..Default::default()
+        };
+        let timeout_ms =
+            config.max_poll_interval_ms.saturating_add(JOIN_GRACE_MS).max(config.client.request_timeout_ms);
+        self.send_membership_request(coordinator, timeout_ms, request);
+        Ok(())
+    }
+
+    fn read_members(&mut self, mut members: Vec<JoinGroupResponseMember>) -> (Vec<String>, Vec<Subscription>) {
+        // A static member's instance id outlasts its member ids, so it keeps its place.
+        members.sort_by_cached_key(|it| {
+            (it.group_instance_id.is_none(), it.group_instance_id.clone(), it.member_id.clone())
+        });
+        let read = members.into_iter().map(|member| {
+            // A member that cannot be understood gets nothing. It must not stop the others.
+            let subscription = embedded::decode_subscription(member.metadata, self.config.assignor)
+                .inspect_err(|_| self.report_group_error(ErrorCode::InconsistentGroupProtocol))
+                .unwrap_or_default();
+            subscription.topics.iter().for_each(|topic| self.network.metadata.track(topic));
+            (member.member_id, subscription)
+        });
+        read.unzip()
+    }
+
+    /// The leader shares out the partitions, as soon as a broker has answered about all topics.
+    fn assign(&mut self) -> Result<(), ErrorCode> {
+        let Phase::Assigning { member_ids, subscriptions, is_skipped } = &self.member.phase else { return Ok(()) };
+        let metadata = &self.network.metadata;
+        let topics = subscriptions.iter().flat_map(|it| &it.topics);
+        let counts =
+            topics.map(|topic| metadata.status(topic).map(|_| (Arc::clone(topic), metadata.partition_count(topic))));
+        let Some(counts) = counts.collect() else { return Ok(()) };
+        let assignments = if *is_skipped { Vec::new() } else { self.config.assignor.assign(subscriptions, &counts) };
+        let encoded = member_ids.iter().zip(&assignments).map(|(member_id, assignment)| {
+            let assignment = embedded::encode_assignment(assignment).map_err(|_| ErrorCode::InvalidTopicException)?;
+            Ok(SyncGroupRequestAssignment { member_id: member_id.clone(), assignment, ..Default::default() })
+        });
+        self.member.phase = Phase::Syncing(encoded.collect::<Result<_, ErrorCode>>()?);
+        self.member.partition_counts = counts;
+        // An earlier leader may have known of more partitions. Then another rebalance follows.
+        self.network.metadata.request_update();
+        Ok(())
+    }
+
+    fn send_sync(&mut self, coordinator: Peer, assignments: Vec<SyncGroupRequestAssignment>) {
+        let HeartbeatRequest { group_id, generation_id, member_id, group_instance_id, .. } = self.heartbeat();
+        let request = SyncGroupRequest {
+            group_id,
+            generation_id,
+            member_id,
+            group_instance_id,
+            protocol_type: Some(PROTOCOL_TYPE.into()),
+            protocol_name: Some(self.config.assignor.show()),
+            assignments,
+            ..Default::default()
+        };
+        self.send_membership_request(coordinator, self.config.client.request_timeout_ms, request);
+    }
+
+    fn send_heartbeat(&mut self, coordinator: Peer) {
+        self.member.next_request_us = later(self.network.clock.now_us(), self.config.heartbeat_interval_ms);
+        self.send_membership_request(coordinator, self.heartbeat_timeout_ms(), self.heartbeat());
+    }
+
+    fn heartbeat(&self) -> HeartbeatRequest {
+        HeartbeatRequest {
+            group_id: self.config.group_id.clone(),
+            generation_id: self.member.generation.unwrap_or(-1),
+            member_id: self.member.id.clone(),
+            group_instance_id: self.config.group_instance_id.clone(),
+            ..Default::default()
+        }
+    }
+}

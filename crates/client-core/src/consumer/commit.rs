@@ -1,0 +1,176 @@
+//! Commits positions. Commits go one at a time and in order, so that a retry never overwrites a later one.
+
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use ottla_protocol::messages::{ApiKey, OffsetCommitRequest, ResponseBody};
+
+use super::event::{CommitId, ConsumerEvent};
+use super::member::{Commit, Phase};
+use super::partition::Partition;
+use super::queries::epoch_to_wire;
+use super::record::Position;
+use super::{Consumer, Request};
+use crate::clock::later;
+use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::network::{Call, Peer, Response};
+use crate::topic::by_topic;
+
+/// The most commits that wait for the coordinator.
+const COMMITS_MAX: usize = 1024;
+
+impl Consumer {
+    pub(super) fn request_commit(&mut self) -> CommitId {
+        self.commit_count += 1;
+        let id = CommitId(self.commit_count);
+        let offsets = self.partitions.iter_mut().filter_map(|(name, partition)| {
+            let position = uncommitted(partition)?;
+            partition.committed = None;
+            Some((name.clone(), partition.topic_id, position))
+        });
+        let offsets: Vec<_> = offsets.collect();
+        let told = offsets.iter().map(|(name, _, position)| (name.clone(), position.offset)).collect();
+        self.events.push_back(ConsumerEvent::CommitRequested { commit: id, offsets: told });
+        if offsets.is_empty() {
+            self.report_commit(id, Ok(()));
+        } else if self.member.is_lost {
+            self.report_commit(id, Err(ErrorCode::UnknownMemberId));
+        } else if self.member.commits.len() >= COMMITS_MAX {
+            self.report_commit(id, Err(ErrorCode::CoordinatorNotAvailable));
+        } else {
+            let since_us = self.network.clock.now_us();
+            self.member.commits.push_back(Commit {
+                id,
+                offsets,
+                since_us,
+                is_in_flight: false,
+                failures: 0,
+                retry_us: 0,
+            });
+        }
+        id
+    }
+
+    pub(super) fn auto_commit(&mut self) {
+        if self.wants_auto_commit() {
+            self.request_commit();
+        }
+    }
+
+    /// Only for an application that is inside `poll`: it has processed all that it was given.
+    pub(super) fn auto_commit_if_due(&mut self) {
+        let clock = &self.network.clock;
+        let interval_us = later(0, self.config.auto_commit_interval_ms.max(1));
+        // Intervals with nothing to commit pass without a tick, and keep their rhythm.
+        let next_us = match clock.now_us().checked_sub(self.auto_commit_us) {
+            Some(late_us) => clock.now_us().saturating_add(interval_us - late_us % interval_us),
+            None => self.auto_commit_us,
+        };
+        if self.member.commits.is_empty() && self.wants_auto_commit() && self.network.clock.is_due(self.auto_commit_us)
+        {
+            self.request_commit();
+        }
+        self.auto_commit_us = next_us;
+    }
+
+    pub(super) fn expire_commits(&mut self) {
+        while let Some(oldest) = self.member.commits.front()
+            && !oldest.is_in_flight
+            && self.network.clock.has_elapsed(oldest.since_us, self.config.default_api_timeout_ms)
+        {
+            self.end_commit(Err(ErrorCode::RequestTimedOut));
+        }
+    }
+
+    /// A commit during a rebalance waits for the new generation.
+    pub(super) fn send_commit(&mut self, coordinator: Peer) {
+        let (Phase::Stable, Some(generation)) = (&self.member.phase, self.member.generation) else { return };
+        let Some(commit) = self.member.commits.front_mut() else { return };
+        if commit.is_in_flight || !self.network.clock.is_due(commit.retry_us) {
+            return;
+        }
+        commit.is_in_flight = true;
+        let entries = commit.offsets.iter().map(|(name, topic_id, position)| {
+            let entry = OffsetCommitRequestPartition {
+                partition_index: name.index(),
+                committed_offset: position.offset.get(),
+                committed_leader_epoch: epoch_to_wire(position.epoch),
+                ..Default::default()
+            };
+            (name, *topic_id, entry)
+        });
+        let topic =
+            |name, topic_id, partitions| OffsetCommitRequestTopic { name, topic_id, partitions, ..Default::default() };
+        let lacks_id = commit.offsets.iter().any(|(_, topic_id, _)| topic_id.is_zero());
+        let call = Call::new(coordinator, ApiKey::OffsetCommit).by_name_if(lacks_id);
+        self.network.send(call, Request::Commit(commit.id), |_| OffsetCommitRequest {
+            group_id: self.config.group_id.clone(),
+            generation_id_or_member_epoch: generation,
+            member_id: self.member.id.clone(),
+            group_instance_id: self.config.group_instance_id.clone(),
+            topics: by_topic(entries, topic),
+            ..Default::default()
+        });
+    }
+
+    pub(super) fn handle_commit_response(&mut self, id: CommitId, response: Response) {
+        let Some(commit) = self.member.commits.front_mut().filter(|commit| commit.id == id) else { return };
+        let result = response.and_then(|body| read(&body, commit.offsets.len()));
+        self.coordinator.observe(&mut self.network, result.err());
+        let Err(error) = result else { return self.end_commit(result) };
+        // A topic that is gone would hold up all later commits.
+        let is_gone = matches!(error, ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition);
+        if (error.is_retriable() && !is_gone) || error == ErrorCode::StaleMemberEpoch {
+            commit.is_in_flight = false;
+            commit.failures = commit.failures.saturating_add(1);
+            commit.retry_us = self.network.retry_at(commit.failures);
+        } else {
+            self.end_commit(result);
+        }
+        self.handle_membership_error(error);
+    }
+
+    pub(super) fn fail_commits(&mut self, error: ErrorCode) {
+        while !self.member.commits.is_empty() {
+            self.end_commit(Err(error));
+        }
+    }
+
+    fn wants_auto_commit(&self) -> bool {
+        self.config.enable_auto_commit
+            && !self.member.is_lost
+            && self.partitions.values().any(|it| uncommitted(it).is_some())
+    }
+
+    fn end_commit(&mut self, result: Result<(), ErrorCode>) {
+        let Some(commit) = self.member.commits.pop_front() else { return };
+        // While a later commit waits, it is open what the coordinator will hold.
+        if result.is_ok() && self.member.commits.is_empty() {
+            for (name, topic_id, position) in commit.offsets {
+                if let Some(partition) = self.partitions.get_mut(&name).filter(|it| it.topic_id == topic_id) {
+                    partition.committed = Some(position.offset);
+                }
+            }
+        }
+        self.report_commit(commit.id, result);
+    }
+
+    fn report_commit(&mut self, commit: CommitId, result: Result<(), ErrorCode>) {
+        self.events.push_back(match result {
+            Ok(()) => ConsumerEvent::Committed { commit },
+            Err(error) => ConsumerEvent::CommitFailed { commit, error },
+        });
+    }
+}
+
+fn uncommitted(partition: &Partition) -> Option<Position> {
+    partition.position().filter(|position| Some(position.offset) != partition.committed)
+}
+
+fn read(body: &ResponseBody, partition_count: usize) -> Result<(), ErrorCode> {
+    let ResponseBody::OffsetCommit(response) = body else { return Err(INCOMPLETE_RESPONSE) };
+    let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+    partitions.clone().try_for_each(|it| check(it.error_code))?;
+    if partitions.count() == partition_count { Ok(()) } else { Err(INCOMPLETE_RESPONSE) }
+}

@@ -1,0 +1,115 @@
+//! Finds the group's coordinator, and keeps a connection to it.
+
+use alloc::vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::{ApiKey, FindCoordinatorRequest, ResponseBody};
+
+use crate::config::Address;
+use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::network::{Call, Network, Peer, Response};
+
+/// From here on FindCoordinator asks about several groups at once (KIP-699).
+const FIRST_BATCHED_VERSION: i16 = 4;
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Coordinator {
+    known: Option<(NodeId, Address)>,
+    /// A connection to the known one was opened. When it ends, the coordinator may have moved.
+    was_connected: bool,
+    is_requested: bool,
+    /// When it was last found, or last answered.
+    confirmed_us: u64,
+    failures: u32,
+    retry_us: u64,
+}
+
+impl Coordinator {
+    /// The coordinator, if it can be sent a request. Otherwise it is looked for.
+    pub(super) fn connect<T>(&mut self, network: &mut Network<T>, group: &str, context: T) -> Option<Peer> {
+        if self.was_connected && self.peer().is_some_and(|peer| !network.is_connected(peer)) {
+            self.forget(network);
+        }
+        // A JoinGroup may wait for minutes. Only another broker can tell that its coordinator has died in the meantime.
+        let is_in_doubt = self.peer().is_none_or(|peer| {
+            let is_waiting = network.in_flight(peer).next().is_some();
+            is_waiting && network.clock.has_elapsed(self.confirmed_us, network.config.request_timeout_ms)
+        });
+        if is_in_doubt {
+            self.look_up(network, group, context);
+        }
+        let (node, address) = self.known.as_ref()?;
+        let peer = Peer::Coordinator(*node);
+        let is_ready = network.connect_at(peer, address);
+        self.was_connected = network.is_connected(peer);
+        is_ready.then_some(peer)
+    }
+
+    /// Returns the coordinator if it is news.
+    pub(super) fn handle_response<T>(
+        &mut self,
+        network: &mut Network<T>,
+        response: Response,
+    ) -> Result<Option<NodeId>, ErrorCode> {
+        self.is_requested = false;
+        let found = response.and_then(read).inspect_err(|_| self.back_off(network))?;
+        self.confirmed_us = network.clock.now_us();
+        if self.known.as_ref() == Some(&found) {
+            return Ok(None);
+        }
+        self.forget(network);
+        Ok(Some(self.known.insert(found).0))
+    }
+
+    /// Draws the conclusions from how a request to the coordinator has ended.
+    pub(super) fn observe<T>(&mut self, network: &mut Network<T>, error: Option<ErrorCode>) {
+        match error {
+            None => (self.failures, self.confirmed_us) = (0, network.clock.now_us()),
+            Some(ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable) => self.forget(network),
+            Some(_) => {}
+        }
+    }
+
+    /// Closes the connection, and looks for the coordinator again.
+    pub(super) fn forget<T>(&mut self, network: &mut Network<T>) {
+        if let Some(peer) = self.peer() {
+            network.disconnect(peer);
+            (self.known, self.was_connected) = (None, false);
+            self.back_off(network);
+        }
+    }
+
+    fn peer(&self) -> Option<Peer> {
+        self.known.as_ref().map(|(node, _)| Peer::Coordinator(*node))
+    }
+
+    fn back_off<T>(&mut self, network: &mut Network<T>) {
+        self.failures = self.failures.saturating_add(1);
+        self.retry_us = network.retry_at(self.failures);
+    }
+
+    fn look_up<T>(&mut self, network: &mut Network<T>, group: &str, context: T) {
+        if self.is_requested || !network.clock.is_due(self.retry_us) {
+            return;
+        }
+        let Some(peer) = network.any_broker() else { return };
+        self.is_requested = true;
+        network.send(Call::new(peer, ApiKey::FindCoordinator), context, |version| match version {
+            FIRST_BATCHED_VERSION.. => {
+                FindCoordinatorRequest { coordinator_keys: vec![group.into()], ..Default::default() }
+            }
+            _ => FindCoordinatorRequest { key: group.into(), ..Default::default() },
+        });
+    }
+}
+
+fn read(body: ResponseBody) -> Result<(NodeId, Address), ErrorCode> {
+    let ResponseBody::FindCoordinator(mut response) = body else { return Err(INCOMPLETE_RESPONSE) };
+    let (code, node, host, port) = match response.coordinators.pop() {
+        Some(it) => (it.error_code, it.node_id, it.host, it.port),
+        None => (response.error_code, response.node_id, response.host, response.port),
+    };
+    check(code)?;
+    NodeId::from_wire(node).zip(Address::from_wire(host, port)).ok_or(INCOMPLETE_RESPONSE)
+}

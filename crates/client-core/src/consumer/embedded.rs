@@ -1,0 +1,100 @@
+//! What the members of a classic group say to each other inside JoinGroup and SyncGroup: a version, then a message.
+
+use alloc::string::{String, ToString};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::ids::TopicId;
+use ottla_protocol::messages::consumer_protocol_assignment::TopicPartition as Assigned;
+use ottla_protocol::messages::consumer_protocol_subscription::TopicPartition as Owned;
+use ottla_protocol::messages::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
+use ottla_protocol::wire::{DecodeError, EncodeError, Message, Reader, Writer};
+
+use super::assignor::{Assignment, Assignor, Subscription};
+use crate::topic::{TopicPartition, by_topic};
+
+pub(super) fn encode_subscription(
+    it: &Subscription,
+    assignor: Assignor,
+    rack_id: Option<String>,
+) -> Result<Bytes, EncodeError> {
+    let generation_id = it.generation.unwrap_or(-1);
+    let topics = it.topics.iter().map(ToString::to_string).collect();
+    let mut message = ConsumerProtocolSubscription { topics, generation_id, rack_id, ..Default::default() };
+    let owned = nest(&it.owned, |topic, partitions| Owned { topic, partitions, ..Default::default() });
+    match assignor {
+        Assignor::Range | Assignor::RoundRobin => {}
+        Assignor::Sticky => message.user_data = Some(encode_sticky(&owned, generation_id)?),
+        Assignor::CooperativeSticky => {
+            message.owned_partitions = owned;
+            // Leaders from before KIP-792 look for the generation here.
+            message.user_data = Some(Bytes::copy_from_slice(&generation_id.to_be_bytes()));
+        }
+    }
+    encode(&message)
+}
+
+pub(super) fn decode_subscription(bytes: Bytes, assignor: Assignor) -> Result<Subscription, DecodeError> {
+    let message: ConsumerProtocolSubscription = decode(bytes)?;
+    let mut user_data = Reader::new(message.user_data.unwrap_or_default());
+    let owned = if assignor == Assignor::Sticky {
+        // A new member has no user data. Nothing but stickiness depends on it.
+        flatten(user_data.array(false, |r| Ok((r.string(false)?, r.array(false, Reader::i32)?))).unwrap_or_default())
+    } else {
+        flatten(message.owned_partitions.into_iter().map(|it| (it.topic, it.partitions)))
+    };
+    let generation = [message.generation_id].into_iter().chain(user_data.i32()).find(|generation| *generation >= 0);
+    Ok(Subscription { topics: message.topics.into_iter().map(Arc::from).collect(), owned, generation })
+}
+
+pub(super) fn encode_assignment(assignment: &Assignment) -> Result<Bytes, EncodeError> {
+    let assigned_partitions =
+        nest(assignment, |topic, partitions| Assigned { topic, partitions, ..Default::default() });
+    encode(&ConsumerProtocolAssignment { assigned_partitions, ..Default::default() })
+}
+
+pub(super) fn decode_assignment(bytes: Bytes) -> Result<Assignment, DecodeError> {
+    // The coordinator sends no bytes to a member that the leader has left out.
+    let message = if bytes.is_empty() { ConsumerProtocolAssignment::default() } else { decode(bytes)? };
+    Ok(flatten(message.assigned_partitions.into_iter().map(|it| (it.topic, it.partitions))))
+}
+
+/// The user data of the sticky assignor: the previous assignment and its generation (KIP-341).
+fn encode_sticky(owned: &[Owned], generation: i32) -> Result<Bytes, EncodeError> {
+    let mut w = Writer::new();
+    w.array(false, owned, |w, it| {
+        w.string(false, &it.topic)?;
+        w.array(false, &it.partitions, |w, index| {
+            w.i32(*index);
+            Ok(())
+        })
+    })?;
+    w.i32(generation);
+    Ok(w.into_bytes())
+}
+
+fn encode<M: Message>(message: &M) -> Result<Bytes, EncodeError> {
+    let (mut w, version) = (Writer::new(), *M::VERSIONS.end());
+    w.i16(version);
+    message.encode(&mut w, version).map(|()| w.into_bytes())
+}
+
+/// Later versions only add fields at the end, so they are read as the last known one.
+fn decode<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {
+    let mut r = Reader::new(bytes);
+    let version = r.i16()?.min(*M::VERSIONS.end());
+    M::decode(&mut r, version)
+}
+
+fn nest<T>(partitions: &Assignment, topic: impl Fn(String, Vec<i32>) -> T) -> Vec<T> {
+    by_topic(partitions.iter().map(|it| (it, TopicId::ZERO, it.index())), |name, _, indexes| topic(name, indexes))
+}
+
+fn flatten(topics: impl IntoIterator<Item = (String, Vec<i32>)>) -> Assignment {
+    let partitions = topics.into_iter().flat_map(|(name, indexes)| {
+        let name = Arc::<str>::from(name);
+        indexes.into_iter().map(move |index| TopicPartition::new(Arc::clone(&name), index))
+    });
+    partitions.collect()
+}

@@ -1,0 +1,245 @@
+//! Gives each partition a valid position, and fetches from there.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::ApiKey;
+
+use super::config::{AutoOffsetReset, ConsumerConfig};
+use super::event::{ConsumerEvent, PositionReason};
+use super::partition::{FetchState, LogEnd, Partition};
+use super::queries::{self, Answer};
+use super::record::{Fetched, Position};
+use super::{Consumer, Request};
+use crate::clock::later;
+use crate::metadata::{Leader, Metadata};
+use crate::network::{Call, Network, Peer, Response};
+use crate::topic::TopicPartition;
+
+/// A read replica is kept at least so long. With less, it could expire before the first fetch from it, every time.
+const READ_REPLICA_MS_MIN: u32 = 1_000;
+
+/// What a partition needs next, and from which broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Need {
+    Committed,
+    Reset(NodeId),
+    Validation(NodeId),
+    Records(NodeId),
+}
+
+impl Consumer {
+    pub(super) fn query_partitions(&mut self, coordinator: Option<Peer>) {
+        let Self { network, config, .. } = self;
+        let mut needs: BTreeMap<(Peer, ApiKey), Vec<TopicPartition>> = BTreeMap::new();
+        // A fetch may wait at its broker. It is held back for a partition that will soon want to be in it.
+        let mut held_back = BTreeSet::new();
+        for (name, partition) in &mut self.partitions {
+            let Some(need) = next_need(name, partition, network, config) else { continue };
+            let (node, api) = match need {
+                Need::Committed => (None, ApiKey::OffsetFetch),
+                Need::Reset(node) => (Some(node), ApiKey::ListOffsets),
+                Need::Validation(node) => (Some(node), ApiKey::OffsetForLeaderEpoch),
+                Need::Records(node) => (Some(node), ApiKey::Fetch),
+            };
+            let peer = node.map_or(coordinator, |node| network.connect(node).then_some(Peer::Broker(node)));
+            let Some(peer) = peer else { continue };
+            if partition.has_records() || (api != ApiKey::Fetch && partition.failures == 0) {
+                held_back.insert(peer);
+            }
+            if !partition.has_records() && partition.request.is_none() && network.clock.is_due(partition.retry_us) {
+                needs.entry((peer, api)).or_default().push(name.clone());
+            }
+        }
+        for ((peer, api), names) in needs {
+            let is_in_flight =
+                self.network.in_flight(peer).any(|it| matches!(it, Request::Query { call, .. } if call.api == api));
+            if !(is_in_flight || (api == ApiKey::Fetch && held_back.contains(&peer))) {
+                self.send_query(Call::new(peer, api), &names);
+            }
+        }
+    }
+
+    pub(super) fn handle_query_response(&mut self, number: u64, call: Call, response: &Response) {
+        let asked = self.partitions.iter().filter(|(_, it)| it.request == Some(number));
+        let asked: Vec<_> = asked.map(|(name, it)| (name.clone(), it.topic_id)).collect();
+        for (name, topic_id) in asked {
+            let answer =
+                response.as_ref().map_err(|error| *error).and_then(|body| queries::answer(body, &name, topic_id));
+            if let Err(error) = answer.and_then(|answer| self.handle_answer(&name, call.peer, answer)) {
+                self.handle_partition_error(&name, call.api, error);
+            }
+        }
+    }
+
+    pub(super) fn set_position(&mut self, name: &TopicPartition, position: Position, reason: PositionReason) {
+        self.enter(name, FetchState::Fetching(position));
+        self.events.push_back(ConsumerEvent::Positioned { partition: name.clone(), offset: position.offset, reason });
+    }
+
+    pub(super) fn enter(&mut self, name: &TopicPartition, state: FetchState) {
+        if let Some(partition) = self.partitions.get_mut(name) {
+            partition.enter(state);
+        }
+    }
+
+    #[allow(clippy::wildcard_enum_match_arm, reason = "a partition needs one of four APIs")]
+    fn send_query(&mut self, call: Call, names: &[TopicPartition]) {
+        let number = self.next_request();
+        let Self { network, config, partitions, .. } = self;
+        for name in names {
+            partitions.entry(name.clone()).and_modify(|it| it.request = Some(number));
+        }
+        let asked: Vec<_> = names.iter().filter_map(|name| partitions.get_key_value(name)).collect();
+        let lacks_id = asked.iter().any(|(_, it)| it.topic_id.is_zero());
+        // A fetch waits at the broker, and so does what is sent behind it.
+        let call = call.within(config.client.request_timeout_ms.saturating_add(config.fetch_max_wait_ms));
+        let request = Request::Query { number, call };
+        match call.api {
+            ApiKey::Fetch => network.send(call.by_name_if(lacks_id), request, |_| queries::fetch(&asked, config)),
+            ApiKey::ListOffsets => network.send(call, request, |_| queries::list_offsets(&asked, config)),
+            ApiKey::OffsetForLeaderEpoch => network.send(call, request, |_| queries::offset_for_leader_epoch(&asked)),
+            _ => network
+                .send(call.by_name_if(lacks_id), request, |version| queries::offset_fetch(&asked, config, version)),
+        };
+        // A broker may answer at once with nothing, again and again. Time has to pass in between.
+        for partition in partitions.values_mut().filter(|it| it.request == Some(number)) {
+            partition.retry_us = later(network.clock.now_us(), 1);
+        }
+    }
+
+    fn handle_answer(&mut self, name: &TopicPartition, peer: Peer, answer: Answer) -> Result<(), ErrorCode> {
+        let Some(partition) = self.partitions.get_mut(name) else { return Ok(()) };
+        let number = partition.request.take().unwrap_or_default();
+        match (answer, partition.state, peer) {
+            (Answer::Committed(Some(position)), ..) => {
+                partition.committed = Some(position.offset);
+                self.set_position(name, position, PositionReason::Committed);
+            }
+            (Answer::Committed(None), ..) => self.reset(name, None),
+            (Answer::Listed(position), FetchState::Resetting(_, reason), _) => {
+                self.set_position(name, position, reason)
+            }
+            (Answer::EpochEnd(Some(end)), FetchState::Fetching(position), _) if end.offset < position.offset => {
+                self.set_position(name, end, PositionReason::Truncated);
+            }
+            // Where the log knows nothing of the epoch, the next fetch tells whether the position is in range.
+            (Answer::EpochEnd(_), ..) => partition.is_validated = true,
+            (Answer::ReadFrom(replica), ..) => partition.read_replica = Some((replica, self.network.clock.now_us())),
+            (Answer::Records(bytes), FetchState::Fetching(position), Peer::Broker(broker)) => {
+                partition.buffer(Fetched::decode(&bytes, name, position, broker)?);
+                (partition.is_validated, partition.failures) = (true, 0);
+                if partition.has_records() {
+                    (partition.served_by, partition.retry_us) = (number, 0);
+                }
+            }
+            // Every change of state makes the request outdated, so these do not occur.
+            (Answer::Listed(_) | Answer::Records(_), ..) => {}
+        }
+        Ok(())
+    }
+
+    fn handle_partition_error(&mut self, name: &TopicPartition, api: ApiKey, error: ErrorCode) {
+        let Some(partition) = self.partitions.get_mut(name) else { return };
+        // A follower may merely lag behind: only the leader's word resets a position.
+        let is_from_leader = partition.read_replica.take().is_none();
+        if error == ErrorCode::OffsetOutOfRange && is_from_leader {
+            return self.reset(name, Some(PositionReason::OutOfRange));
+        }
+        partition.request = None;
+        partition.failures = partition.failures.saturating_add(1);
+        partition.retry_us = self.network.retry_at(partition.failures);
+        self.network.metadata.request_update();
+        if api == ApiKey::OffsetFetch {
+            self.coordinator.observe(&mut self.network, Some(error));
+        }
+        if error == ErrorCode::CorruptMessage || !(error.is_retriable() || error == ErrorCode::OffsetOutOfRange) {
+            self.events.push_back(ConsumerEvent::Error { partition: Some(name.clone()), error });
+        }
+    }
+
+    /// Follows `auto.offset.reset`. Without a reason, the group has committed nothing.
+    fn reset(&mut self, name: &TopicPartition, reason: Option<PositionReason>) {
+        let state = match self.config.auto_offset_reset {
+            AutoOffsetReset::Earliest => {
+                FetchState::Resetting(LogEnd::Earliest, reason.unwrap_or(PositionReason::Earliest))
+            }
+            AutoOffsetReset::Latest => FetchState::Resetting(LogEnd::Latest, reason.unwrap_or(PositionReason::Latest)),
+            AutoOffsetReset::None => {
+                self.events.push_back(ConsumerEvent::Error {
+                    partition: Some(name.clone()),
+                    error: ErrorCode::OffsetOutOfRange,
+                });
+                FetchState::AwaitingSeek
+            }
+        };
+        self.enter(name, state);
+    }
+}
+
+fn next_need(
+    name: &TopicPartition,
+    partition: &mut Partition,
+    network: &mut Network<Request>,
+    config: &ConsumerConfig,
+) -> Option<Need> {
+    let leader = follow_metadata(name, partition, &mut network.metadata, config);
+    match partition.state {
+        FetchState::Initializing => network.metadata.topic(&name.topic).map(|_| Need::Committed),
+        FetchState::AwaitingSeek => None,
+        FetchState::Resetting(..) => Some(Need::Reset(leader?.node)),
+        FetchState::Fetching(position) => {
+            let leader = leader?;
+            match position.epoch.zip(leader.epoch) {
+                // Somebody has read from a later leader than the metadata knows.
+                Some((read, current)) if read > current => {
+                    network.metadata.request_update();
+                    None
+                }
+                Some((read, current)) if read < current && !partition.is_validated => {
+                    Some(Need::Validation(leader.node))
+                }
+                _ => Some(Need::Records(read_replica(partition, network).unwrap_or(leader.node))),
+            }
+        }
+    }
+}
+
+/// Brings a partition up to date with the metadata, and returns its leader.
+fn follow_metadata(
+    name: &TopicPartition,
+    partition: &mut Partition,
+    metadata: &mut Metadata,
+    config: &ConsumerConfig,
+) -> Option<Leader> {
+    let leader = metadata.find_leader(name);
+    let topic_id = metadata.topic(&name.topic)?.id;
+    if partition.topic_id.is_zero() {
+        partition.topic_id = topic_id;
+    } else if partition.topic_id != topic_id && !topic_id.is_zero() {
+        // The topic was created again. The classic protocol assigns names, and the consumer protocol ids.
+        if !config.is_classic() {
+            return None;
+        }
+        *partition = Partition::new(topic_id);
+    }
+    leader.inspect(|leader| partition.follow(*leader))
+}
+
+/// The replica to read from. The leader is asked again after `metadata.max.age.ms`, or when the replica cannot be reached.
+fn read_replica(partition: &mut Partition, network: &mut Network<Request>) -> Option<NodeId> {
+    let (node, since_us) = partition.read_replica?;
+    if partition.request.is_some() {
+        return Some(node);
+    }
+    let is_gone = network.is_failing(Peer::Broker(node)) || !network.metadata.brokers.contains_key(&node);
+    if !network.connect(node) && is_gone {
+        partition.retry_us = network.retry_at(1);
+        partition.read_replica = None;
+    } else if later(since_us, network.config.metadata_max_age_ms.max(READ_REPLICA_MS_MIN)) <= network.clock.now_us() {
+        partition.read_replica = None;
+    }
+    partition.read_replica.map(|_| node)
+}

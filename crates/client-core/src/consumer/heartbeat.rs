@@ -1,0 +1,104 @@
+//! The consumer protocol: one heartbeat joins, tells what the member owns, brings its assignment, and leaves (KIP-848).
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
+use ottla_protocol::messages::{ApiKey, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
+
+use super::event::ConsumerEvent;
+use super::member::{Phase, Target};
+use super::{Consumer, Request};
+use crate::error::check;
+use crate::network::{Call, Peer};
+use crate::topic::TopicPartition;
+
+const JOINING_EPOCH: i32 = 0;
+const LEAVING_EPOCH: i32 = -1;
+/// A static member will be back, and its partitions wait for it.
+const STATIC_LEAVING_EPOCH: i32 = -2;
+
+impl Consumer {
+    /// Every heartbeat has all fields, so that a lost request or response needs no care.
+    pub(super) fn send_consumer_heartbeat(&mut self, coordinator: Peer) {
+        let config = &self.config;
+        if self.member.id.is_empty() {
+            // The form is that of the classic protocol: people can tell who is who.
+            let name = config.group_instance_id.as_ref().unwrap_or(&config.client.client_id);
+            self.member.id = format!("{name}-{}", self.network.random.uuid());
+        }
+        let request = ConsumerGroupHeartbeatRequest {
+            rack_id: config.client_rack.clone(),
+            rebalance_timeout_ms: config.max_poll_interval_ms.cast_signed(),
+            subscribed_topic_names: Some(self.subscription.iter().map(ToString::to_string).collect()),
+            server_assignor: config.remote_assignor.clone(),
+            topic_partitions: Some(self.owned_partitions()),
+            ..self.bare_heartbeat(self.member.id.clone(), self.member.generation.unwrap_or(JOINING_EPOCH))
+        };
+        self.send_membership_request(coordinator, self.heartbeat_timeout_ms(), request);
+    }
+
+    pub(super) fn send_leaving_heartbeat(&mut self, coordinator: Peer, member_id: String) {
+        let epoch = if self.config.group_instance_id.is_some() { STATIC_LEAVING_EPOCH } else { LEAVING_EPOCH };
+        let request = self.bare_heartbeat(member_id, epoch);
+        self.network.send(Call::new(coordinator, ApiKey::ConsumerGroupHeartbeat), Request::Leave, |_| request);
+    }
+
+    pub(super) fn handle_consumer_heartbeat_response(
+        &mut self,
+        response: ConsumerGroupHeartbeatResponse,
+    ) -> Result<(), ErrorCode> {
+        check(response.error_code)?;
+        self.member.phase = Phase::Stable;
+        self.member.next_request_us = self.network.clock.after(response.heartbeat_interval_ms.max(0).cast_unsigned());
+        self.enter_generation(response.member_epoch);
+        self.events.push_back(ConsumerEvent::HeartbeatAnswered);
+        if let Some(assignment) = response.assignment {
+            let topics = assignment.topic_partitions.iter();
+            self.member.assigned =
+                Some(topics.flat_map(|it| it.partitions.iter().map(|index| (it.topic_id, *index))).collect());
+        }
+        Ok(())
+    }
+
+    /// The coordinator names topics by their ids. A partition is taken up once the metadata has its topic's name.
+    pub(super) fn resolve_assignment(&mut self) {
+        let Some(assigned) = &self.member.assigned else { return };
+        let metadata = &mut self.network.metadata;
+        let named = assigned.iter().filter_map(|(id, index)| {
+            Some((TopicPartition::new(Arc::clone(metadata.name_of(*id)?), *index), Some(*id)))
+        });
+        let resolved: Target = named.collect();
+        if resolved.len() < assigned.len() {
+            metadata.request_update();
+        }
+        if self.member.resolved.as_ref() != Some(&resolved) {
+            self.member.target = Some(resolved.clone());
+            self.member.resolved = Some(resolved);
+        }
+    }
+
+    /// What is assigned counts as owned: a poll may take it up while this heartbeat is on its way.
+    fn owned_partitions(&self) -> Vec<TopicPartitions> {
+        let read = self.partitions.iter().map(|(name, it)| (it.topic_id, name.index()));
+        let mut topics: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        for (topic_id, index) in read.chain(self.member.assigned.iter().flatten().copied()) {
+            topics.entry(topic_id).or_default().insert(index);
+        }
+        let topic = |(topic_id, indexes)| TopicPartitions {
+            topic_id,
+            partitions: Vec::from_iter(indexes),
+            ..Default::default()
+        };
+        topics.into_iter().map(topic).collect()
+    }
+
+    fn bare_heartbeat(&self, member_id: String, member_epoch: i32) -> ConsumerGroupHeartbeatRequest {
+        let (group_id, instance_id) = (self.config.group_id.clone(), self.config.group_instance_id.clone());
+        ConsumerGroupHeartbeatRequest { group_id, member_id, member_epoch, instance_id, ..Default::default() }
+    }
+}

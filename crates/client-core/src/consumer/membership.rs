@@ -1,0 +1,155 @@
+//! Keeps a consumer in its group in the background, and takes it out.
+
+use core::mem;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
+
+use super::event::ConsumerEvent;
+use super::member::{Leave, Member, Phase};
+use super::{Consumer, Request};
+use crate::error::INCOMPLETE_RESPONSE;
+use crate::network::{Call, Peer, Response};
+
+impl Consumer {
+    pub(super) fn maintain_membership(&mut self, coordinator: Peer) {
+        // A join waits for the leave before it, which would otherwise remove the new member.
+        if let Some(leave) = &mut self.leave {
+            match mem::replace(leave, Leave::InFlight) {
+                Leave::Unsent { member_id, reason } if self.config.is_classic() => {
+                    self.send_leave_group(coordinator, member_id, reason)
+                }
+                Leave::Unsent { member_id, .. } => self.send_leaving_heartbeat(coordinator, member_id),
+                Leave::InFlight => {}
+            }
+            return;
+        }
+        let is_idle = self.member.request.is_none() && !matches!(self.member.phase, Phase::Out);
+        if !is_idle || !(mem::take(&mut self.member.has_news) || self.network.clock.is_due(self.member.next_request_us))
+        {
+            return;
+        }
+        if !self.config.is_classic() {
+            self.send_consumer_heartbeat(coordinator);
+        } else if let Err(error) = self.send_classic_request(coordinator) {
+            self.handle_membership_failure(error);
+        }
+    }
+
+    pub(super) fn send_membership_request(&mut self, coordinator: Peer, timeout_ms: u32, body: impl Into<RequestBody>) {
+        let (number, body) = (self.next_request(), body.into());
+        self.member.request = Some(number);
+        if body.api_key() == ApiKey::JoinGroup {
+            // The coordinator is looked up again if the join takes so long.
+            self.network.clock.after(self.config.client.request_timeout_ms);
+        }
+        self.network.send(
+            Call::new(coordinator, body.api_key()).within(timeout_ms),
+            Request::Membership(number),
+            |_| body,
+        );
+    }
+
+    /// A coordinator that is silent for a whole session is given up.
+    pub(super) fn heartbeat_timeout_ms(&self) -> u32 {
+        self.config.client.request_timeout_ms.min(self.config.session_timeout_ms)
+    }
+
+    #[allow(clippy::wildcard_enum_match_arm, reason = "a response is of the API that was asked")]
+    pub(super) fn handle_membership_response(&mut self, number: u64, response: Response) {
+        if self.member.request.take_if(|awaited| *awaited == number).is_none() {
+            return;
+        }
+        let result = response.and_then(|body| match body {
+            ResponseBody::JoinGroup(response) => self.handle_join_response(response),
+            ResponseBody::SyncGroup(response) => self.handle_sync_response(response),
+            ResponseBody::Heartbeat(response) => self.handle_heartbeat_response(&response),
+            ResponseBody::ConsumerGroupHeartbeat(response) => self.handle_consumer_heartbeat_response(response),
+            _ => Err(INCOMPLETE_RESPONSE),
+        });
+        self.coordinator.observe(&mut self.network, result.err());
+        match result {
+            Ok(()) => self.member.failures = 0,
+            Err(error) => self.handle_membership_failure(error),
+        }
+    }
+
+    /// Draws the conclusions from an error of the coordinator. Returns whether it said something about the membership.
+    #[allow(clippy::wildcard_enum_match_arm, reason = "all other codes say nothing about the membership")]
+    pub(super) fn handle_membership_error(&mut self, error: ErrorCode) -> bool {
+        match error {
+            ErrorCode::RebalanceInProgress => {
+                self.member.needs_join |= self.config.is_classic() && self.member.is_stable()
+            }
+            ErrorCode::StaleMemberEpoch => self.member.has_news = true,
+            ErrorCode::UnknownMemberId | ErrorCode::GroupIdNotFound => {
+                self.end_membership(error);
+                self.forget_classic_member_id();
+            }
+            ErrorCode::IllegalGeneration | ErrorCode::FencedMemberEpoch => self.end_membership(error),
+            // Another process has this instance id. Joining again would fence that one in turn.
+            ErrorCode::FencedInstanceId => {
+                self.end_membership(error);
+                self.report_group_error(error);
+                self.closing_since_us.get_or_insert(self.network.clock.now_us());
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    pub(super) fn report_group_error(&mut self, error: ErrorCode) {
+        if !error.is_retriable() {
+            self.events.push_back(ConsumerEvent::Error { partition: None, error });
+        }
+    }
+
+    pub(super) fn enter_generation(&mut self, generation: i32) {
+        if self.member.generation.replace(generation) != Some(generation) {
+            self.events.push_back(ConsumerEvent::Joined { member_id: self.member.id.clone(), generation });
+        }
+    }
+
+    pub(super) fn leave_group(&mut self, reason: &'static str) {
+        if matches!(self.member.phase, Phase::Out) {
+            return;
+        }
+        // A static member of a classic group goes without a word: its partitions wait for it until its session ends (KIP-345).
+        let is_silent = self.config.is_classic() && self.config.group_instance_id.is_some();
+        if !is_silent && !self.member.id.is_empty() {
+            self.leave.get_or_insert(Leave::Unsent { member_id: self.member.id.clone(), reason });
+        }
+        // A join that waits at the coordinator holds up everything behind it on its connection.
+        if self.config.is_classic() && !self.member.is_stable() && self.member.request.is_some() {
+            self.coordinator.forget(&mut self.network);
+        }
+        self.end_membership(ErrorCode::UnknownMemberId);
+        self.forget_classic_member_id();
+    }
+
+    fn handle_membership_failure(&mut self, error: ErrorCode) {
+        let failures = self.member.failures.saturating_add(1);
+        if matches!(self.member.phase, Phase::Assigning { .. } | Phase::Syncing(_)) {
+            self.member.phase = Phase::Joining;
+        }
+        if !self.handle_membership_error(error) {
+            self.report_group_error(error);
+        }
+        self.member.failures = failures;
+        self.member.has_news = false;
+        self.member.next_request_us = self.network.retry_at(failures);
+    }
+
+    fn end_membership(&mut self, error: ErrorCode) {
+        self.fail_commits(error);
+        let id = mem::take(&mut self.member.id);
+        self.member = Member { id, is_lost: true, needs_join: true, ..Member::default() };
+    }
+
+    /// With the consumer protocol the id is the consumer's own, for all its life (KIP-1082).
+    fn forget_classic_member_id(&mut self) {
+        if self.config.is_classic() {
+            self.member.id.clear();
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! The four requests about a consumer's partitions, in all their versions, and what their responses say of each partition.
+
+use alloc::vec;
+
+use bytes::Bytes;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, NodeId, TopicId};
+use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use ottla_protocol::messages::fetch_response::PartitionData;
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use ottla_protocol::messages::offset_fetch_request::{
+    OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
+};
+use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
+use ottla_protocol::messages::{
+    FetchRequest, ListOffsetsRequest, OffsetFetchRequest, OffsetFetchResponse, OffsetForLeaderEpochRequest,
+    ResponseBody,
+};
+
+use super::config::ConsumerConfig;
+use super::partition::{FetchState, Partition};
+use super::record::Position;
+use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::topic::{TopicPartition, by_topic, is_same_topic};
+
+/// The replica id by which a broker knows a consumer.
+const CONSUMER: i32 = -1;
+/// From here on OffsetFetch can wait for transactions that are committing offsets (KIP-447).
+const FIRST_VERSION_WITH_STABLE: i16 = 7;
+/// From here on OffsetFetch asks about several groups at once (KIP-709).
+const FIRST_BATCHED_VERSION: i16 = 8;
+
+type Asked<'a> = [(&'a TopicPartition, &'a Partition)];
+
+/// What a response says of one partition.
+pub(super) enum Answer {
+    Committed(Option<Position>),
+    Listed(Position),
+    /// Where the position's leader epoch ends in the leader's log; `None` if the log knows nothing of it.
+    EpochEnd(Option<Position>),
+    Records(Bytes),
+    ReadFrom(NodeId),
+}
+
+pub(super) fn offset_fetch(asked: &Asked<'_>, config: &ConsumerConfig, version: i16) -> OffsetFetchRequest {
+    let entries = asked.iter().map(|(name, it)| (*name, it.topic_id, name.index()));
+    let group_id = config.group_id.clone();
+    let request = OffsetFetchRequest { require_stable: version >= FIRST_VERSION_WITH_STABLE, ..Default::default() };
+    if version < FIRST_BATCHED_VERSION {
+        let topic =
+            |name, _, partition_indexes| OffsetFetchRequestTopic { name, partition_indexes, ..Default::default() };
+        return OffsetFetchRequest { group_id, topics: Some(by_topic(entries, topic)), ..request };
+    }
+    let topic = |name, topic_id, partition_indexes| OffsetFetchRequestTopics {
+        name,
+        topic_id,
+        partition_indexes,
+        ..Default::default()
+    };
+    let group = OffsetFetchRequestGroup { group_id, topics: Some(by_topic(entries, topic)), ..Default::default() };
+    OffsetFetchRequest { groups: vec![group], ..request }
+}
+
+pub(super) fn list_offsets(asked: &Asked<'_>, config: &ConsumerConfig) -> ListOffsetsRequest {
+    let entries = asked.iter().filter_map(|(name, it)| {
+        let FetchState::Resetting(end, _) = it.state else { return None };
+        let entry = ListOffsetsPartition {
+            partition_index: name.index(),
+            current_leader_epoch: epoch_to_wire(it.leader_epoch()),
+            timestamp: end as i64,
+            ..Default::default()
+        };
+        Some((*name, it.topic_id, entry))
+    });
+    let topics = by_topic(entries, |name, _, partitions| ListOffsetsTopic { name, partitions, ..Default::default() });
+    let timeout_ms = config.client.request_timeout_ms.cast_signed();
+    ListOffsetsRequest { replica_id: CONSUMER, topics, timeout_ms, ..Default::default() }
+}
+
+pub(super) fn offset_for_leader_epoch(asked: &Asked<'_>) -> OffsetForLeaderEpochRequest {
+    let entries = asked.iter().filter_map(|(name, it)| {
+        let entry = OffsetForLeaderPartition {
+            partition: name.index(),
+            current_leader_epoch: epoch_to_wire(it.leader_epoch()),
+            leader_epoch: it.position()?.epoch?.get(),
+            ..Default::default()
+        };
+        Some((*name, it.topic_id, entry))
+    });
+    let topics =
+        by_topic(entries, |topic, _, partitions| OffsetForLeaderTopic { topic, partitions, ..Default::default() });
+    OffsetForLeaderEpochRequest { replica_id: CONSUMER, topics, ..Default::default() }
+}
+
+pub(super) fn fetch(asked: &Asked<'_>, config: &ConsumerConfig) -> FetchRequest {
+    // A broker fills its response from the front, so the partitions that have waited longest go first (KIP-74).
+    let mut asked = asked.to_vec();
+    asked.sort_by_key(|(_, it)| it.served_by);
+    let entries = asked.into_iter().filter_map(|(name, it)| {
+        let entry = FetchPartition {
+            partition: name.index(),
+            current_leader_epoch: epoch_to_wire(it.leader_epoch()),
+            fetch_offset: it.position()?.offset.get(),
+            partition_max_bytes: config.max_partition_fetch_bytes.cast_signed(),
+            ..Default::default()
+        };
+        Some((name, it.topic_id, entry))
+    });
+    FetchRequest {
+        max_wait_ms: config.fetch_max_wait_ms.cast_signed(),
+        min_bytes: config.fetch_min_bytes.cast_signed(),
+        max_bytes: config.fetch_max_bytes.cast_signed(),
+        topics: by_topic(entries, |topic, topic_id, partitions| FetchTopic {
+            topic,
+            topic_id,
+            partitions,
+            ..Default::default()
+        }),
+        rack_id: config.client_rack.clone().unwrap_or_default(),
+        ..Default::default()
+    }
+}
+
+pub(super) fn epoch_to_wire(epoch: Option<LeaderEpoch>) -> i32 {
+    epoch.map_or(-1, LeaderEpoch::get)
+}
+
+#[allow(clippy::wildcard_enum_match_arm, reason = "a response is of the API that was asked")]
+pub(super) fn answer(body: &ResponseBody, partition: &TopicPartition, id: TopicId) -> Result<Answer, ErrorCode> {
+    let (name, index) = (&*partition.topic, partition.index());
+    match body {
+        ResponseBody::OffsetFetch(response) => committed(response, partition, id).map(Answer::Committed),
+        ResponseBody::ListOffsets(response) => {
+            let mut all = response.topics.iter().filter(|it| it.name == name).flat_map(|it| &it.partitions);
+            let found = all.find(|it| it.partition_index == index).ok_or(INCOMPLETE_RESPONSE)?;
+            check(found.error_code)?;
+            Position::from_wire(found.offset, found.leader_epoch)
+                .map(Answer::Listed)
+                .ok_or(ErrorCode::OffsetNotAvailable)
+        }
+        ResponseBody::OffsetForLeaderEpoch(response) => {
+            let mut all = response.topics.iter().filter(|it| it.topic == name).flat_map(|it| &it.partitions);
+            let found = all.find(|it| it.partition == index).ok_or(INCOMPLETE_RESPONSE)?;
+            check(found.error_code)
+                .map(|()| Answer::EpochEnd(Position::from_wire(found.end_offset, found.leader_epoch)))
+        }
+        ResponseBody::Fetch(response) => {
+            check(response.error_code)?;
+            let topics = response.responses.iter().filter(|it| is_same_topic((name, id), (&it.topic, it.topic_id)));
+            let found = topics.flat_map(|it| &it.partitions).find(|it| it.partition_index == index);
+            // A broker leaves out all partitions when it throttles a fetch.
+            found.map_or(Err(ErrorCode::ThrottlingQuotaExceeded), fetched)
+        }
+        _ => Err(INCOMPLETE_RESPONSE),
+    }
+}
+
+fn fetched(data: &PartitionData) -> Result<Answer, ErrorCode> {
+    check(data.error_code)?;
+    let records = data.records.as_ref().and_then(|it| it.in_memory().cloned()).unwrap_or_default();
+    let replica = NodeId::from_wire(data.preferred_read_replica).filter(|_| records.is_empty());
+    Ok(replica.map_or(Answer::Records(records), Answer::ReadFrom))
+}
+
+fn committed(
+    response: &OffsetFetchResponse,
+    partition: &TopicPartition,
+    id: TopicId,
+) -> Result<Option<Position>, ErrorCode> {
+    let (name, index) = (&*partition.topic, partition.index());
+    let found = if let Some(group) = response.groups.first() {
+        check(group.error_code)?;
+        let topics = group.topics.iter().filter(|it| is_same_topic((name, id), (&it.name, it.topic_id)));
+        let found = topics.flat_map(|it| &it.partitions).find(|it| it.partition_index == index);
+        found.map(|it| (it.error_code, it.committed_offset, it.committed_leader_epoch))
+    } else {
+        check(response.error_code)?;
+        let mut all = response.topics.iter().filter(|it| it.name == name).flat_map(|it| &it.partitions);
+        all.find(|it| it.partition_index == index)
+            .map(|it| (it.error_code, it.committed_offset, it.committed_leader_epoch))
+    };
+    let (code, offset, epoch) = found.ok_or(INCOMPLETE_RESPONSE)?;
+    check(code).map(|()| Position::from_wire(offset, epoch))
+}

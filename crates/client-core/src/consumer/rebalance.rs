@@ -1,0 +1,83 @@
+//! Changes what a consumer owns. That happens only inside `poll` and after `close`, when the application is between records.
+
+use alloc::vec::Vec;
+use core::mem;
+
+use ottla_protocol::ErrorCode;
+
+use super::Consumer;
+use super::event::ConsumerEvent;
+use super::member::{Phase, Target};
+use super::partition::Partition;
+use crate::topic::TopicPartition;
+
+impl Consumer {
+    pub(super) fn serve_rebalance(&mut self) {
+        self.drop_lost_partitions();
+        if let Some(target) = self.member.target.take() {
+            if !self.commit_and_revoke(&target) {
+                self.member.target = Some(target);
+                return;
+            }
+            for (name, topic_id) in target {
+                self.partitions.entry(name).or_insert_with(|| Partition::new(topic_id.unwrap_or_default()));
+            }
+            self.events.push_back(ConsumerEvent::Assigned { partitions: self.partitions.keys().cloned().collect() });
+        }
+        if self.member.awaits_join() && (!self.config.is_eager() || self.commit_and_revoke(&Target::new())) {
+            // A member that was thrown out keeps its backoff.
+            if self.member.is_stable() {
+                self.member.next_request_us = 0;
+            }
+            (self.member.phase, self.member.request, self.member.needs_join) = (Phase::Joining, None, false);
+        }
+    }
+
+    /// Commits, revokes, leaves and disconnects, each after the one before. What is not done within `request.timeout.ms` is left out.
+    pub(super) fn continue_closing(&mut self, since_us: u64) {
+        let is_late = self.network.clock.has_elapsed(since_us, self.config.client.request_timeout_ms);
+        if is_late {
+            self.fail_commits(ErrorCode::RequestTimedOut);
+        }
+        self.drop_lost_partitions();
+        if self.commit_and_revoke(&Target::new()) {
+            self.leave_group("the consumer is closing");
+            if is_late || self.leave.is_none() {
+                self.network.close();
+            }
+        }
+    }
+
+    fn drop_lost_partitions(&mut self) {
+        if mem::take(&mut self.member.is_lost) && !self.partitions.is_empty() {
+            let partitions = mem::take(&mut self.partitions).into_keys().collect();
+            self.events.push_back(ConsumerEvent::Revoked { partitions, is_lost: true });
+        }
+    }
+
+    /// Gives up all partitions but these. Returns false while that waits for commits, which the next owner has to find.
+    fn commit_and_revoke(&mut self, keep: &Target) -> bool {
+        let is_kept = |name, it: &Partition| keep.get(name).is_some_and(|id| id.is_none_or(|id| id == it.topic_id));
+        let surplus = self.partitions.iter().filter(|(name, it)| !is_kept(*name, it));
+        let partitions: Vec<TopicPartition> = surplus.map(|(name, _)| name.clone()).collect();
+        if !partitions.is_empty() && !self.member.is_revoking {
+            self.auto_commit();
+        }
+        self.member.is_revoking = !partitions.is_empty() && !self.member.commits.is_empty();
+        if !partitions.is_empty() && !self.member.is_revoking {
+            self.partitions.retain(|name, _| partitions.binary_search(name).is_err());
+            self.events.push_back(ConsumerEvent::Revoked { partitions, is_lost: false });
+            self.announce_change();
+        }
+        !self.member.is_revoking
+    }
+
+    /// Lets the group know soon what the member owns and subscribes to.
+    pub(super) fn announce_change(&mut self) {
+        if self.config.is_classic() || matches!(self.member.phase, Phase::Out) {
+            self.member.needs_join = true;
+        } else {
+            self.member.has_news = true;
+        }
+    }
+}

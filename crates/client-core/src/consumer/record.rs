@@ -1,0 +1,115 @@
+//! The records that a consumer reads.
+
+use alloc::borrow::Cow;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
+use ottla_protocol::records::{BatchError, BatchView, RecordIter, batches};
+
+use crate::topic::{Header, TopicPartition};
+
+/// The most that one batch may decompress to. Once a partition's batches have reached it together, the rest is left for the next fetch.
+const DECOMPRESSED_BYTES_MAX: u64 = 128 << 20;
+
+/// A record that was read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConsumerRecord {
+    /// Its topic and partition.
+    pub partition: TopicPartition,
+    /// Its offset.
+    pub offset: Offset,
+    /// Its key.
+    pub key: Option<Bytes>,
+    /// Its value; `None` is a tombstone on a compacted topic.
+    pub value: Option<Bytes>,
+    /// Its headers.
+    pub headers: Vec<Header>,
+    /// The producer's time, or the leader's if the topic is set to that.
+    pub timestamp: Timestamp,
+    /// The leader epoch in which it was written.
+    pub leader_epoch: Option<LeaderEpoch>,
+    /// The broker that served it.
+    pub broker: NodeId,
+}
+
+/// The next offset to read, and the leader epoch of the record before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Position {
+    pub(super) offset: Offset,
+    pub(super) epoch: Option<LeaderEpoch>,
+}
+
+impl Position {
+    pub(super) fn from_wire(offset: i64, epoch: i32) -> Option<Self> {
+        Some(Self { offset: Offset::from_wire(offset)?, epoch: LeaderEpoch::from_wire(epoch) })
+    }
+}
+
+/// What a fetch has brought for one partition.
+#[derive(Debug, Clone)]
+pub(super) struct Fetched {
+    pub(super) records: VecDeque<ConsumerRecord>,
+    /// The end of the last batch. Compaction and control records put it beyond the last record.
+    pub(super) end: Position,
+}
+
+impl Fetched {
+    /// Reads the batches up to the first damaged one. It fails only if nothing comes before the damage.
+    pub(super) fn decode(
+        bytes: &Bytes,
+        partition: &TopicPartition,
+        from: Position,
+        broker: NodeId,
+    ) -> Result<Self, ErrorCode> {
+        let mut fetched = Self { records: VecDeque::new(), end: from };
+        let mut total_bytes = 0;
+        // A broker may cut the last batch short.
+        for batch in batches(bytes).take_while(|batch| !matches!(batch, Err(BatchError::Incomplete { .. }))) {
+            match batch.ok().and_then(|batch| fetched.append(&batch, bytes, partition, broker)) {
+                Some(size_bytes) if total_bytes + size_bytes < DECOMPRESSED_BYTES_MAX => total_bytes += size_bytes,
+                None if fetched.end == from => return Err(ErrorCode::CorruptMessage),
+                _ => break,
+            }
+        }
+        Ok(fetched)
+    }
+
+    /// Returns the batch's decompressed size; `None` if it is damaged.
+    fn append(
+        &mut self,
+        batch: &BatchView<'_>,
+        buffer: &Bytes,
+        partition: &TopicPartition,
+        broker: NodeId,
+    ) -> Option<u64> {
+        batch.check_crc().ok()?;
+        let header = batch.header();
+        let end_offset = header.base_offset.checked_add(u32::try_from(header.last_offset_delta).ok()? + 1)?;
+        let body = match batch.decompressed(DECOMPRESSED_BYTES_MAX).ok()? {
+            Cow::Borrowed(body) => buffer.slice_ref(body),
+            Cow::Owned(body) => body.into(),
+        };
+        let records: Vec<_> = RecordIter::new(header, &body).collect::<Result<_, _>>().ok()?;
+        // The first batch may begin before the position.
+        let wanted = self.end.offset..end_offset;
+        let share = |field: &[u8]| body.slice_ref(field);
+        let records = records.iter().filter(|it| !header.attributes.is_control() && wanted.contains(&it.offset));
+        self.records.extend(records.map(|record| ConsumerRecord {
+            partition: partition.clone(),
+            offset: record.offset,
+            key: record.key.map(share),
+            value: record.value.map(share),
+            headers: record.headers().map(|it| Header { key: share(it.key), value: it.value.map(share) }).collect(),
+            timestamp: record.timestamp,
+            leader_epoch: header.leader_epoch,
+            broker,
+        }));
+        if !wanted.is_empty() {
+            self.end = Position { offset: end_offset, epoch: header.leader_epoch };
+        }
+        Some(body.len() as u64)
+    }
+}

@@ -1,0 +1,40 @@
+//! The logic of Kafka's clients, without I/O: a [`Producer`], a [`Consumer`] and an [`Admin`].
+//!
+//! A driver owns the sockets and the clock, and runs each client through the trait [`Client`]. The application calls the client's own
+//! methods and reads its events. The same seed and the same calls give the same bytes on every platform.
+//!
+//! The clients behave as those of Apache Kafka for Java do; each type says where it differs. They do not have transactions,
+//! `read_committed`, SASL, fetch sessions, client-side throttling or subscriptions by pattern.
+#![no_std]
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+
+extern crate alloc;
+#[cfg(test)]
+extern crate std;
+
+mod admin;
+mod clock;
+mod config;
+mod consumer;
+mod driver;
+mod error;
+mod metadata;
+mod network;
+mod producer;
+mod random;
+mod topic;
+
+pub use admin::{Admin, AdminEvent, Target};
+pub use config::{Address, ClientConfig, ConfigError};
+pub use consumer::{
+    Assignor, AutoOffsetReset, CommitId, Consumer, ConsumerConfig, ConsumerEvent, ConsumerRecord, GroupProtocol,
+    PositionReason, SeekTo, WantsPoll,
+};
+pub use driver::{Client, ConnectionId, Effect, Input, Now};
+pub use metadata::Broker;
+pub use producer::{
+    Acks, BatchId, BatchInfo, PartitionedBy, Partitioner, ProduceError, Producer, ProducerConfig, ProducerEvent,
+    ProducerRecord, SendReason, Serialize, crc32, murmur2,
+};
+pub use topic::{Header, TopicPartition};

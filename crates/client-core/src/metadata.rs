@@ -1,0 +1,178 @@
+//! What a client knows of the cluster: its brokers, and the leaders of the topics that the client uses.
+
+use alloc::collections::BTreeMap;
+use alloc::string::{String, ToString};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
+use ottla_protocol::messages::MetadataResponse;
+use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
+use ottla_protocol::messages::metadata_response::MetadataResponseTopic;
+
+use crate::config::Address;
+use crate::error::check;
+use crate::topic::TopicPartition;
+
+const TOPIC_NAME_BYTES_MAX: usize = 249;
+
+/// A broker that the cluster counts as alive.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Broker {
+    /// Its `node.id`.
+    pub id: NodeId,
+    /// The address that it advertises.
+    pub address: Address,
+    /// Its `broker.rack`.
+    pub rack: Option<String>,
+}
+
+/// Where requests about a partition go.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Leader {
+    pub(crate) node: NodeId,
+    pub(crate) epoch: Option<LeaderEpoch>,
+    /// Zero if the brokers are too old to tell it.
+    pub(crate) topic_id: TopicId,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Topic {
+    pub(crate) id: TopicId,
+    /// `None` until a broker has answered about the topic.
+    status: Option<Result<(), ErrorCode>>,
+    /// They outlast an error, because their leader epochs expose outdated responses.
+    partitions: BTreeMap<PartitionId, Partition>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Partition {
+    leader: Option<NodeId>,
+    epoch: Option<LeaderEpoch>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Metadata {
+    pub(crate) brokers: BTreeMap<NodeId, Broker>,
+    topics: BTreeMap<Arc<str>, Topic>,
+    /// Something is missing or has proved wrong since the last response.
+    is_stale: bool,
+}
+
+impl Metadata {
+    /// Asks about a topic from now on.
+    pub(crate) fn track(&mut self, name: &Arc<str>) {
+        if !self.topics.contains_key(name) {
+            let status = (!has_valid_length(name)).then_some(Err(ErrorCode::InvalidTopicException));
+            self.topics.insert(Arc::clone(name), Topic { status, ..Topic::default() });
+        }
+    }
+
+    pub(crate) const fn request_update(&mut self) {
+        self.is_stale = true;
+    }
+
+    pub(crate) fn needs_update(&self) -> bool {
+        self.is_stale || self.brokers.is_empty() || self.topics.values().any(|topic| topic.status.is_none())
+    }
+
+    /// What the last response said of a topic; `None` before the first.
+    pub(crate) fn status(&self, name: &str) -> Option<Result<(), ErrorCode>> {
+        self.topics.get(name)?.status
+    }
+
+    /// A topic that exists and has partitions.
+    pub(crate) fn topic(&self, name: &str) -> Option<&Topic> {
+        self.topics.get(name).filter(|topic| topic.status == Some(Ok(())) && !topic.partitions.is_empty())
+    }
+
+    /// 0 for a topic that is not known to exist.
+    pub(crate) fn partition_count(&self, name: &str) -> u32 {
+        self.topic(name).map_or(0, Topic::partition_count)
+    }
+
+    pub(crate) fn name_of(&self, id: TopicId) -> Option<&Arc<str>> {
+        self.topics.iter().find(|(_, topic)| topic.id == id).map(|(name, _)| name)
+    }
+
+    /// A partition's leader. Without one, an update is requested.
+    pub(crate) fn find_leader(&mut self, partition: &TopicPartition) -> Option<Leader> {
+        let leader = self.topic(&partition.topic).and_then(|topic| {
+            let known = topic.partitions.get(&partition.partition)?;
+            Some(Leader { node: known.leader?, epoch: known.epoch, topic_id: topic.id })
+        });
+        self.is_stale |= leader.is_none();
+        leader
+    }
+
+    pub(crate) fn topics_to_request(&self) -> Vec<MetadataRequestTopic> {
+        let names = self.topics.keys().filter(|name| has_valid_length(name));
+        names.map(|name| MetadataRequestTopic { name: Some(name.to_string()), ..Default::default() }).collect()
+    }
+
+    /// Returns whether the response had any news.
+    pub(crate) fn apply(&mut self, response: MetadataResponse) -> bool {
+        let brokers = response.brokers.into_iter().filter_map(|broker| {
+            let id = NodeId::from_wire(broker.node_id)?;
+            Some((id, Broker { id, address: Address::from_wire(broker.host, broker.port)?, rack: broker.rack }))
+        });
+        let brokers: BTreeMap<_, _> = brokers.collect();
+        // A broker that is still starting knows nobody.
+        self.is_stale = brokers.is_empty();
+        if self.is_stale {
+            return false;
+        }
+        let mut has_news = brokers != self.brokers;
+        self.brokers = brokers;
+        for told in &response.topics {
+            if let Some(topic) = told.name.as_deref().and_then(|name| self.topics.get_mut(name)) {
+                let before = topic.clone();
+                topic.apply(told);
+                has_news |= *topic != before;
+            }
+        }
+        has_news
+    }
+}
+
+impl Topic {
+    pub(crate) fn partition_count(&self) -> u32 {
+        u32::try_from(self.partitions.len()).unwrap_or(u32::MAX)
+    }
+
+    pub(crate) fn has_partition(&self, partition: PartitionId) -> bool {
+        self.partitions.contains_key(&partition)
+    }
+
+    /// The partitions that have a leader; all of them if none has.
+    pub(crate) fn available_partitions(&self) -> Vec<PartitionId> {
+        let is_offline = self.partitions.values().all(|it| it.leader.is_none());
+        self.partitions.iter().filter(|(_, it)| is_offline || it.leader.is_some()).map(|(id, _)| *id).collect()
+    }
+
+    fn apply(&mut self, told: &MetadataResponseTopic) {
+        if self.status.insert(check(told.error_code)).is_err() {
+            return;
+        }
+        // A topic that was created again counts its epochs from 0. Without ids that cannot be told from an outdated response.
+        if told.topic_id != self.id || told.topic_id.is_zero() {
+            self.id = told.topic_id;
+            self.partitions.clear();
+        }
+        for it in &told.partitions {
+            let new =
+                Partition { leader: NodeId::from_wire(it.leader_id), epoch: LeaderEpoch::from_wire(it.leader_epoch) };
+            let known = self.partitions.entry(PartitionId::new(it.partition_index)).or_insert(new);
+            // A broker that lags behind must not bring back an earlier leader (KIP-320).
+            if new.epoch.is_none() || new.epoch >= known.epoch {
+                *known = new;
+            }
+        }
+    }
+}
+
+/// Brokers judge names. But one that is too long for a request would keep the client from asking about all others.
+fn has_valid_length(name: &str) -> bool {
+    (1..=TOPIC_NAME_BYTES_MAX).contains(&name.len())
+}

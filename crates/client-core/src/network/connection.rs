@@ -1,0 +1,73 @@
+//! One connection: the versions that its broker speaks, and the requests that wait for a response.
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::messages::ApiKey;
+use ottla_protocol::messages::api_versions_response::ApiVersion;
+
+use crate::clock::Clock;
+use crate::driver::ConnectionId;
+
+/// A broker that owes a response and has said nothing for so long is not asked what others can answer. It is twice the default wait of a fetch.
+pub(super) const SILENCE_MS: u32 = 1_000;
+
+/// Who gets a response.
+#[derive(Debug, Clone)]
+pub(super) enum Purpose<T> {
+    Versions,
+    Metadata,
+    Client(T),
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct InFlight<T> {
+    pub(super) correlation_id: i32,
+    pub(super) api: ApiKey,
+    pub(super) version: i16,
+    pub(super) sent_us: u64,
+    pub(super) deadline_us: u64,
+    pub(super) purpose: Purpose<T>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Connection<T> {
+    pub(super) id: ConnectionId,
+    /// `None` until the broker has told them. Nothing else is asked before.
+    pub(super) versions: Option<Vec<ApiVersion>>,
+    /// The oldest first.
+    pub(super) in_flight: VecDeque<InFlight<T>>,
+    heard_us: u64,
+}
+
+impl<T> Connection<T> {
+    pub(super) const fn new(id: ConnectionId) -> Self {
+        Self { id, versions: None, in_flight: VecDeque::new(), heard_us: 0 }
+    }
+
+    /// The highest version up to `max_version` that both sides speak.
+    pub(super) fn version(&self, api: ApiKey, max_version: i16) -> Option<i16> {
+        let ours = api.stable_versions();
+        let highest = max_version.min(*ours.end());
+        let Some(versions) = &self.versions else { return (api == ApiKey::ApiVersions).then_some(highest) };
+        let theirs = versions.iter().find(|it| it.api_key == api.code())?;
+        Some(highest.min(theirs.max_version)).filter(|version| *version >= theirs.min_version.max(*ours.start()))
+    }
+
+    /// Removes the request that a frame responds to.
+    pub(super) fn remove_answered(&mut self, frame: &Bytes, now_us: u64) -> Option<InFlight<T>> {
+        self.heard_us = now_us;
+        let correlation_id = i32::from_be_bytes(*frame.first_chunk()?);
+        let index = self.in_flight.iter().position(|request| request.correlation_id == correlation_id)?;
+        self.in_flight.remove(index)
+    }
+
+    pub(super) fn has_timed_out(&self, clock: &mut Clock) -> bool {
+        self.in_flight.iter().any(|request| clock.is_due(request.deadline_us))
+    }
+
+    pub(super) fn is_silent(&self, clock: &mut Clock) -> bool {
+        self.in_flight.front().is_some_and(|oldest| clock.has_elapsed(oldest.sent_us.max(self.heard_us), SILENCE_MS))
+    }
+}

@@ -1,0 +1,107 @@
+//! Whom to ask when any broker will do, and when to ask for metadata.
+
+use alloc::vec::Vec;
+
+use ottla_protocol::messages::{ApiKey, MetadataRequest, MetadataResponse};
+
+use super::connection::{Purpose, SILENCE_MS};
+use super::{Call, Network, Peer};
+use crate::clock::later;
+
+/// After so many responses in a row without the news that it waits for, a client suspects that its brokers are cut off from the cluster.
+const UNCHANGED_RESPONSES_MAX: u32 = 2;
+/// Earlier versions of Metadata always allow creating topics.
+const FIRST_VERSION_WITH_AUTO_CREATION: i16 = 4;
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Refresh {
+    /// When the metadata in the cache was requested.
+    requested_us: u64,
+    not_before_us: u64,
+    /// How many responses in a row had no news, though some was needed.
+    unchanged: u32,
+}
+
+impl<T> Network<T> {
+    /// The least loaded broker that is ready and not silent. Without one, a connection is opened.
+    pub(crate) fn any_broker(&mut self) -> Option<Peer> {
+        let brokers = self.metadata.brokers.keys().copied().map(Peer::Broker);
+        let peers: Vec<_> = brokers.chain((0..self.config.bootstrap_servers.len()).map(Peer::Bootstrap)).collect();
+        let connected = peers.iter().filter_map(|peer| {
+            let connection = self.connections.get(peer).filter(|it| !it.is_silent(&mut self.clock))?;
+            let chosen_us = self.peers.get(peer).and_then(|state| state.chosen_us);
+            Some((connection.versions.is_none(), connection.in_flight.len(), chosen_us, *peer))
+        });
+        match connected.min() {
+            Some((false, .., peer)) => {
+                self.peers.entry(peer).or_default().chosen_us = Some(self.clock.now_us());
+                return Some(peer);
+            }
+            // The client may be reconnecting to a dead leader for ever. That must not keep it from trying the others.
+            Some((true, .., peer)) if !self.is_failing(peer) => {}
+            _ => self.connect_one(peers),
+        }
+        None
+    }
+
+    pub(super) fn refresh_metadata(&mut self) {
+        self.close_bootstrap();
+        let is_wanted = self.metadata.needs_update()
+            || self.clock.has_elapsed(self.refresh.requested_us, self.config.metadata_max_age_ms);
+        if !is_wanted || !self.clock.is_due(self.refresh.not_before_us) {
+            return;
+        }
+        let Some(peer) = self.any_broker() else { return };
+        // If this broker falls silent, another one is asked long before the request times out.
+        self.refresh.not_before_us = self.clock.after(SILENCE_MS);
+        let (topics, may_create) = (self.metadata.topics_to_request(), self.config.allow_auto_create_topics);
+        self.send_for(Call::new(peer, ApiKey::Metadata), Purpose::Metadata, |version| MetadataRequest {
+            topics: Some(topics),
+            allow_auto_topic_creation: may_create || version < FIRST_VERSION_WITH_AUTO_CREATION,
+            ..Default::default()
+        });
+    }
+
+    pub(super) fn handle_metadata(&mut self, requested_us: u64, response: MetadataResponse) {
+        if requested_us < self.refresh.requested_us {
+            return;
+        }
+        let was_needed = self.metadata.needs_update();
+        let has_news = self.metadata.apply(response);
+        let unchanged = if was_needed && !has_news { self.refresh.unchanged.saturating_add(1) } else { 0 };
+        let not_before_us = later(self.clock.now_us(), self.retry_backoff_ms(unchanged));
+        self.refresh = Refresh { requested_us, not_before_us, unchanged };
+        if unchanged >= UNCHANGED_RESPONSES_MAX {
+            let brokers = self.metadata.brokers.keys().copied().map(Peer::Broker);
+            // A failure requests metadata, so trying a dead broker here again would never end.
+            self.connect_one(brokers.filter(|peer| !self.is_failing(*peer)).collect());
+        }
+    }
+
+    pub(super) fn handle_metadata_failure(&mut self) {
+        self.refresh.not_before_us = self.retry_at(1);
+    }
+
+    /// Connects to one of the peers whose last failure is longest ago.
+    fn connect_one(&mut self, mut peers: Vec<Peer>) {
+        peers.retain(|peer| !self.is_connected(*peer));
+        let rank = |peer: &Peer| (self.state(*peer).reconnect_us, matches!(peer, Peer::Bootstrap(_)));
+        let best = peers.iter().map(rank).min();
+        peers.retain(|peer| Some(rank(peer)) == best);
+        if let Some(peer) = self.random.pick(&peers)
+            && let Some(address) = self.address_of(peer)
+        {
+            self.connect_at(peer, &address);
+        }
+    }
+
+    /// A connection to a bootstrap server has served its purpose once a broker answers at its own address.
+    fn close_bootstrap(&mut self) {
+        let mut bootstrap = self.connections.range(Peer::Bootstrap(0)..);
+        let Some((&idle, _)) = bootstrap.find(|(_, it)| it.in_flight.is_empty()) else { return };
+        let mut brokers = self.metadata.brokers.keys().filter_map(|node| self.connections.get(&Peer::Broker(*node)));
+        if brokers.any(|it| it.versions.is_some() && !it.is_silent(&mut self.clock)) {
+            self.disconnect(idle);
+        }
+    }
+}

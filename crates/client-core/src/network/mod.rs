@@ -1,0 +1,368 @@
+//! What lies below every client: connections, versions, correlation, timeouts, and keeping the metadata fresh.
+//!
+//! | a peer is | event | then it is |
+//! |---|---|---|
+//! | disconnected | the client needs it, and its backoff is over | connecting: ApiVersions is sent |
+//! | connecting | it tells its versions | ready |
+//! | connecting, ready | the connection ends, a request times out, or a frame makes no sense | disconnected: all its requests fail |
+//!
+//! A client's step is [`Network::begin_step`], then all [`Network::poll_completion`], then its own requests, then [`Network::end_step`].
+
+mod connection;
+mod discovery;
+
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::{ApiKey, ApiVersionsRequest, RequestBody, ResponseBody};
+
+use self::connection::{Connection, InFlight, Purpose};
+use self::discovery::Refresh;
+use crate::clock::Clock;
+use crate::config::{Address, ClientConfig, ConfigError};
+use crate::driver::{ConnectionId, Effect, Input, Now};
+use crate::metadata::Metadata;
+use crate::random::Random;
+
+/// A response, or why there is none: `NETWORK_EXCEPTION`, `REQUEST_TIMED_OUT` or `UNSUPPORTED_VERSION`.
+pub(crate) type Response = Result<ResponseBody, ErrorCode>;
+
+/// The other end of a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Peer {
+    Broker(NodeId),
+    /// A broker answers a connection's requests in order. With a connection of their own, heartbeats do not wait behind fetches.
+    Coordinator(NodeId),
+    /// By its index in `bootstrap.servers`.
+    Bootstrap(usize),
+}
+
+/// How a request is to be sent.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Call {
+    pub(crate) peer: Peer,
+    pub(crate) api: ApiKey,
+    pub(crate) max_version: i16,
+    /// `None` stands for `request.timeout.ms`.
+    pub(crate) timeout_ms: Option<u32>,
+}
+
+impl Call {
+    pub(crate) const fn new(peer: Peer, api: ApiKey) -> Self {
+        Self { peer, api, max_version: i16::MAX, timeout_ms: None }
+    }
+
+    pub(crate) const fn within(self, timeout_ms: u32) -> Self {
+        Self { timeout_ms: Some(timeout_ms), ..self }
+    }
+
+    /// Keeps to the versions that name topics, if the id of one is unknown (KIP-516).
+    pub(crate) const fn by_name_if(self, lacks_id: bool) -> Self {
+        let last_with_names = if matches!(self.api, ApiKey::Produce | ApiKey::Fetch) { 12 } else { 9 };
+        if lacks_id { Self { max_version: last_with_names, ..self } } else { self }
+    }
+}
+
+/// What is remembered of a peer beyond its connections.
+#[derive(Debug, Clone, Copy, Default)]
+struct PeerState {
+    /// How many connections have ended since it was last ready.
+    failures: u32,
+    reconnect_us: u64,
+    /// When it was last asked something that any broker can answer.
+    chosen_us: Option<u64>,
+}
+
+/// The network side of a client. `T` is what the client remembers with a request.
+#[derive(Debug, Clone)]
+pub(crate) struct Network<T> {
+    pub(crate) config: ClientConfig,
+    pub(crate) clock: Clock,
+    pub(crate) random: Random,
+    pub(crate) metadata: Metadata,
+    refresh: Refresh,
+    connections: BTreeMap<Peer, Connection<T>>,
+    peers: BTreeMap<Peer, PeerState>,
+    connection_count: u64,
+    correlation_id: i32,
+    effects: VecDeque<Effect>,
+    completions: VecDeque<(T, Response)>,
+    is_closed: bool,
+}
+
+impl<T> Network<T> {
+    pub(crate) fn new(config: ClientConfig, seed: u64) -> Result<Self, ConfigError> {
+        config.validate()?;
+        Ok(Self {
+            config,
+            clock: Clock::default(),
+            random: Random::new(seed),
+            metadata: Metadata::default(),
+            refresh: Refresh::default(),
+            connections: BTreeMap::new(),
+            peers: BTreeMap::new(),
+            connection_count: 0,
+            correlation_id: 0,
+            effects: VecDeque::new(),
+            completions: VecDeque::new(),
+            is_closed: false,
+        })
+    }
+
+    pub(crate) fn begin_step(&mut self, now: Now, input: Input) {
+        self.clock.begin_step(now.mono_us);
+        match input {
+            Input::Frame { connection, frame } => {
+                if let Some(peer) = self.peer_of(connection) {
+                    self.handle_frame(peer, frame);
+                }
+            }
+            Input::Closed { connection } => {
+                if let Some(peer) = self.peer_of(connection) {
+                    self.abandon(peer, ErrorCode::NetworkException);
+                    self.note_failure(peer);
+                }
+            }
+            Input::Tick => {}
+        }
+        while let Some((&peer, _)) = self.connections.iter().find(|(_, it)| it.has_timed_out(&mut self.clock)) {
+            self.fail(peer, ErrorCode::RequestTimedOut);
+            // The search for the next coordinator must not go to the same dead broker.
+            if let Peer::Coordinator(node) = peer {
+                self.fail(Peer::Broker(node), ErrorCode::RequestTimedOut);
+            }
+        }
+    }
+
+    pub(crate) fn end_step(&mut self) {
+        self.refresh_metadata();
+        // A request that could not be sent fails in the next step.
+        if !self.completions.is_empty() {
+            self.clock.after(0);
+        }
+    }
+
+    /// A request that has ended. Each one ends exactly once, except a Produce with `acks=0` that was sent.
+    pub(crate) fn poll_completion(&mut self) -> Option<(T, Response)> {
+        self.completions.pop_front()
+    }
+
+    pub(crate) fn poll_effect(&mut self) -> Option<Effect> {
+        self.effects.pop_front()
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<u64> {
+        self.clock.deadline_us().filter(|_| !self.is_closed)
+    }
+
+    /// Whether a broker can be sent a request. If it cannot, a connection is opened as soon as that is allowed.
+    pub(crate) fn connect(&mut self, node: NodeId) -> bool {
+        let peer = Peer::Broker(node);
+        if self.is_ready(peer) {
+            return true;
+        }
+        let address = self.address_of(peer);
+        let is_silent = self.connections.get(&peer).is_some_and(|it| it.is_silent(&mut self.clock));
+        // Its partitions may have other leaders by now.
+        if address.is_none() || is_silent || self.is_failing(peer) {
+            self.metadata.request_update();
+        }
+        address.is_some_and(|address| self.connect_at(peer, &address))
+    }
+
+    /// As [`Self::connect`], for any peer.
+    pub(crate) fn connect_at(&mut self, peer: Peer, address: &Address) -> bool {
+        if !self.is_closed && !self.is_connected(peer) && self.clock.is_due(self.state(peer).reconnect_us) {
+            self.connection_count += 1;
+            let connection = ConnectionId(self.connection_count);
+            self.connections.insert(peer, Connection::new(connection));
+            self.effects.push_back(Effect::Connect { connection, host: address.host.clone(), port: address.port });
+            self.ask_versions(peer, i16::MAX);
+            self.clock.after(connection::SILENCE_MS);
+        }
+        self.is_ready(peer)
+    }
+
+    /// Whether a peer is connecting or ready.
+    pub(crate) fn is_connected(&self, peer: Peer) -> bool {
+        self.connections.contains_key(&peer)
+    }
+
+    /// Whether a connection to a peer has ended, and no later one has become ready.
+    pub(crate) fn is_failing(&self, peer: Peer) -> bool {
+        self.state(peer).failures > 0
+    }
+
+    /// The client's requests that wait for a peer.
+    pub(crate) fn in_flight(&self, peer: Peer) -> impl Iterator<Item = &T> {
+        let requests = self.connections.get(&peer).into_iter().flat_map(|connection| &connection.in_flight);
+        requests.filter_map(|request| match &request.purpose {
+            Purpose::Client(context) => Some(context),
+            Purpose::Versions | Purpose::Metadata => None,
+        })
+    }
+
+    /// Sends a request to a ready peer; `body` makes it for the version in use. Returns whether it left. If not, it ends with an error.
+    pub(crate) fn send<B: Into<RequestBody>>(&mut self, call: Call, context: T, body: impl FnOnce(i16) -> B) -> bool {
+        self.send_for(call, Purpose::Client(context), body)
+    }
+
+    /// When to try again after so many failures in a row.
+    pub(crate) fn retry_at(&mut self, failures: u32) -> u64 {
+        let pause_ms = self.retry_backoff_ms(failures);
+        self.clock.after(pause_ms)
+    }
+
+    /// Closes a connection that the client has no more use for.
+    pub(crate) fn disconnect(&mut self, peer: Peer) {
+        self.close_connection(peer, ErrorCode::NetworkException);
+    }
+
+    /// Closes all connections for good.
+    pub(crate) fn close(&mut self) {
+        self.is_closed = true;
+        for peer in self.connections.keys().copied().collect::<Vec<_>>() {
+            self.disconnect(peer);
+        }
+    }
+
+    pub(crate) const fn is_closed(&self) -> bool {
+        self.is_closed
+    }
+
+    fn send_for<B: Into<RequestBody>>(&mut self, call: Call, purpose: Purpose<T>, body: impl FnOnce(i16) -> B) -> bool {
+        let Call { peer, api, max_version, timeout_ms } = call;
+        let Some(connection) = self.connections.get_mut(&peer) else {
+            self.fail_request(purpose, ErrorCode::NetworkException);
+            return false;
+        };
+        self.correlation_id = self.correlation_id.checked_add(1).unwrap_or(0);
+        let correlation_id = self.correlation_id;
+        let max_version = self.config.max_versions.get(&api).map_or(max_version, |cap| max_version.min(*cap));
+        let encoded = connection.version(api, max_version).and_then(|version| {
+            let client_id = Some(self.config.client_id.clone());
+            let body = body(version).into();
+            let frame =
+                encode_request(&RequestHeader { api_key: api, version, correlation_id, client_id }, &body).ok()?;
+            Some((version, frame.to_bytes(), body))
+        });
+        let Some((version, frame, body)) = encoded else {
+            self.fail_request(purpose, ErrorCode::UnsupportedVersion);
+            return false;
+        };
+        self.effects.push_back(Effect::Send { connection: connection.id, frame });
+        if has_response(&body) {
+            let sent_us = self.clock.now_us();
+            let deadline_us = self.clock.after(timeout_ms.unwrap_or(self.config.request_timeout_ms));
+            connection.in_flight.push_back(InFlight { correlation_id, api, version, sent_us, deadline_us, purpose });
+        }
+        true
+    }
+
+    fn ask_versions(&mut self, peer: Peer, max_version: i16) {
+        let timeout_ms = self.config.request_timeout_ms.min(self.config.connection_setup_timeout_ms);
+        let call = Call { max_version, ..Call::new(peer, ApiKey::ApiVersions).within(timeout_ms) };
+        let body = |_| ApiVersionsRequest {
+            client_software_name: "ottla".into(),
+            client_software_version: env!("CARGO_PKG_VERSION").into(),
+            ..Default::default()
+        };
+        if !self.send_for(call, Purpose::Versions, body) {
+            self.fail(peer, ErrorCode::UnsupportedVersion);
+        }
+    }
+
+    fn handle_frame(&mut self, peer: Peer, frame: Bytes) {
+        let now_us = self.clock.now_us();
+        let Some(request) = self.connections.get_mut(&peer).and_then(|it| it.remove_answered(&frame, now_us)) else {
+            return self.fail(peer, ErrorCode::NetworkException);
+        };
+        let response = decode_response(request.api, request.version, frame).map(|(_, body)| body);
+        match (request.purpose, response) {
+            (Purpose::Versions, Ok(ResponseBody::ApiVersions(response))) if response.error_code == 0 => {
+                self.peers.entry(peer).or_default().failures = 0;
+                self.connections.entry(peer).and_modify(|it| it.versions = Some(response.api_keys));
+            }
+            // An older broker refuses in the layout of version 0, which every broker speaks (KIP-511).
+            (Purpose::Versions, _) if request.version > 0 => self.ask_versions(peer, 0),
+            (Purpose::Metadata, Ok(ResponseBody::Metadata(response))) => {
+                self.handle_metadata(request.sent_us, response)
+            }
+            (Purpose::Client(context), Ok(body)) => self.completions.push_back((context, Ok(body))),
+            (purpose, _) => {
+                self.fail_request(purpose, ErrorCode::NetworkException);
+                self.fail(peer, ErrorCode::NetworkException);
+            }
+        }
+    }
+
+    fn fail(&mut self, peer: Peer, error: ErrorCode) {
+        self.close_connection(peer, error);
+        self.note_failure(peer);
+    }
+
+    fn close_connection(&mut self, peer: Peer, error: ErrorCode) {
+        if let Some(connection) = self.abandon(peer, error) {
+            self.effects.push_back(Effect::Close { connection });
+        }
+    }
+
+    /// Forgets a peer's connection, and fails its requests.
+    fn abandon(&mut self, peer: Peer, error: ErrorCode) -> Option<ConnectionId> {
+        let connection = self.connections.remove(&peer)?;
+        for request in connection.in_flight {
+            self.fail_request(request.purpose, error);
+        }
+        Some(connection.id)
+    }
+
+    fn fail_request(&mut self, purpose: Purpose<T>, error: ErrorCode) {
+        match purpose {
+            Purpose::Versions => {}
+            Purpose::Metadata => self.handle_metadata_failure(),
+            Purpose::Client(context) => self.completions.push_back((context, Err(error))),
+        }
+    }
+
+    fn note_failure(&mut self, peer: Peer) {
+        let ClientConfig { reconnect_backoff_ms, reconnect_backoff_max_ms, .. } = self.config;
+        let state = self.peers.entry(peer).or_default();
+        state.failures = state.failures.saturating_add(1);
+        let pause_ms = self.random.backoff_ms(reconnect_backoff_ms, reconnect_backoff_max_ms, state.failures);
+        state.reconnect_us = self.clock.after(pause_ms);
+        self.metadata.request_update();
+    }
+
+    fn retry_backoff_ms(&mut self, failures: u32) -> u32 {
+        self.random.backoff_ms(self.config.retry_backoff_ms, self.config.retry_backoff_max_ms, failures).max(1)
+    }
+
+    fn is_ready(&self, peer: Peer) -> bool {
+        self.connections.get(&peer).is_some_and(|connection| connection.versions.is_some())
+    }
+
+    fn state(&self, peer: Peer) -> PeerState {
+        self.peers.get(&peer).copied().unwrap_or_default()
+    }
+
+    fn peer_of(&self, id: ConnectionId) -> Option<Peer> {
+        self.connections.iter().find(|(_, connection)| connection.id == id).map(|(peer, _)| *peer)
+    }
+
+    fn address_of(&self, peer: Peer) -> Option<Address> {
+        match peer {
+            Peer::Broker(node) | Peer::Coordinator(node) => {
+                self.metadata.brokers.get(&node).map(|it| it.address.clone())
+            }
+            Peer::Bootstrap(index) => self.config.bootstrap_servers.get(index).cloned(),
+        }
+    }
+}
+
+pub(crate) const fn has_response(body: &RequestBody) -> bool {
+    !matches!(body, RequestBody::Produce(request) if request.acks == 0)
+}

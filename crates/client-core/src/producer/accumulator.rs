@@ -1,0 +1,132 @@
+//! Gathers records in batches, within `buffer.memory`.
+
+use alloc::sync::Arc;
+use alloc::vec;
+use core::mem;
+
+use bytes::Bytes;
+use ottla_protocol::records::HEADER_BYTES;
+
+use super::Producer;
+use super::batch::{Accepted, Batch};
+use super::event::{BatchId, ProduceError, ProducerEvent};
+use super::partitioner::PartitionedBy;
+use super::record::ProducerRecord;
+use crate::driver::Now;
+use crate::topic::TopicPartition;
+
+impl Producer {
+    pub(super) fn accept(&mut self, now: Now, token: u64, record: ProducerRecord) -> Result<(), ProduceError> {
+        if self.is_closing {
+            return Err(ProduceError::Closed);
+        }
+        let [key_bytes, value_bytes] = [&record.key, &record.value].map(|field| field.as_ref().map(Bytes::len));
+        self.events.push_back(ProducerEvent::Serialized { token, key_bytes, value_bytes });
+        let memory_bytes = record.max_size_bytes();
+        if memory_bytes + HEADER_BYTES as u64 > u64::from(self.config.max_request_size.min(self.config.buffer_memory)) {
+            return Err(ProduceError::RecordTooLarge);
+        }
+        if self.memory_bytes + memory_bytes > u64::from(self.config.buffer_memory) {
+            return Err(ProduceError::BufferExhausted);
+        }
+        self.memory_bytes += memory_bytes;
+        self.record_count += 1;
+        self.network.metadata.track(&record.topic);
+        let timestamp = record.timestamp.unwrap_or(now.wall);
+        let waiting = self.waiting.entry(Arc::clone(&record.topic)).or_default();
+        waiting.push_back(Accepted {
+            number: self.record_count,
+            token,
+            since_us: now.mono_us,
+            timestamp,
+            memory_bytes,
+            record,
+        });
+        Ok(())
+    }
+
+    /// A record that waits for metadata holds up the later ones of its topic, so that they stay in order.
+    pub(super) fn batch_waiting_records(&mut self) {
+        let mut waiting = mem::take(&mut self.waiting);
+        waiting.retain(|_, records| {
+            while records.front().is_some_and(|oldest| self.batch_or_fail(oldest)) {
+                records.pop_front();
+            }
+            !records.is_empty()
+        });
+        self.waiting = waiting;
+    }
+
+    pub(super) fn fail_record(&mut self, token: u64, error: ProduceError) {
+        self.events.push_back(ProducerEvent::Failed { tokens: vec![token], batch: None, error });
+    }
+
+    /// Returns false if the record has to wait on.
+    fn batch_or_fail(&mut self, accepted: &Accepted) -> bool {
+        if let Some(partition) = self.partition(accepted) {
+            self.append(partition, accepted);
+            return true;
+        }
+        self.network.metadata.request_update();
+        let error = match self.network.metadata.status(&accepted.record.topic) {
+            Some(Err(error)) if !error.is_retriable() => ProduceError::Request(error),
+            _ if self.network.clock.has_elapsed(accepted.since_us, self.config.max_block_ms) => {
+                ProduceError::MetadataTimeout
+            }
+            _ => return false,
+        };
+        self.memory_bytes -= accepted.memory_bytes;
+        self.fail_record(accepted.token, error);
+        true
+    }
+
+    fn partition(&mut self, accepted: &Accepted) -> Option<TopicPartition> {
+        let Accepted { record, token, memory_bytes, .. } = accepted;
+        let topic = self.network.metadata.topic(&record.topic)?;
+        let of_topic = |partition| TopicPartition { topic: Arc::clone(&record.topic), partition };
+        let (chosen, by) = if let Some(named) = record.partition {
+            topic.has_partition(named).then_some((named, PartitionedBy::Explicit))?
+        } else {
+            let last = self.last_partitions.entry(Arc::clone(&record.topic)).or_default();
+            let queue = last.and_then(|last| self.queues.get_mut(&of_topic(last)));
+            let has_room = queue.as_ref().is_some_and(|queue| queue.has_room(*memory_bytes, &self.config));
+            let choice = self.config.partitioner.choose(record.key.as_deref(), topic, last, has_room, &mut self.random);
+            if let Some(queue) = queue.filter(|_| choice.1 == PartitionedBy::Sticky && !has_room) {
+                queue.close_full_batch();
+            }
+            choice
+        };
+        let (partition, partition_count) = (of_topic(chosen), topic.partition_count());
+        self.events.push_back(ProducerEvent::Partitioned {
+            token: *token,
+            partition: partition.clone(),
+            by,
+            partition_count,
+        });
+        Some(partition)
+    }
+
+    fn append(&mut self, partition: TopicPartition, accepted: &Accepted) {
+        let queue = self.queues.entry(partition.clone()).or_default();
+        if !queue.has_room(accepted.memory_bytes, &self.config) {
+            queue.close_full_batch();
+            self.batch_count += 1;
+            queue.batch_count += 1;
+            let now_us = self.network.clock.now_us();
+            queue.batches.push_back(Batch::new(BatchId(self.batch_count), queue.batch_count, accepted.number, now_us));
+        }
+        let batch = queue.batches.back_mut().expect("the last batch has room, or one was just added");
+        batch.push(accepted);
+        let (record_count, size_bytes) = (batch.record_count(), batch.size_bytes());
+        self.events.push_back(ProducerEvent::Batched {
+            token: accepted.token,
+            batch: batch.id,
+            partition,
+            record_count,
+            size_bytes,
+        });
+        if !queue.has_room(1, &self.config) {
+            queue.close_full_batch();
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! A batch, from its first record to its end.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::ids::{NodeId, Timestamp};
+use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, ProducerBatch, RecordHeader};
+
+use super::event::{BatchId, BatchInfo, SendReason};
+use super::record::ProducerRecord;
+use crate::topic::TopicPartition;
+
+/// A record that the producer has accepted.
+#[derive(Debug, Clone)]
+pub(super) struct Accepted {
+    /// Counts the producer's records, from 1.
+    pub(super) number: u64,
+    pub(super) token: u64,
+    pub(super) since_us: u64,
+    pub(super) timestamp: Timestamp,
+    /// What it takes of `buffer.memory`.
+    pub(super) memory_bytes: u64,
+    pub(super) record: ProducerRecord,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Batch {
+    pub(super) id: BatchId,
+    /// Counts the batches of its partition.
+    pub(super) number: u64,
+    /// The number of its first record.
+    pub(super) first_record: u64,
+    pub(super) opened_us: u64,
+    pub(super) tokens: Vec<u64>,
+    pub(super) memory_bytes: u64,
+    /// `None` while it takes more records.
+    pub(super) closed_by: Option<SendReason>,
+    /// Every retry carries the same, so that the broker can recognise it.
+    pub(super) producer: Option<ProducerBatch>,
+    pub(super) attempts: u32,
+    pub(super) in_flight_to: Option<NodeId>,
+    /// The last attempt left while an earlier batch had not ended.
+    pub(super) is_pipelined: bool,
+    pub(super) retry_us: u64,
+    records: BatchBuilder,
+}
+
+impl Batch {
+    pub(super) const fn new(id: BatchId, number: u64, first_record: u64, opened_us: u64) -> Self {
+        Self {
+            id,
+            number,
+            first_record,
+            opened_us,
+            tokens: Vec::new(),
+            memory_bytes: 0,
+            closed_by: None,
+            producer: None,
+            attempts: 0,
+            in_flight_to: None,
+            is_pipelined: false,
+            retry_us: 0,
+            records: BatchBuilder::new(),
+        }
+    }
+
+    pub(super) fn push(&mut self, accepted: &Accepted) {
+        let ProducerRecord { key, value, headers, .. } = &accepted.record;
+        let headers: Vec<_> =
+            headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() }).collect();
+        let (key, value) = (key.as_deref(), value.as_deref());
+        self.records.push(&NewRecord { timestamp: accepted.timestamp, key, value, headers: &headers });
+        self.tokens.push(accepted.token);
+        self.memory_bytes += accepted.memory_bytes;
+    }
+
+    pub(super) const fn record_count(&self) -> u32 {
+        self.records.record_count()
+    }
+
+    /// With its header, before compression.
+    pub(super) const fn size_bytes(&self) -> usize {
+        self.records.size_bytes()
+    }
+
+    pub(super) fn encode(&self, codec: Compression) -> Bytes {
+        self.records.clone().compression(codec, None).producer(self.producer).build()
+    }
+
+    pub(super) fn info(&self, partition: &TopicPartition, now_us: u64) -> BatchInfo {
+        BatchInfo {
+            id: self.id,
+            partition: partition.clone(),
+            tokens: self.tokens.clone(),
+            age_us: now_us - self.opened_us,
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! Sends batches to their leaders, and ends or retries them.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{NodeId, Offset, TopicId};
+use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use ottla_protocol::messages::{ApiKey, ProduceRequest, ResponseBody};
+
+use super::batch::Batch;
+use super::config::Acks;
+use super::event::{BatchId, ProduceError, ProducerEvent, SendReason};
+use super::{Producer, Request};
+use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::network::{Call, Peer, Response};
+use crate::topic::{TopicPartition, by_topic, is_same_topic};
+
+/// A batch that can go now.
+struct Ready {
+    id: BatchId,
+    partition: TopicPartition,
+    topic_id: TopicId,
+    /// Its place in its queue.
+    index: usize,
+    size_bytes: u64,
+    reason: SendReason,
+}
+
+impl Producer {
+    pub(super) fn send_batches(&mut self) {
+        // A request holds one batch of a partition, so it may take several rounds.
+        loop {
+            let ready = self.ready_batches();
+            if ready.is_empty() {
+                return;
+            }
+            for (leader, batches) in ready {
+                self.send_request(leader, &fit_into_request(batches, self.config.max_request_size));
+            }
+        }
+    }
+
+    pub(super) fn expire_batches(&mut self) {
+        let mut expired = Vec::new();
+        for queue in self.queues.values_mut() {
+            let is_old = |it: &&Batch| self.network.clock.has_elapsed(it.opened_us, self.config.delivery_timeout_ms);
+            let count = queue.batches.iter().take_while(is_old).count();
+            expired.extend(queue.batches.drain(..count).map(|batch| (batch, queue.last_error)));
+        }
+        for (batch, last_error) in expired {
+            self.fail_batch(batch, ProduceError::Expired { last_error });
+        }
+    }
+
+    pub(super) fn handle_producer_id(&mut self, response: Response) {
+        let result = self.idempotence.handle_response(&mut self.network, response);
+        let Some(error) = result.err().filter(|error| !error.is_retriable()) else { return };
+        let mut unsent = Vec::new();
+        for queue in self.queues.values_mut() {
+            unsent.extend(queue.batches.split_off(queue.batches.partition_point(|batch| batch.attempts > 0)));
+        }
+        for batch in unsent {
+            self.fail_batch(batch, ProduceError::Request(error));
+        }
+    }
+
+    pub(super) fn handle_produce_response(
+        &mut self,
+        batches: Vec<(TopicPartition, TopicId, BatchId)>,
+        response: &Response,
+    ) {
+        for (partition, topic_id, id) in batches {
+            match result_of(response, &partition, topic_id) {
+                Ok(base_offset) => self.acknowledge(&partition, id, base_offset),
+                // The batch is stored, but the broker no longer knows where.
+                Err(ErrorCode::DuplicateSequenceNumber) => self.acknowledge(&partition, id, None),
+                Err(error) => self.retry_or_fail(&partition, id, error),
+            }
+        }
+    }
+
+    fn ready_batches(&mut self) -> BTreeMap<NodeId, Vec<Ready>> {
+        let Self { network, config, .. } = self;
+        let mut ready: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (partition, queue) in self.queues.iter_mut().filter(|(_, queue)| !queue.batches.is_empty()) {
+            let Some(leader) = network.metadata.find_leader(partition) else {
+                let error = network.metadata.status(&partition.topic).and_then(Result::err);
+                queue.last_error = error.or(Some(ErrorCode::LeaderNotAvailable));
+                continue;
+            };
+            let is_busy = network.in_flight(Peer::Broker(leader.node)).count() >= config.max_in_flight as usize;
+            if is_busy || !network.connect(leader.node) {
+                continue;
+            }
+            let Some(index) = queue.next(leader.node, self.idempotence.identity, config) else { continue };
+            let batch = &queue.batches[index];
+            let reason = match batch.closed_by {
+                _ if !network.clock.is_due(batch.retry_us) => continue,
+                Some(reason) => reason,
+                None if self.is_closing || self.flush_to >= Some(batch.first_record) => SendReason::Flush,
+                None if network.clock.has_elapsed(batch.opened_us, config.linger_ms) => SendReason::Linger,
+                None => continue,
+            };
+            let (id, topic_id, size_bytes) = (batch.id, leader.topic_id, batch.size_bytes() as u64);
+            let batch = Ready { id, partition: partition.clone(), topic_id, index, size_bytes, reason };
+            ready.entry(leader.node).or_default().push(batch);
+        }
+        ready
+    }
+
+    fn send_request(&mut self, leader: NodeId, batches: &[Ready]) {
+        let entries = batches.iter().map(|it| {
+            let records = Some(self.begin_attempt(leader, it).into());
+            (
+                &it.partition,
+                it.topic_id,
+                PartitionProduceData { index: it.partition.index(), records, ..Default::default() },
+            )
+        });
+        let topic =
+            |name, topic_id, partition_data| TopicProduceData { name, topic_id, partition_data, ..Default::default() };
+        let body = ProduceRequest {
+            topic_data: by_topic(entries, topic),
+            acks: self.config.acks as i16,
+            timeout_ms: self.config.client.request_timeout_ms.cast_signed(),
+            ..Default::default()
+        };
+        let lacks_id = batches.iter().any(|it| it.topic_id.is_zero());
+        let call = Call::new(Peer::Broker(leader), ApiKey::Produce).by_name_if(lacks_id);
+        let request = Request::Produce(batches.iter().map(|it| (it.partition.clone(), it.topic_id, it.id)).collect());
+        if self.network.send(call, request, |_| body) && self.config.acks == Acks::None {
+            batches.iter().for_each(|it| self.acknowledge(&it.partition, it.id, None));
+        }
+    }
+
+    fn begin_attempt(&mut self, leader: NodeId, ready: &Ready) -> Bytes {
+        let queue = self.queues.get_mut(&ready.partition).expect("a ready batch comes from a queue, and queues stay");
+        let batch = &mut queue.batches[ready.index];
+        if batch.producer.is_none() {
+            batch.producer = self.idempotence.identity.map(|it| queue.sequences.assign(it, batch.record_count()));
+        }
+        batch.closed_by = Some(ready.reason);
+        batch.attempts += 1;
+        batch.in_flight_to = Some(leader);
+        batch.is_pipelined = ready.index > 0;
+        self.events.push_back(ProducerEvent::Sent {
+            batch: batch.info(&ready.partition, self.network.clock.now_us()),
+            to: leader,
+            producer: batch.producer,
+            attempt: batch.attempts,
+            reason: ready.reason,
+        });
+        batch.encode(self.config.compression)
+    }
+
+    fn acknowledge(&mut self, partition: &TopicPartition, id: BatchId, base_offset: Option<Offset>) {
+        let Some(queue) = self.queues.get_mut(partition) else { return };
+        let Some((_, batch)) = queue.remove(id) else { return };
+        queue.last_error = None;
+        queue.sequences.acknowledge(batch.producer);
+        self.memory_bytes -= batch.memory_bytes;
+        let from = batch.in_flight_to.expect("a batch is in flight until its one request ends");
+        let batch = batch.info(partition, self.network.clock.now_us());
+        self.events.push_back(ProducerEvent::Acked { batch, from, base_offset });
+    }
+
+    fn retry_or_fail(&mut self, partition: &TopicPartition, id: BatchId, error: ErrorCode) {
+        // A leader that times out may have been replaced without knowing it.
+        if error.is_invalid_metadata() || error == ErrorCode::RequestTimedOut {
+            self.network.metadata.request_update();
+        }
+        let Some(queue) = self.queues.get_mut(partition) else { return };
+        let Some((index, mut batch)) = queue.remove(id) else { return };
+        let is_gap = matches!(error, ErrorCode::OutOfOrderSequenceNumber | ErrorCode::UnknownProducerId);
+        // A gap follows from an earlier error, and that one tells the reader more.
+        queue.last_error = queue.last_error.filter(|_| is_gap).or(Some(error));
+        if !(error.is_retriable() || is_gap) || batch.attempts > self.config.retries {
+            return self.fail_batch(batch, ProduceError::Request(error));
+        }
+        if is_gap && !batch.is_pipelined {
+            self.idempotence.retire(batch.producer.take());
+        }
+        batch.in_flight_to = None;
+        batch.retry_us = self.network.retry_at(batch.attempts);
+        self.events
+            .push_back(ProducerEvent::Retrying { batch: batch.info(partition, self.network.clock.now_us()), error });
+        queue.batches.insert(index, batch);
+    }
+
+    fn fail_batch(&mut self, batch: Batch, error: ProduceError) {
+        self.idempotence.retire(batch.producer);
+        self.memory_bytes -= batch.memory_bytes;
+        self.events.push_back(ProducerEvent::Failed { tokens: batch.tokens, batch: Some(batch.id), error });
+    }
+}
+
+/// The oldest batches that fit, so that no partition starves; at least one. They come in the order of their partitions.
+fn fit_into_request(mut batches: Vec<Ready>, max_bytes: u32) -> Vec<Ready> {
+    batches.sort_by_key(|batch| batch.id);
+    let mut size_bytes = 0;
+    let fitting = batches.iter().take_while(|batch| {
+        size_bytes += batch.size_bytes;
+        size_bytes <= u64::from(max_bytes)
+    });
+    batches.truncate(fitting.count().max(1));
+    batches.sort_by(|a, b| a.partition.cmp(&b.partition));
+    batches
+}
+
+/// The base offset that a response gives a partition's batch.
+fn result_of(response: &Response, partition: &TopicPartition, id: TopicId) -> Result<Option<Offset>, ErrorCode> {
+    let ResponseBody::Produce(response) = response.as_ref().map_err(|error| *error)? else {
+        return Err(INCOMPLETE_RESPONSE);
+    };
+    let topics = response.responses.iter().filter(|it| is_same_topic((&partition.topic, id), (&it.name, it.topic_id)));
+    let mut results = topics.flat_map(|topic| &topic.partition_responses);
+    let result = results.find(|it| it.index == partition.index()).ok_or(INCOMPLETE_RESPONSE)?;
+    check(result.error_code).map(|()| Offset::from_wire(result.base_offset))
+}

@@ -1,0 +1,64 @@
+//! The words that producers and consumers share.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::fmt;
+
+use bytes::Bytes;
+use ottla_protocol::ids::{PartitionId, TopicId};
+
+/// A partition of a topic.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct TopicPartition {
+    /// The topic's name.
+    pub topic: Arc<str>,
+    /// The partition's index.
+    pub partition: PartitionId,
+}
+
+impl TopicPartition {
+    /// The partition with this index.
+    pub fn new(topic: impl Into<Arc<str>>, index: i32) -> Self {
+        Self { topic: topic.into(), partition: PartitionId::new(index) }
+    }
+
+    pub(crate) const fn index(&self) -> i32 {
+        self.partition.get()
+    }
+}
+
+impl fmt::Display for TopicPartition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.topic, self.partition)
+    }
+}
+
+/// A header of a record (KIP-82).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Header {
+    /// UTF-8 by the protocol, but not checked.
+    pub key: Bytes,
+    /// Its value.
+    pub value: Option<Bytes>,
+}
+
+/// Nests the entries of partitions under their topics, as requests do. The entries of one topic must follow each other.
+pub(crate) fn by_topic<'a, P, T>(
+    entries: impl IntoIterator<Item = (&'a TopicPartition, TopicId, P)>,
+    topic: impl Fn(String, TopicId, Vec<P>) -> T,
+) -> Vec<T> {
+    let mut topics: Vec<(&str, TopicId, Vec<P>)> = Vec::new();
+    for (partition, id, entry) in entries {
+        match topics.last_mut() {
+            Some((name, last_id, entries)) if **name == *partition.topic && *last_id == id => entries.push(entry),
+            _ => topics.push((&partition.topic, id, alloc::vec![entry])),
+        }
+    }
+    topics.into_iter().map(|(name, id, entries)| topic(name.into(), id, entries)).collect()
+}
+
+/// Whether a response means the topic that was asked about. Depending on its version it has the name or the id (KIP-516).
+pub(crate) fn is_same_topic(asked: (&str, TopicId), answered: (&str, TopicId)) -> bool {
+    if answered.1.is_zero() { asked.0 == answered.0 } else { asked.1 == answered.1 }
+}
