@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { clamp } from "../marks/geometry";
+import { reason } from "../words/format";
 import { useRefusal, type Action } from "./action";
 
 export interface MenuItem extends Action {
@@ -14,7 +15,7 @@ interface MenuProps {
   /** The spoken name, if the words on the button do not say enough. */
   name?: string;
   shortcut?: string;
-  items: MenuItem[];
+  items: MenuItem[] | (() => Promise<MenuItem[]>);
   children: ComponentChildren;
 }
 
@@ -28,6 +29,12 @@ export function Menu({ look, name, shortcut, items, children }: MenuProps) {
   useLayoutEffect(() => {
     if (shown && button.current && menu.current) present(menu.current, button.current);
   }, [shown]);
+  const fill = async () =>
+    setShown(
+      Array.isArray(items)
+        ? items
+        : await items().catch((error) => [{ label: "Try again", note: reason(error), run: () => button.current?.click() }]),
+    );
   const choose = ({ run }: MenuItem) => {
     menu.current?.hidePopover();
     button.current?.focus();
@@ -52,7 +59,7 @@ export function Menu({ look, name, shortcut, items, children }: MenuProps) {
         class="menu"
         popover="auto"
         role="menu"
-        onToggle={({ newState }) => setShown(newState === "open" ? items : null)}
+        onToggle={({ newState }) => (newState === "open" ? fill() : setShown(null))}
         onKeyDown={moveFocus}
       >
         {shown?.map((item) => (

@@ -7,7 +7,7 @@ import { Bar } from "../shell/bar";
 import { useTitle } from "../shell/route";
 import { Story } from "../shell/story";
 import type { Say } from "../words/format";
-import { useKeys } from "./keys";
+import { useKeys } from "../controls/keys";
 
 interface LayoutProps {
   title: string;

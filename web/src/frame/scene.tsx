@@ -1,10 +1,19 @@
 import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { ClusterTables } from "../cluster/tables";
 import type { Action } from "../controls/action";
 import { Menu } from "../controls/menu";
+import { faultMenu } from "../panel/actions";
+import { Happened } from "../panel/happened";
 import { Ledger } from "../panel/ledger";
+import { Metrics } from "../panel/metrics";
+import { Picked } from "../panel/picked";
+import { ThisRun } from "../panel/this-run";
+import { isTextMode } from "../shell/preferences";
 import type { Say } from "../words/format";
 import type { Player } from "../world/player";
 import type { View } from "../world/view";
+import { Help, useSceneKeys } from "./help";
 import { Layout } from "./layout";
 import { TimeLine } from "./time-line";
 import { Transport } from "./transport";
@@ -39,39 +48,93 @@ export interface SceneProps {
 }
 
 /** A page around a player. */
-export function Scene({ player, title, story, stage, settings, controls, time, faults, panel, hasLedger = true }: SceneProps) {
-  const view = player.view.value;
+export function Scene(props: SceneProps) {
+  const { player, title, story, stage, settings } = props;
+  const [view, failure] = [player.view.value, player.failure.value];
+  const opening = useOpeningStory(failure !== null);
+  useSceneKeys(player);
   return (
     <Layout
       title={title}
       picked={player.picked}
-      isBusy={!view || player.isBusy.value}
-      say={view ? story(view) : [player.failure.value ?? "", ""]}
-      stage={view && stage(view)}
+      isBusy={(!view && !failure) || player.isBusy.value}
+      say={view ? story(view) : opening}
+      notice={<Notice player={player} />}
+      stage={
+        !view ? (
+          <div class="empty-plates">
+            <div />
+            <div />
+            <div />
+          </div>
+        ) : isTextMode.value ? (
+          <ClusterTables state={view.state} />
+        ) : (
+          stage(view)
+        )
+      }
       settings={view && settings?.(view)}
-      time={
-        view && (
-          <>
-            {time ? time(view) : <TimeLine player={player} />}
-            <Transport player={player}>
-              {controls?.(view)}
-              {faults && (
-                <Menu look="button push" items={faults(view)}>
-                  Break something
-                </Menu>
-              )}
-            </Transport>
-          </>
-        )
-      }
-      panel={
-        view && (
-          <>
-            {panel?.(view)}
-            {hasLedger && <Ledger state={view.state} />}
-          </>
-        )
-      }
+      time={<Time {...props} />}
+      panel={view && <Panel {...props} view={view} />}
     />
+  );
+}
+
+/** The story before there is a world. A quick start says nothing, so that no sentence flashes by. */
+function useOpeningStory(hasFailed: boolean): Say {
+  const [isSlow, setSlow] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(() => setSlow(true), 1000);
+    return () => clearTimeout(timer);
+  }, []);
+  return [hasFailed ? "This run could not be opened." : isSlow ? "Starting the brokers." : "", ""];
+}
+
+function Notice({ player }: { player: Player }) {
+  const [failure, hasBegun] = [player.failure.value, player.view.value !== null];
+  if (!failure) return <div role="status">{player.notice.value && <p class="notice">{player.notice.value}</p>}</div>;
+  return (
+    <p class="notice bad" role="alert">
+      {failure} {hasBegun && "The picture stays, and the run can still be saved."}
+      <button class="button" onClick={() => (hasBegun ? player.retry() : location.reload())}>
+        Try again
+      </button>
+      <a class="button" href={location.pathname}>
+        Start over
+      </a>
+    </p>
+  );
+}
+
+function Time({ player, time, controls, faults }: SceneProps) {
+  const view = player.view.value;
+  const items = view ? (faults?.(view) ?? faultMenu(view.state, player)) : [];
+  return (
+    <>
+      {view && time ? time(view) : <TimeLine player={player} />}
+      <Transport player={player}>
+        {view && controls?.(view)}
+        {items.length > 0 && (
+          <Menu look="button push" shortcut="F" items={items}>
+            Break something
+          </Menu>
+        )}
+      </Transport>
+    </>
+  );
+}
+
+function Panel({ player, view, panel, hasLedger = true }: SceneProps & { view: View }) {
+  const { state, t_us } = view;
+  return (
+    <>
+      <Picked state={state} t_us={t_us} picked={player.picked} player={player} />
+      {panel?.(view)}
+      {hasLedger && <Ledger state={state} />}
+      <Metrics state={state} t_us={t_us} />
+      <Happened player={player} view={view} />
+      <ThisRun player={player} view={view} />
+      <Help />
+    </>
   );
 }

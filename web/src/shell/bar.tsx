@@ -1,5 +1,7 @@
+import { Menu } from "../controls/menu";
 import { isDark } from "./preferences";
 import { route } from "./route";
+import { scenarioMenu } from "./scenarios";
 
 const SCENES = {
   cluster: "Cluster",
@@ -8,7 +10,7 @@ const SCENES = {
   offsets: "Offsets",
   replication: "Replication",
   lifecycle: "One record",
-  walkthrough: "Walkthrough",
+
   sandbox: "Sandbox",
 };
 
@@ -30,6 +32,9 @@ export function Bar() {
       </button>
       <nav id="scenes" popover="auto" aria-label="Scenes">
         {scenes.map(([page, name]) => link(page, `explore/${page}`, name))}
+        <Menu look="scenarios" items={scenarioMenu}>
+          <span aria-current={route.page === "run" || route.page === "walkthrough" || undefined}>Scenarios</span>
+        </Menu>
         {others("narrow")}
       </nav>
       {link("learn", "learn", "Guide", "push")}

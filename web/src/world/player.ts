@@ -1,5 +1,5 @@
 import { computed, signal } from "@preact/signals";
-import type { Command, Event, Filter, Frame, Id, Rec, Run } from "../contract";
+import type { Command, Event, Filter, Frame, Id, Rec, Run, Spec } from "../contract";
 import { clock, duration, reason, SECOND } from "../words/format";
 import { Refused, type Ask } from "./carrier";
 import { travel, type Move } from "./connect";
@@ -38,6 +38,9 @@ export class Player {
     const [planned, recorded] = [this.setup?.spec.duration_us || 60 * SECOND, this.view.value?.recorded_us ?? 0];
     return recorded <= planned ? planned : Math.ceil(recorded / (30 * SECOND)) * 30 * SECOND;
   });
+
+  /** The spec that the scene brings along. A link need not carry it. */
+  sceneSpec?: Spec;
 
   private readonly world: World;
   private readonly pending = signal(0);

@@ -19,6 +19,7 @@ export function usePlayer(director?: Director): Player {
 export function useScenePlayer(run: Run, director?: Director, begin: (player: Player) => unknown = (player) => player.play()): Player {
   const player = usePlayer(director);
   useEffect(() => {
+    player.sceneSpec = run.spec;
     const open = async () => {
       const link = await readLink(new URL(location.href));
       const act = link.act ? [{ kinds: ["story.act"], d: { id: link.act } }] : undefined;

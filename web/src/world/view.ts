@@ -39,7 +39,12 @@ export const lastOf = <K extends keyof Details>(events: readonly Event[], ...kin
 
 const LEVELS: Level[] = ["trace", "info", "notice", "alarm"];
 
+export const isByKindOrLevel = ({ about, rec, d }: Filter) => about === undefined && rec === undefined && d === undefined;
+
 /** Whether kind and level fit. The rest of a filter is for the world to judge. */
 export function mayMatch(event: Event, { kinds, level = "trace" }: Filter): boolean {
-  return LEVELS.indexOf(event.level) >= LEVELS.indexOf(level) && (kinds?.some((kind) => event.kind.startsWith(kind)) ?? true);
+  return (
+    LEVELS.indexOf(event.level) >= LEVELS.indexOf(level) &&
+    (kinds?.some((kind) => (kind.endsWith(".") ? event.kind.startsWith(kind) : event.kind === kind)) ?? true)
+  );
 }

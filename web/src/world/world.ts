@@ -2,7 +2,7 @@ import { signal } from "@preact/signals";
 import type { Command, Event, Filter, Frame, Limits, Rec, Run, Spec } from "../contract";
 import { Gone, type Ask, type Connection } from "./carrier";
 import { connect, travel } from "./connect";
-import { mayMatch, type Director, type View } from "./view";
+import { isByKindOrLevel, mayMatch, type Director, type View } from "./view";
 
 /** What fixes a run, and what the world made of it. `spec` has the variant's settings in it. */
 export interface Setup {
@@ -66,13 +66,14 @@ export class World {
     this.connection = null;
   }
 
-  /** Asks again only for the lists that the passed events may have changed. */
+  /** Asks the world only for the lists that the passed events do not settle. */
   private async recall({ seq, events }: Frame): Promise<Event[]> {
     const known = this.recalled?.seq === seq - events.length ? this.recalled.lists : [];
     const lists: Event[][] = [];
     for (const [index, query] of (this.director.recall ?? []).entries()) {
-      const isSame = !events.some((event) => query.list.some((filter) => mayMatch(event, filter)));
-      lists.push((isSame && known[index]) || (await this.ask("events", query)).events);
+      const added = events.filter((event) => query.list.some((filter) => mayMatch(event, filter)));
+      const isCertain = added.length === 0 || query.list.every(isByKindOrLevel);
+      lists.push((isCertain && known[index]?.concat(added).slice(-query.limit)) || (await this.ask("events", query)).events);
     }
     this.recalled = { seq, lists };
     return [...new Map(lists.flat().map((event) => [event.seq, event])).values()].sort((a, b) => a.seq - b.seq);

@@ -1,0 +1,114 @@
+// One record, from `send()` to its readers.
+
+import type { Event, Rec, State } from "../contract";
+import { capital, duration, list, number, spelled, type Say } from "../words/format";
+import { partName } from "../words/names";
+import { lastOf, ofKind } from "../world/view";
+import { findPartition } from "./things";
+
+/** The events after which there is something new to say about a record. */
+export const JOURNEY_KINDS = [
+  "producer.request",
+  "log.appended",
+  "log.copied",
+  "producer.acked",
+  "producer.retry",
+  "producer.failed",
+  "consumer.polled",
+] as const;
+
+/** The value of records that a person sends. The narrator knows them by it. */
+export const SENT_BY_HAND = "sent by hand";
+
+export type Journey = ReturnType<typeof journeyOf>;
+
+export function journeyOf(rec: Rec, events: Event[]) {
+  const told = events.filter(({ recs }) => recs.includes(rec));
+  const sent = lastOf(told, "producer.send");
+  return {
+    rec,
+    name: sent?.d.key || `record ${number(rec)}`,
+    sent,
+    request: lastOf(told, "producer.request"),
+    stored: lastOf(told, "log.appended"),
+    holders: new Set(ofKind(told, "log.appended", "log.copied").map(({ d }) => d.broker)),
+    acked: lastOf(told, "producer.acked"),
+    failed: lastOf(told, "producer.failed"),
+    reads: ofKind(told, "consumer.polled"),
+  };
+}
+
+/** The story of a record after its events `told`. `null` until it leaves its producer. */
+export function tellRecord(told: Event[], state: State): Say | null {
+  const [rec, last] = [told[0]?.recs[0], lastOf(told, ...JOURNEY_KINDS)];
+  if (rec === undefined || !last) return null;
+  const journey = journeyOf(rec, told);
+  const key = journey.sent?.d.key;
+  const name =
+    key && /^order-\d+$/.test(key)
+      ? key.replace("-", " ")
+      : key
+        ? `the record “${key.length > 24 ? `${key.slice(0, 24)}…` : key}”`
+        : journey.name;
+  switch (last.kind) {
+    case "producer.request": {
+      const part = partName(last.d.part);
+      const isHashed = lastOf(told, "producer.partitioned")?.d.hash != null;
+      return [
+        `${last.d.prod} sends ${name} to Broker ${last.d.to}${last.d.attempt > 1 ? ", in another try" : ""}.`,
+        `${isHashed ? "Its key belongs to" : "The producer chose"} ${part}, and only the leader of ${part} takes writes.`,
+      ];
+    }
+    case "log.appended":
+      return [
+        `Broker ${last.d.broker} stores ${name} at offset ${number(last.d.base + last.recs.indexOf(rec))}.`,
+        awaited(journey, state).length > 0
+          ? "Nobody may read it until the in-sync followers have copied it."
+          : "No follower is in sync, so this copy is the only one.",
+      ];
+    case "log.copied":
+      return tellCopies(capital(name), journey, state);
+    case "producer.acked":
+      if (last.d.base_offset === null)
+        return [`${last.d.prod} does not wait for an answer.`, `With acks=0 it never learns whether ${name} arrived.`];
+      return [
+        `Its producer has heard “written”, after ${duration(last.t_us - (journey.sent?.t_us ?? 0))}.`,
+        journey.holders.size > 1
+          ? `${capital(name)} is on ${spelled(journey.holders.size)} brokers, and outlives any one of them.`
+          : `Only one broker has ${name}. It can still be lost.`,
+      ];
+    case "producer.retry":
+      return [`${last.d.prod} must send ${name} again.`, `The last try ended with ${last.d.code}.`];
+    case "producer.failed":
+      return [`${last.d.prod} gives up on ${name}.`, `Its program hears ${last.d.code}: nothing was promised.`];
+    case "consumer.polled": {
+      const topic = findPartition(state, last.d.part)?.topic.id;
+      const next = state.groups.find(
+        (group) => group.topic === topic && group.members.length > 0 && !journey.reads.some(({ d }) => d.group === group.id),
+      );
+      return [
+        `${last.d.member} of ${last.d.group} reads ${name}.`,
+        next
+          ? `The log keeps the record: ${next.id} will read the same one.`
+          : "Reading removes nothing. Each group keeps its own place in the log.",
+      ];
+    }
+  }
+}
+
+/** The in-sync replicas that lack the record. */
+function awaited({ stored, holders }: Journey, state: State): number[] {
+  return findPartition(state, stored?.d.part)?.partition.isr.filter((id) => !holders.has(id)) ?? [];
+}
+
+function tellCopies(name: string, journey: Journey, state: State): Say {
+  const [has, all] = [journey.holders.size, findPartition(state, journey.stored?.d.part)?.partition.replicas.length ?? 0];
+  const where = `${name} is on ${has < all ? `${spelled(has)} of ${spelled(all)}` : all === 2 ? "both" : `all ${spelled(all)}`} brokers.`;
+  const lacking = awaited(journey, state).map(String);
+  if (lacking.length === 0) return [where, "Every in-sync replica has it, so the high watermark can pass it."];
+  const who = lacking.length > 1 ? `Brokers ${list(lacking)} have` : `Broker ${lacking[0]} has`;
+  return [
+    where,
+    `${journey.request?.d.acks === "all" ? "Its producer hears “written”" : "Consumers may read it"} once ${who} copied it too.`,
+  ];
+}

@@ -1,0 +1,134 @@
+import type { ComponentChildren } from "preact";
+import { useContext } from "preact/hooks";
+import type { Group, Id, State, Topic } from "../contract";
+import { Picking } from "../marks/drawing";
+import { number } from "../words/format";
+import { faultCaption, nameOf } from "../words/names";
+import { brokerTrouble, controllerCaption, lagCaption, memberCaption, memberId, producerCaption, roleOf } from "./things";
+
+/** Text mode: the rows and columns of the picture, with the same captions. */
+export function ClusterTables({ state }: { state: State }) {
+  const producers = state.producers.map((producer) => [
+    <Name id={`prod:${producer.id}`} />,
+    producer.topic,
+    faultCaption(producer.faults) ?? producerCaption(producer),
+    number(producer.sent),
+    number(producer.acked),
+  ]);
+  return (
+    <div class="tables">
+      {state.topics.map((topic) => (
+        <TopicTable state={state} topic={topic} />
+      ))}
+      {state.topics.length === 0 && (
+        <Table
+          caption="Brokers"
+          head={["Broker", "State"]}
+          rows={state.brokers.map((broker) => [<Name id={`broker:${broker.id}`} />, brokerTrouble(broker) ?? "alive"])}
+        />
+      )}
+      {state.groups.map((group) => (
+        <GroupTable group={group} />
+      ))}
+      {producers.length > 0 && <Table caption="Producers" head={["Producer", "Topic", "Note", "Sent", "Written"]} rows={producers} />}
+      <p>
+        <Name id="ctrl:active" />: {controllerCaption(state)}.
+      </p>
+    </div>
+  );
+}
+
+function TopicTable({ state, topic: { id, partitions } }: { state: State; topic: Topic }) {
+  const brokers = state.brokers.map((broker) => [
+    <>
+      <Name id={`broker:${broker.id}`} /> <span class="bad">{brokerTrouble(broker)}</span>
+    </>,
+    ...partitions.map((partition) => {
+      const replica = partition.replicas.find(({ id }) => id === broker.id);
+      return replica ? `${roleOf(partition, replica)}, log end ${number(replica.leo)}` : "—";
+    }),
+  ]);
+  return (
+    <Table
+      caption={
+        <>
+          Topic <Name id={`topic:${id}`} />
+        </>
+      }
+      head={["Partition", ...partitions.map((partition) => <Name id={`part:${id}/${partition.id}`} />)]}
+      rows={[
+        ...brokers,
+        ["In sync", ...partitions.map(({ isr }) => isr.toSorted((a, b) => a - b).join(", ") || "none")],
+        ["High watermark", ...partitions.map(({ hw }) => number(hw))],
+        ["Leader epoch", ...partitions.map(({ epoch }) => epoch)],
+      ]}
+    />
+  );
+}
+
+function GroupTable({ group }: { group: Group }) {
+  const row = (name: string, field: "committed" | "position" | "lag") => [name, ...group.offsets.map((offset) => number(offset[field]))];
+  return (
+    <div>
+      <Table
+        caption={
+          <>
+            Group <Name id={`group:${group.id}`} />, {lagCaption(group)}
+          </>
+        }
+        head={[group.topic, ...group.offsets.map(({ id }) => `P${id}`)]}
+        rows={[
+          ["Reader", ...group.offsets.map(({ owner }) => owner ?? "none")],
+          row("Committed", "committed"),
+          row("Position", "position"),
+          row("Lag", "lag"),
+        ]}
+      />
+      <p>
+        {group.members.map((member) => (
+          <>
+            <Name id={memberId(group, member)} />: {memberCaption(member)}.{" "}
+          </>
+        ))}
+      </p>
+    </div>
+  );
+}
+
+function Table({ caption, head, rows }: { caption: ComponentChildren; head: ComponentChildren[]; rows: ComponentChildren[][] }) {
+  return (
+    <div class="sized">
+      <table>
+        <caption>{caption}</caption>
+        <thead>
+          <tr>
+            {head.map((name) => (
+              <th scope="col">{name}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map(([name, ...cells]) => (
+            <tr>
+              <th scope="row">{name}</th>
+              {cells.map((cell) => (
+                <td>{cell}</td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function Name({ id }: { id: Id }) {
+  const picked = useContext(Picking);
+  return picked ? (
+    <button class="pick" aria-current={picked.value === id} onClick={() => (picked.value = id)}>
+      {nameOf(id)}
+    </button>
+  ) : (
+    <>{nameOf(id)}</>
+  );
+}

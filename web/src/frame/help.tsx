@@ -1,0 +1,81 @@
+import { useRef } from "preact/hooks";
+import { IconButton } from "../controls/icon";
+import { useKeys } from "../controls/keys";
+import { Facts, Section } from "../panel/facts";
+import { isMotionReduced, isQuiet, isTextMode } from "../shell/preferences";
+import { SPEEDS, type Player } from "../world/player";
+
+const KEYS = {
+  "Play or pause": "Space",
+  "Step back, step": ", .",
+  "The same, by single events": "< >",
+  "Previous, next act or change": "[ ]",
+  "Slower, faster, follow the story": "- + 0",
+  "Move on the stage or the time line": "← ↑ ↓ →",
+  "Pick, let go": "Enter Esc",
+  "Break something": "F",
+  "Why did the last thing happen?": "W",
+  "Find events": "/",
+  "Compare a scenario’s variants": "C",
+  "Change the seed": "S",
+  "Copy a link to this moment": "L",
+  "Text mode": "T",
+  "This list": "?",
+};
+
+export function useSceneKeys(player: Player) {
+  const turns = () => [player.setup?.spec.acts?.length ? { kinds: ["story."] } : { level: "notice" as const }];
+  const shift = (by: number) => () => {
+    const speed = player.pace.value === "story" ? 1 : player.pace.value;
+    player.pace.value = SPEEDS[SPEEDS.indexOf(speed) + by] ?? speed;
+  };
+  useKeys({
+    " ": () => player.toggle(),
+    ".": () => player.step(),
+    ",": () => player.back(),
+    ">": () => player.step([{ level: "trace" }]),
+    "<": () => player.back([{ level: "trace" }]),
+    "]": () => player.step(turns()),
+    "[": () => player.back(turns()),
+    "+": shift(1),
+    "=": shift(1),
+    "-": shift(-1),
+    "0": () => (player.pace.value = "story"),
+    f: () => document.querySelector<HTMLElement>('[aria-keyshortcuts="F"]')?.click(),
+    t: isTextMode.toggle,
+  });
+}
+
+export function Help() {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const show = () => dialog.current?.showModal();
+  useKeys({ "?": show });
+  const switches = {
+    "Tables in place of the picture": isTextMode,
+    "Nothing flies": isMotionReduced,
+    "Do not announce the story to a screen reader": isQuiet,
+  };
+  return (
+    <Section title="Other ways to watch">
+      <div class="switches">
+        {Object.entries(switches).map(([name, preference]) => (
+          <label>
+            <input type="checkbox" checked={preference.value} onChange={preference.toggle} /> {name}
+          </label>
+        ))}
+      </div>
+      <div class="row">
+        <button class="button" onClick={show}>
+          Keyboard
+        </button>
+      </div>
+      <dialog ref={dialog} aria-label="Keyboard">
+        <header>
+          <h2>Keyboard</h2>
+          <IconButton name="Close" onClick={() => dialog.current?.close()} />
+        </header>
+        <Facts rows={Object.entries(KEYS).map(([name, value]) => ({ name, value }))} />
+      </dialog>
+    </Section>
+  );
+}

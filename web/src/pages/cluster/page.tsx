@@ -1,0 +1,22 @@
+import { clusterDirector, narrate, ROUND_US } from "../../cluster/narrator";
+import { CLUSTER_SPEC } from "../../cluster/spec";
+import { ClusterStage } from "../../cluster/stage";
+import { Scene } from "../../frame/scene";
+import { useScenePlayer } from "../../world/use-player";
+import type { View } from "../../world/view";
+
+const DIRECTOR = clusterDirector("Orders");
+const tell = (view: View) => narrate(view, "Pick anything to see what it does, or break something.");
+
+export default function Page() {
+  // The scene opens one round in, so that the logs have records.
+  const player = useScenePlayer({ v: 1, spec: CLUSTER_SPEC, t_us: ROUND_US }, DIRECTOR);
+  return (
+    <Scene
+      player={player}
+      title="Cluster"
+      story={(view) => tell(view).say}
+      stage={(view) => <ClusterStage state={view.state} t_us={view.t_us} ink={tell(view).ink} told={view.told} passed={view} />}
+    />
+  );
+}

@@ -1,0 +1,129 @@
+// What a person can do to the things of a simulated cluster.
+
+import { SENT_BY_HAND } from "../cluster/journey";
+import { ledBy, lookUp, memberId } from "../cluster/things";
+import type { ActiveFault, Broker, Command, Fault, Id, State } from "../contract";
+import type { Action } from "../controls/action";
+import { count } from "../words/format";
+import { endsProcess, nameOf, partName } from "../words/names";
+import type { Player } from "../world/player";
+
+export const PARTITIONS_STAY = "Partitions can be added, never removed: their records would have no place.";
+
+interface Offer {
+  label: string;
+  note?: string;
+  cmd: Command;
+}
+
+const fault = (fault: Fault, target: Id, label: string, note: string, from?: string): Offer => ({
+  label,
+  note,
+  cmd: { type: "fault", fault, target, from },
+});
+const bind = (player: Player, offers: Offer[]): Action[] =>
+  offers.map(({ cmd, ...words }) => ({ ...words, run: () => player.command(cmd) }));
+
+/** The buttons of the panel: the two plainest faults of the thing, and what else can be done to it. */
+export function actionsFor(id: Id, state: State, player: Player): Action[] {
+  return bind(player, [...changes(id, state), ...faultsOf(id, state).slice(0, 2)]);
+}
+
+/** "Break something": all faults of the picked thing. With nothing picked, those of a leader and one of a consumer. */
+export function faultMenu(state: State, player: Player): Action[] {
+  const consumers = state.groups.flatMap((group) => group.members.map((member) => ({ ...member, id: memberId(group, member) })));
+  const brokers = state.brokers.map((broker) => ({ ...broker, id: `broker:${broker.id}`, assigned: ledBy(state, broker.id) }));
+  const ofOneAtWork = (things: { id: Id; faults: ActiveFault[]; assigned: unknown[] }[]) => {
+    const [first, second = first] = things.filter(({ faults, assigned }) => faults.length === 0 && assigned.length > 0);
+    return second ? faultsOf(second.id, state) : [];
+  };
+  const ofPicked = faultsOf(player.picked.value ?? "", state);
+  const offers = ofPicked.length > 0 ? ofPicked : [...ofOneAtWork(brokers).slice(0, 6), ...ofOneAtWork(consumers).slice(0, 1)];
+  if ([...brokers, ...consumers, ...state.producers, ...state.controller.voters].some(({ faults }) => faults.length > 0)) {
+    offers.push({ label: "Mend everything", note: "all that has stopped starts again", cmd: { type: "heal", target: "cluster" } });
+  }
+  return bind(player, offers);
+}
+
+function faultsOf(id: Id, state: State): Offer[] {
+  const { broker, log, member, producer, voter } = lookUp(state, id);
+  const host = broker ?? state.brokers.find((each) => each.id === log?.partition.leader);
+  if (host) return withMending(`broker:${host.id}`, host.faults, brokerFaults(host, state));
+  if (voter) {
+    const target = `ctrl:${voter.id}`;
+    return withMending(target, voter.faults, [
+      fault("crash", target, `Stop ${nameOf(target)}`, "records keep flowing without it"),
+      fault("cut", target, "Cut it off", "it runs, and nobody hears it"),
+    ]);
+  }
+  if (producer)
+    return withMending(id, producer.faults, [
+      fault("deaf", id, "Lose its answers", "it sends the same records again"),
+      fault("cut", id, "Cut it off", "its records wait, then time out"),
+    ]);
+  if (!member) return [];
+  return withMending(id, member.faults, [
+    fault("crash", id, `Stop ${member.id}`, "what it has not committed comes again"),
+    fault("slow", id, `Slow ${member.id} down`, "each record takes a second, and lag grows"),
+    fault("freeze", id, `Freeze ${member.id}`, "its heartbeats go on, and it reads nothing"),
+    fault("cut", id, `Cut ${member.id} off`, "its session runs out"),
+    fault("stop", id, `Shut ${member.id} down`, "it commits and leaves at once"),
+  ]);
+}
+
+function brokerFaults(broker: Broker, state: State): Offer[] {
+  const [id, name, led] = [`broker:${broker.id}`, `Broker ${broker.id}`, ledBy(state, broker.id)];
+  const loss =
+    led.length > 1
+      ? `${count(led.length, "partition")} need a new leader`
+      : led[0]
+        ? `${partName(led[0].part)} needs a new leader`
+        : "its copies fall behind";
+  return [
+    fault("crash", id, `Stop ${name}`, loss),
+    fault("slow", id, `Slow ${name} down`, "writes with acks=all wait for it"),
+    fault("freeze", id, `Freeze ${name}`, "once mended, it still thinks that nothing changed"),
+    fault("cut", id, `Cut ${name} off from the other brokers`, "copies fall behind on both sides", "brokers"),
+    fault("kill", id, `Kill the process of ${name}`, "its sockets close, so the controller knows at once"),
+    fault("stop", id, `Shut ${name} down`, "it hands its partitions over first"),
+    fault("cut", id, `Leave ${name} alone with its clients`, "it is replaced, and does not hear of it", "nodes"),
+    fault("wipe", id, `Destroy the disk of ${name}`, "it must copy everything anew"),
+  ];
+}
+
+/** What is broken can be mended, and what has stopped cannot be broken further. */
+function withMending(target: Id, faults: ActiveFault[], offers: Offer[]): Offer[] {
+  if (faults.length === 0) return offers;
+  const cmd: Command = { type: "heal", target };
+  if (faults.some(({ fault }) => endsProcess(fault)))
+    return [{ label: `Restart ${nameOf(target)}`, note: "it catches up with what it missed", cmd }];
+  return [
+    { label: `Mend ${nameOf(target)}`, note: "its faults end", cmd },
+    ...offers.filter(({ cmd }) => !faults.some(({ fault }) => cmd.type === "fault" && cmd.fault === fault)),
+  ];
+}
+
+function changes(id: Id, state: State): Offer[] {
+  const { kind, name, topic, log, producer } = lookUp(state, id);
+  if (producer) return [{ label: "Send a record", cmd: { type: "send", prod: name, value: SENT_BY_HAND } }];
+  if (kind === "cons") return [{ label: `Remove ${nameOf(id)}`, cmd: { type: "remove", target: id } }];
+  if (kind === "group")
+    return [
+      { label: "Add a consumer", cmd: { type: "add", what: "member", group: name } },
+      { label: "Read all again", cmd: { type: "seek", target: id, to: "earliest" } },
+    ];
+  if (!log)
+    return topic
+      ? [{ label: "Add a partition", cmd: { type: "set", target: id, key: "partitions", value: topic.partitions.length + 1 } }]
+      : [];
+  const {
+    leader,
+    isr,
+    replicas: [preferred],
+  } = log.partition;
+  const target = `part:${log.part}`;
+  if (leader === null) return [{ label: "Elect an unclean leader", cmd: { type: "elect", target, unclean: true } }];
+  return preferred && preferred.id !== leader && isr.includes(preferred.id)
+    ? [{ label: "Elect the preferred leader", cmd: { type: "elect", target } }]
+    : [];
+}

@@ -1,0 +1,153 @@
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Event, Filter } from "../contract";
+import { Menu } from "../controls/menu";
+import { useKeys } from "../controls/keys";
+import { lookUp } from "../cluster/things";
+import { seconds } from "../words/format";
+import type { Player } from "../world/player";
+import type { View } from "../world/view";
+
+const SHOWN = 12;
+/** The most that a world gives at once. */
+const SEARCHED = 2000;
+
+/** An event's causes, and the list in which they were opened. Both stay while one goes from cause to cause. */
+interface Inquiry {
+  chain: Event[];
+  events: Event[];
+  seq: number;
+}
+
+export function Happened({ player, view }: { player: Player; view: View }) {
+  const [asked, setAsked] = useState<Inquiry | null>(null);
+  const [text, setText] = useState<string | null>(null);
+  // While the run plays, the list stands still under the pointer: else nobody could hit a line.
+  const [pointedAt, setPointedAt] = useState<Event[] | null>(null);
+  const found = useSearch(player, text, view.seq);
+  const inquiry = asked && [asked, ...asked.chain].some(({ seq }) => seq === view.seq) ? asked : null;
+  const events = inquiry?.events ?? ((player.isPlaying.value && pointedAt) || (found ?? view.recent).slice(0, SHOWN));
+  useEffect(() => setAsked(null), [player.setup, text, inquiry === null && view.seq]);
+
+  const why = async (event: Event | undefined) => {
+    player.pause();
+    const answer = event && (await player.query((ask) => ask("why", { seq: event.seq })));
+    if (answer) setAsked({ chain: answer.chain, events, seq: player.view.value?.seq ?? 0 });
+  };
+  const find = () => {
+    player.pause();
+    setText(text ?? "");
+  };
+  useKeys({ w: () => (inquiry ? setAsked(null) : why(events[0])), "/": find });
+
+  return (
+    <section aria-label="What happened" class="happened">
+      <h2>What happened</h2>
+      <Scope
+        player={player}
+        view={view}
+        onFind={find}
+        onChange={() => {
+          setAsked(null);
+          setText(null);
+        }}
+      />
+      {text !== null && <SearchField text={text} onChange={setText} />}
+      {events.length === 0 && <p>{found ? "No recent event has these words." : "Nothing yet."}</p>}
+      <ol class="log" onPointerEnter={() => setPointedAt(events)} onPointerLeave={() => setPointedAt(null)}>
+        {events.flatMap((event) => {
+          const line = (event: Event, words: string, look: string, button?: [string, () => unknown]) => (
+            <li key={event.seq} class={look} aria-current={look === "because" && event.seq === view.seq}>
+              <time>{seconds(event.t_us)}</time>
+              <button class="line" onClick={() => player.seek(event.t_us, event.seq)}>
+                {words}
+              </button>
+              {button && <button onClick={button[1]}>{button[0]}</button>}
+            </li>
+          );
+          const chain = inquiry?.chain ?? [];
+          if (chain[0]?.seq === event.seq)
+            return chain.map((link, index) =>
+              line(link, clause(chain, index), "because", index === 0 ? ["Hide", () => setAsked(null)] : undefined),
+            );
+          if (chain.some(({ seq }) => seq === event.seq)) return [];
+          return line(
+            event,
+            `${event.text}.`,
+            event.level === "alarm" ? "bad" : "",
+            event.cause.length > 0 && event.seq <= view.seq ? ["Why?", () => why(event)] : undefined,
+          );
+        })}
+      </ol>
+    </section>
+  );
+}
+
+/** A chain reads downwards as one sentence. */
+function clause(chain: Event[], index: number): string {
+  const text = chain[index]?.text ?? "";
+  return (
+    (index === 0 ? text : `because ${text.replace(/^(The|You)\b/, (word) => word.toLowerCase())}`) +
+    (index === chain.length - 1 ? "." : ",")
+  );
+}
+
+/** Which events are listed. */
+function Scope({ player, view, onFind, onChange }: { player: Player; view: View; onFind(): void; onChange(): void }) {
+  const [chosen, choose] = useState("story");
+  const picked = player.picked.value;
+  const { kind, name, voter } = lookUp(view.state, picked ?? "");
+  const about = voter ? `ctrl:${voter.id}` : kind === "coordinator" ? `group:${name}` : kind === "unbuilt" ? null : picked;
+  const scopes: { label: string; note: string; list: Filter[] | null }[] = [
+    { label: "story", note: "what this scene is about", list: player.director.list ?? [{ level: "info" }] },
+    { label: "changes", note: "faults, elections, rebalances and losses", list: [{ level: "notice" }] },
+    { label: "picked", note: "all that concerns the picked thing", list: about ? [{ about }] : null },
+    { label: "everything", note: "heartbeats too", list: [{ level: "trace" }] },
+  ];
+  const scope = scopes.find(({ label, list }) => label === chosen && list) ?? scopes[0];
+  const isFirst = useRef(true);
+  useEffect(() => {
+    if (!isFirst.current && scope?.list) void player.list(scope.list);
+    isFirst.current = false;
+  }, [JSON.stringify(scope?.list)]);
+  const items = scopes.map(({ label, note, list }) => ({
+    label,
+    note,
+    isChosen: label === scope?.label,
+    disabled: list ? undefined : "pick something first",
+    run: () => {
+      choose(label);
+      onChange();
+    },
+  }));
+  return (
+    <Menu look="quiet" items={[...items, { label: "find", note: "search the words of recent events", run: onFind }]}>
+      Show: {scope?.label}
+    </Menu>
+  );
+}
+
+function SearchField({ text, onChange }: { text: string; onChange(text: string | null): void }) {
+  const ref = useRef<HTMLInputElement>(null);
+  useEffect(() => ref.current?.focus(), []);
+  return (
+    <input
+      ref={ref}
+      class="field"
+      aria-label="Find events"
+      placeholder="Find, such as: leads P1"
+      value={text}
+      onInput={(event) => onChange(event.currentTarget.value)}
+      onKeyDown={({ key }) => key === "Escape" && onChange(null)}
+    />
+  );
+}
+
+/** The events whose sentence has `text`, newest first. They are fetched when the run stands. */
+function useSearch(player: Player, text: string | null, seq: number): Event[] | null {
+  const [all, setAll] = useState<Event[]>([]);
+  const isDue = text !== null && !player.isPlaying.value;
+  useEffect(() => {
+    if (isDue) void player.events([{ level: "info" }], SEARCHED).then(setAll);
+  }, [isDue, seq]);
+  return text ? all.filter((event) => event.text.toLowerCase().includes(text.toLowerCase())).reverse() : null;
+}

@@ -1,0 +1,26 @@
+import type { State } from "../contract";
+import { number, SECOND } from "../words/format";
+import { Facts, Section } from "./facts";
+
+const RECENT_US = 30 * SECOND;
+const MAX_SHOWN = 5;
+
+/** The metrics that have moved lately: what one would see of this moment in one's own cluster. */
+export function Metrics({ state, t_us }: { state: State; t_us: number }) {
+  const moved = state.metrics.filter(({ moved_us, from, value }) => moved_us && t_us - moved_us < RECENT_US && from !== value);
+  if (moved.length === 0) return null;
+  const newest = moved.toSorted((a, b) => (b.moved_us ?? 0) - (a.moved_us ?? 0)).slice(0, MAX_SHOWN);
+  return (
+    <Section title="What would have told you">
+      <Facts
+        rows={moved.map(
+          (metric) =>
+            newest.includes(metric) && {
+              name: <code>{metric.id}</code>,
+              value: `${number(metric.from)}\u00a0to\u00a0${number(metric.value)}`,
+            },
+        )}
+      />
+    </Section>
+  );
+}
