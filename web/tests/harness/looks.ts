@@ -16,7 +16,9 @@ export async function expectAccessible(page: Page) {
 }
 
 /** Runs in the page. */
-function flaws(): string[] {
+async function flaws(): Promise<string[]> {
+  // A drawing takes a new width one frame after its box.
+  for (let frame = 0; frame < 3; frame++) await new Promise(requestAnimationFrame);
   const found: string[] = [];
   const isShown = (element: Element) => element.checkVisibility({ opacityProperty: true }) && !element.closest(".spoken");
   if (document.documentElement.scrollWidth > innerWidth) found.push("The page scrolls sideways");
@@ -36,7 +38,7 @@ function flaws(): string[] {
       }
     });
   }
-  for (const block of document.querySelectorAll("h1, h2, p, th, td, .panel")) {
+  for (const block of document.querySelectorAll("h1, h2, p, th, td, .panel, .bar")) {
     if (isShown(block) && block.scrollWidth > block.clientWidth + 1) found.push(`"${block.textContent?.slice(0, 40)}" is cut`);
   }
   return found;

@@ -1,6 +1,8 @@
 // What a person does in any scene.
 
 import { expect, type Page } from "@playwright/test";
+import { deflateSync } from "node:zlib";
+import type { Run } from "../../src/contract";
 
 /** Waits until the world has answered all that it was asked. */
 export const settled = (page: Page) => expect(page.getByRole("main")).toHaveAttribute("aria-busy", "false", { timeout: 120_000 });
@@ -32,6 +34,23 @@ export async function advance(page: Page, seconds: number) {
   await press(page, ...times(seconds / 10, "PageUp"), ...times(seconds % 10, "ArrowRight"));
 }
 
+/** The fragment of a link, made without the page's own code. */
+export const fragment = (run: Partial<Run>) => `#run=${deflateSync(JSON.stringify({ v: 1, ...run })).toString("base64url")}`;
+
+/** All that one sees of a moment. */
+export async function moment(page: Page) {
+  return {
+    clock: await clock(page).innerText(),
+    story: await story(page).innerText(),
+    stage: await page.locator(".stage .drawing").textContent(),
+    events: await section(page, "What happened").innerText(),
+    digest: await page.getByTestId("digest").innerText(),
+  };
+}
+
+export const clock = (page: Page) => page.getByTestId("clock");
+/** A part of the panel, by its title. */
+export const section = (page: Page, name: string) => page.getByRole("region", { name });
 export const story = (page: Page) => page.getByRole("heading", { level: 1 });
 
 /** A thing on the stage, by its spoken name. */

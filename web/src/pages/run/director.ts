@@ -1,0 +1,22 @@
+import type { Filter } from "../../contract";
+import { clamp } from "../../marks/geometry";
+import { SECOND } from "../../words/format";
+import type { Director, View } from "../../world/view";
+
+export const LAG_SAMPLES = { list: [{ kinds: ["lag.sampled"] }], limit: 2000 };
+const ACTS: Filter[] = [{ kinds: ["story."] }];
+
+/** Time to read the act, at 260 words a minute, and to look at the picture. */
+export const readingTime = ({ state }: View) => (state.story ? 800 + 230 * state.story.say.join(" ").split(" ").length : 0);
+
+export const DIRECTOR: Director = {
+  beats: () => ACTS,
+  hold: readingTime,
+  // The longer nothing is said, the faster the clock runs: a timeout may take 30 s.
+  speed: ({ t_us, state }) => clamp((t_us - (state.story?.t_us ?? 0)) / (2 * SECOND), 1, 8),
+  steps: () => ACTS,
+  pausesAt: ({ event }) => event.kind === "story.ended",
+  recall: [LAG_SAMPLES],
+  follow: ({ state }) => (state.story?.ink?.startsWith("rec:") ? Number(state.story.ink.slice(4)) : null),
+  list: [{ level: "notice" }],
+};

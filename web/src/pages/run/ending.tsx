@@ -1,0 +1,87 @@
+import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import type { Ending, Scenario } from "../../contract";
+import { Facts, Section } from "../../panel/facts";
+import { scenarios } from "../../shell/scenarios";
+import { LagCharts } from "./lag";
+import type { VariantOutcome } from "./outcomes";
+
+export function Expectations({ ending, wasChanged, children }: { ending: Ending; wasChanged: boolean; children: ComponentChildren }) {
+  return (
+    <Section title="How it ended">
+      <Facts
+        rows={ending.expect.map(({ says, holds, found }) =>
+          holds ? { name: says, value: "holds" } : { name: says, value: `fails: ${found}`, look: "bad" },
+        )}
+      />
+      {wasChanged && <p>You have changed this run, so it may end otherwise than its story.</p>}
+      {children}
+    </Section>
+  );
+}
+
+/** The figures of all variants, side by side. The one on the stage is in ink. */
+export function Results({ outcomes, labels, hasLag }: { outcomes: VariantOutcome[]; labels: string[]; hasLag: boolean }) {
+  if (labels.length === 0) return null;
+  const figure = ({ ending, failure }: VariantOutcome, index: number) => ending?.results[index]?.value ?? (failure ? null : "running");
+  const failures = outcomes.map(
+    ({ name, failure }) =>
+      failure && (
+        <p>
+          <span class="bad">
+            {name && `${name}: `}
+            {failure}
+          </span>
+        </p>
+      ),
+  );
+  const [only, second] = outcomes;
+  if (only && !second)
+    return (
+      <Section title="Results">
+        <Facts rows={labels.map((name, index) => ({ name, value: figure(only, index) }))} />
+        {failures}
+      </Section>
+    );
+  return (
+    <Section title="The variants compared">
+      {labels.map((label, index) => (
+        <div class="result" role="group" aria-label={label}>
+          <h3>{label}</h3>
+          <Facts
+            rows={outcomes.map((outcome) => ({
+              name: outcome.name,
+              value: figure(outcome, index),
+              look: outcome.isOnStage ? "now" : undefined,
+            }))}
+          />
+        </div>
+      ))}
+      {failures}
+      {hasLag && (
+        <div class="result">
+          <h3>Lag over time</h3>
+          <LagCharts series={outcomes.flatMap(({ name, samples, isOnStage }) => (samples ? { name, samples, isInk: isOnStage } : []))} />
+        </div>
+      )}
+    </Section>
+  );
+}
+
+/** What to try after a scenario: the next one of the menu, and at last the sandbox. */
+export function Next({ slug }: { slug?: string }) {
+  const [all, setAll] = useState<Scenario[] | null>(null);
+  useEffect(() => void scenarios().then(setAll, () => setAll([])), []);
+  const next = all?.[all.findIndex((scenario) => scenario.slug === slug) + 1];
+  return (
+    all && (
+      <>
+        Next:{" "}
+        <a class="link" href={next ? `explore/run/${next.slug}` : "explore/sandbox"}>
+          {next?.name ?? "Sandbox"}
+        </a>
+        .
+      </>
+    )
+  );
+}

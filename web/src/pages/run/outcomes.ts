@@ -1,0 +1,56 @@
+// How each variant of a scenario ends. They are played in a second world, with the same seed.
+
+import { useEffect, useState } from "preact/hooks";
+import type { Ending, Event, Run } from "../../contract";
+import { reason } from "../../words/format";
+import type { Ask } from "../../world/carrier";
+import { connect, travel } from "../../world/connect";
+import type { View } from "../../world/view";
+import type { Setup } from "../../world/world";
+import { LAG_SAMPLES } from "./director";
+
+/** While the variant is being played, it has neither `ending` nor `failure`. */
+interface Played {
+  ending?: Ending;
+  samples?: Event[];
+  failure?: string;
+}
+
+export interface VariantOutcome extends Played {
+  name: string;
+  isOnStage: boolean;
+}
+
+export const variantOf = ({ run, spec }: Setup) => run.variant ?? spec.variants?.[0]?.id ?? "";
+
+export function useOutcomes(setup: Setup | null, view: View, isWanted: boolean): VariantOutcome[] {
+  const [played, setPlayed] = useState<Record<string, Played>>({});
+  const { ending } = view.state;
+  const variants = (setup?.spec.variants?.length ? setup.spec.variants : [{ id: "", name: "" }]).map(({ id, name }) => {
+    const isOnStage = setup !== null && id === variantOf(setup);
+    const run: Run = { v: 1, scenario: setup?.run.scenario, seed: setup?.run.seed, variant: id || undefined };
+    const key = JSON.stringify(run);
+    return { name, isOnStage, run, key, outcome: isOnStage && ending ? { ending, samples: view.recalled } : played[key] };
+  });
+  const due = isWanted ? variants.find(({ outcome }) => !outcome) : undefined;
+  useEffect(() => {
+    if (!due) return;
+    const connection = connect();
+    let isStillDue = true;
+    void playToEnd(connection.ask, due.run)
+      .catch((error) => ({ failure: reason(error) }))
+      .then((outcome) => isStillDue && setPlayed((all) => ({ ...all, [due.key]: outcome })));
+    return () => {
+      isStillDue = false;
+      connection.close();
+    };
+  }, [due?.key]);
+  return variants.map(({ name, isOnStage, outcome }) => ({ name, isOnStage, ...outcome }));
+}
+
+async function playToEnd(ask: Ask, run: Run): Promise<Played> {
+  const { limits } = await ask("init", { run });
+  const { state } = await travel(ask, { t_us: limits.duration_us, stop: [{ kinds: ["story.ended"] }] });
+  if (!state.ending) return { failure: "With this seed the story does not reach its end." };
+  return { ending: state.ending, samples: (await ask("events", LAG_SAMPLES)).events };
+}

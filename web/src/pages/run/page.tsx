@@ -1,0 +1,100 @@
+import type { ComponentType } from "preact";
+import { useState } from "preact/hooks";
+import { Buttons } from "../../controls/action";
+import { useKeys } from "../../controls/keys";
+import { Setting } from "../../controls/setting";
+import { Scene, type StageProps } from "../../frame/scene";
+import type { PageProps } from "../../shell/route";
+import type { Say } from "../../words/format";
+import { writeLink } from "../../world/permalink";
+import type { Player } from "../../world/player";
+import { useScenePlayer } from "../../world/use-player";
+import type { View } from "../../world/view";
+import { DIRECTOR, readingTime } from "./director";
+import { Expectations, Next, Results } from "./ending";
+import { LagOfGroups } from "./lag";
+import { useOutcomes, variantOf } from "./outcomes";
+import "./run.css";
+
+const STAGES = import.meta.glob<ComponentType<StageProps>>("../*/stage.tsx", { import: "default", eager: true });
+
+const begin = (player: Player) => player.play(player.view.value ? readingTime(player.view.value) : 0);
+
+export default function Page({ slug = "kafka-101" }: PageProps) {
+  const player = useScenePlayer({ v: 1, scenario: slug }, DIRECTOR, begin);
+  const spec = player.setup?.spec;
+  const Stage = STAGES[`../${spec?.stage ?? "cluster"}/stage.tsx`];
+  const tell = ({ state }: View): Say => state.story?.say ?? [`${spec?.name}.`, spec?.summary ?? ""];
+  return (
+    <Scene
+      player={player}
+      title={spec?.name ?? "Scenario"}
+      story={tell}
+      stage={(view) => Stage && <Stage view={view} ink={view.state.story?.ink ?? null} />}
+      settings={(view) => <Progress player={player} view={view} />}
+      panel={(view) => <Findings player={player} view={view} />}
+    />
+  );
+}
+
+async function playVariant(player: Player, variant: string) {
+  const refusal = await player.restart({ variant });
+  if (refusal) return refusal;
+  begin(player);
+  return history.replaceState(null, "", await writeLink(location.pathname, { variant, seed: player.setup?.run.seed }));
+}
+
+/** The settings sentence: which story this is, how far it has come, and its variant. */
+function Progress({ player, view: { state } }: { player: Player; view: View }) {
+  if (!player.setup) return null;
+  const { name, acts = [], variants = [] } = player.setup.spec;
+  const variant = variantOf(player.setup);
+  const told = acts.filter(({ say, only }) => say && (!only?.length || only.includes(variant)));
+  const reached = told.findIndex(({ id }) => id === state.story?.id) + 1;
+  return (
+    <>
+      <b>{name}</b>, {state.ending ? "the end" : `act ${Math.max(1, reached)} of ${told.length}`}.{" "}
+      {variants.length > 1 && (
+        <>
+          The variant is{" "}
+          <Setting
+            name="Variant"
+            value={variant}
+            choices={variants.map(({ id, name }) => ({ value: id, label: name }))}
+            onChange={(id) => playVariant(player, id)}
+          />
+          .
+        </>
+      )}{" "}
+      {state.ending && <Next slug={player.setup.run.scenario} />}
+    </>
+  );
+}
+
+function Findings({ player, view }: { player: Player; view: View }) {
+  const { setup } = player;
+  const { ending } = view.state;
+  const [isAsked, setAsked] = useState(false);
+  const isCompared = isAsked || ending !== null;
+  const outcomes = useOutcomes(setup, view, isCompared);
+  useKeys({ c: () => setAsked(!isAsked) });
+  if (!setup) return null;
+  const { expect = [], results = [], variants = [] } = setup.spec;
+  const isAboutLag = [...expect.map(({ that }) => that), ...results.map(({ value }) => value)].some((path) => path.includes(".lag"));
+  const next = variants[variants.findIndex(({ id }) => id === variantOf(setup)) + 1];
+  return (
+    <>
+      {ending && (
+        <Expectations ending={ending} wasChanged={Boolean(setup.run.commands?.length)}>
+          {next && (
+            <div class="row">
+              <Buttons actions={[{ label: `Now try: ${next.name}`, run: () => playVariant(player, next.id) }]} />
+            </div>
+          )}
+        </Expectations>
+      )}
+      {isCompared && <Results outcomes={outcomes} labels={results.map(({ label }) => label)} hasLag={isAboutLag} />}
+      {isAboutLag && !(isCompared && outcomes.length > 1) && <LagOfGroups view={view} length_us={player.length_us.value} />}
+    </>
+  );
+}

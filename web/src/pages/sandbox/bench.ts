@@ -1,0 +1,138 @@
+// What the sandbox works on, and the changes to its shape.
+
+import { lookUp } from "../../cluster/things";
+import type { Command, Config, Group, Id, Keys, Limits, Producer, Spec, State, Topic } from "../../contract";
+import type { Action } from "../../controls/action";
+import { range } from "../../marks/geometry";
+import { PARTITIONS_STAY } from "../../panel/actions";
+import { nameOf } from "../../words/names";
+import type { Outcome, Player } from "../../world/player";
+
+export const MANY_KEYS: Keys = { dist: "uniform", prefix: "user-", n: 50 };
+
+export const SANDBOX_SPEC: Spec = {
+  v: 1,
+  name: "Sandbox",
+  seed: 1,
+  cluster: { brokers: 3 },
+  topics: [{ id: "orders", partitions: 3, rf: 3 }],
+  producers: [{ id: "Orders", topic: "orders", rate: 3, keys: MANY_KEYS }],
+  groups: [{ id: "billing", topic: "orders", members: 2, commit: "sync" }],
+};
+
+export interface Bench {
+  player: Player;
+  state: State;
+  limits: Limits;
+  /** The settings are those of the picked topic, producer and group; else of the first. */
+  topic?: Topic;
+  producer?: Producer;
+  group?: Group;
+  set(target: Id, key: string): (value: string | number | boolean | Keys) => Outcome;
+  /** Begins another world of the present shape, with a change that a running cluster cannot make. */
+  rebuild(change: { cluster?: Partial<Spec["cluster"]>; rf?: number }): Outcome;
+}
+
+export function benchOf(player: Player): Bench | null {
+  const [state, setup] = [player.view.value?.state, player.setup];
+  if (!state || !setup) return null;
+  const picked = lookUp(state, player.picked.value ?? "");
+  const topic = picked.topic ?? state.topics.find(({ id }) => id === (picked.producer ?? picked.group)?.topic) ?? state.topics[0];
+  return {
+    player,
+    state,
+    limits: setup.limits,
+    topic,
+    producer: picked.producer ?? state.producers.find((producer) => producer.topic === topic?.id),
+    group: picked.group ?? state.groups.find((group) => group.topic === topic?.id),
+    set: (target, key) => (value) => change(player, { type: "set", target, key, value }),
+    rebuild({ rf, ...wanted }) {
+      const cluster = { ...setup.spec.cluster, brokers: state.brokers.length, ...wanted.cluster };
+      const racks = cluster.racks ?? [];
+      const spec: Spec = {
+        ...SANDBOX_SPEC,
+        cluster: {
+          ...cluster,
+          racks: racks.length > 0 ? range(0, cluster.brokers).map((index) => racks[index % racks.length] ?? "") : undefined,
+        },
+        topics: state.topics.map((each) => ({
+          id: each.id,
+          partitions: each.partitions.length,
+          rf: Math.min(cluster.brokers, (each === topic && rf) || each.rf),
+          config: each.config,
+        })),
+        producers: state.producers.map(({ id, topic, rate, keys, config }) => ({ id, topic, rate, keys, config: chosenOf(config) })),
+        groups: state.groups.map(({ id, topic, members, commit, process_us, is_static, config }) => ({
+          id,
+          topic,
+          members: members.length,
+          commit: commit ?? undefined,
+          process_us: process_us ?? undefined,
+          is_static,
+          config,
+        })),
+      };
+      return player.restart({ spec, variant: undefined });
+    },
+  };
+}
+
+/** Idempotence follows `acks` unless it is set. Carrying its default over would pin it. */
+export function chosenOf(config: Config): Config {
+  const { "enable.idempotence": idempotence, ...others } = config;
+  return idempotence === String(config.acks === "all") ? others : config;
+}
+
+const SETTLE_US = 300_000;
+
+/** A change is a request to the cluster, and takes a moment. A paused clock moves on by that moment, so that one sees the result. */
+export async function change(player: Player, ...commands: Command[]): Outcome {
+  return (await player.command(...commands)) ?? (player.isPlaying.value ? null : player.advance(SETTLE_US));
+}
+
+/** The first of the names that is free; then the same with numbers. */
+function freeName(names: string[], taken: { id: string }[]): string {
+  const numbered = range(0, taken.length + 1).map((index) => `${names[0]}-${index + 2}`);
+  return [...names, ...numbered].find((name) => !taken.some(({ id }) => id === name)) ?? "";
+}
+
+export function additions({ player, state, limits, topic, producer, group }: Bench): Action[] {
+  const add = (kind: "brokers" | "topics" | "producers" | "groups", note: string, cmd: Command & { type: "add" }): Action => ({
+    label: `Add a ${cmd.what}`,
+    note,
+    disabled: state[kind].length >= limits[kind] ? `A run has at most ${limits[kind]} ${kind}.` : undefined,
+    run: () => change(player, cmd),
+  });
+  const remove = (target: Id, note: string): Action => ({
+    label: `Remove ${nameOf(target)}`,
+    note,
+    run: () => change(player, { type: "remove", target }),
+  });
+  return [
+    add("brokers", "it starts empty: only new partitions go to it", { type: "add", what: "broker" }),
+    add("topics", "pick it to give it producers and groups", {
+      type: "add",
+      what: "topic",
+      spec: {
+        id: freeName(["orders", "payments", "clicks", "emails"], state.topics),
+        partitions: 2,
+        rf: Math.min(3, state.brokers.length),
+      },
+    }),
+    topic &&
+      add("producers", `it writes to ${topic.id}`, {
+        type: "add",
+        what: "producer",
+        spec: { id: freeName(["Orders", "Payments", "Web", "Mobile"], state.producers), topic: topic.id, rate: 2, keys: MANY_KEYS },
+      }),
+    topic &&
+      add("groups", `it reads ${topic.id} from the beginning`, {
+        type: "add",
+        what: "group",
+        spec: { id: freeName(["billing", "analytics", "shipping", "audit"], state.groups), topic: topic.id, members: 1 },
+      }),
+    producer && remove(`prod:${producer.id}`, "what it wrote stays"),
+    group && remove(`group:${group.id}`, "no other group notices"),
+    topic && { ...remove(`part:${topic.id}/${topic.partitions.length - 1}`, ""), label: "Remove a partition", disabled: PARTITIONS_STAY },
+  ].flatMap((action) => action ?? []);
+}

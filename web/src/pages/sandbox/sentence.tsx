@@ -1,0 +1,150 @@
+import type { Command, Group, Keys, Producer, Topic } from "../../contract";
+import { Setting } from "../../controls/setting";
+import { range } from "../../marks/geometry";
+import { PARTITIONS_STAY } from "../../panel/actions";
+import { count, duration } from "../../words/format";
+import { change, chosenOf, MANY_KEYS, type Bench } from "./bench";
+
+const ANEW = "the run starts anew";
+const MAX_LISTED = 12;
+
+const KEYS: Record<Keys["dist"], { label: string; keys: Keys }> = {
+  uniform: { label: "many keys", keys: MANY_KEYS },
+  counter: { label: "a new key each", keys: { dist: "counter", prefix: "order-", from: 1001 } },
+  hot: { label: "one hot key", keys: { dist: "hot", key: "acme-corp", percent: 80, prefix: "user-", n: 50 } },
+  none: { label: "no keys", keys: { dist: "none" } },
+};
+const ACKS = [
+  { value: "all", label: "every in-sync copy", note: "acks=all" },
+  { value: "1", label: "the leader alone", note: "acks=1" },
+  { value: "0", label: "nobody", note: "acks=0" },
+];
+const COMMITS = [
+  { value: "sync", label: "after processing", note: "a crash repeats records" },
+  { value: "before", label: "before processing", note: "a crash skips records" },
+  { value: "auto", label: "on a timer", note: "enable.auto.commit" },
+];
+
+const amounts = (from: number, to: number, one: string, many?: string) =>
+  range(from, Math.min(to, MAX_LISTED) + 1).map((value) => ({ value, label: count(value, one, many) }));
+
+export function Sentence(bench: Bench) {
+  const { topic, producer, group } = bench;
+  return (
+    <>
+      <p>
+        <OfCluster {...bench} /> {topic && <OfTopic {...bench} topic={topic} />}
+      </p>
+      {producer && <OfProducer {...bench} producer={producer} />}
+      {group && <OfGroup {...bench} group={group} />}
+    </>
+  );
+}
+
+function OfCluster({ player, state, limits, rebuild }: Bench) {
+  const now = state.brokers.length;
+  const resize = (brokers: number) =>
+    brokers < now
+      ? rebuild({ cluster: { brokers } })
+      : change(player, ...range(now, brokers).map((): Command => ({ type: "add", what: "broker" })));
+  const choices = amounts(1, limits.brokers, "broker").map((choice) => ({ ...choice, note: choice.value < now ? ANEW : undefined }));
+  return (
+    <>
+      The cluster has <Setting name="Brokers" value={now} choices={choices} onChange={resize} />.
+    </>
+  );
+}
+
+/** The name at the head of a sentence. Where there are several of its kind, it picks another. */
+function Subject({ bench, kind, name, id, all }: { bench: Bench; kind: string; name: string; id: string; all: { id: string }[] }) {
+  if (all.length === 1) return <>{id}</>;
+  return (
+    <Setting name={name} value={id} choices={all.map(({ id }) => id)} onChange={(id) => (bench.player.picked.value = `${kind}:${id}`)} />
+  );
+}
+
+function OfTopic(bench: Bench & { topic: Topic }) {
+  const { state, limits, topic, set, rebuild } = bench;
+  const [target, now] = [`topic:${topic.id}`, topic.partitions.length];
+  const partitions = amounts(Math.max(1, now - 1), limits.partitions, "partition").map((choice) => ({
+    ...choice,
+    disabled: choice.value < now ? PARTITIONS_STAY : undefined,
+  }));
+  const copies = amounts(1, limits.rf, "copy", "copies").map((choice) => ({
+    ...choice,
+    note: choice.value === topic.rf ? "the replication factor" : ANEW,
+    disabled: choice.value > state.brokers.length ? "Each copy needs a broker of its own." : undefined,
+  }));
+  return (
+    <>
+      Topic <Subject bench={bench} kind="topic" name="Topic" id={topic.id} all={state.topics} /> has{" "}
+      <Setting name="Partitions" value={now} choices={partitions} onChange={set(target, "partitions")} /> in{" "}
+      <Setting name="Replication factor" value={topic.rf} choices={copies} onChange={(rf) => rebuild({ rf })} />, of which{" "}
+      <Setting
+        name="min.insync.replicas"
+        value={String(topic.min_isr)}
+        choices={range(1, topic.rf + 1).map(String)}
+        onChange={set(target, "min.insync.replicas")}
+      />{" "}
+      must be in sync (<code>min.insync.replicas</code>).
+    </>
+  );
+}
+
+function OfProducer(bench: Bench & { producer: Producer }) {
+  const {
+    player,
+    state,
+    limits,
+    set,
+    producer: { id, topic, rate, keys, config },
+  } = bench;
+  const target = `prod:${id}`;
+  const rates = [...new Set([0, 1, 2, 3, 5, 10, 20, 50, rate, limits.rate])]
+    .filter((value) => value <= limits.rate)
+    .sort((a, b) => a - b)
+    .map((value) => ({ value, label: count(value, "record") }));
+  const destinations = [
+    ...state.topics.map(({ id }) => id),
+    { value: "", label: "a consumer", disabled: "Producers write to topics only. They never learn who reads, or when." },
+  ];
+  const redirect = (topic: string) =>
+    change(
+      player,
+      { type: "remove", target },
+      { type: "add", what: "producer", spec: { id, topic, rate, keys, config: chosenOf(config) } },
+    );
+  return (
+    <p>
+      <Subject bench={bench} kind="prod" name="Producer" id={id} all={state.producers} /> sends{" "}
+      <Setting name="Rate" value={rate} choices={rates} onChange={set(target, "rate")} /> a second with{" "}
+      <Setting
+        name="Keys"
+        value={keys.dist}
+        choices={Object.values(KEYS).map(({ label, keys }) => ({ value: keys.dist, label }))}
+        onChange={(dist) => set(target, "keys")(KEYS[dist].keys)}
+      />{" "}
+      to <Setting name="Destination" value={topic} choices={destinations} onChange={redirect} />, and waits for{" "}
+      <Setting name="acks" value={config.acks ?? ""} choices={ACKS} onChange={set(target, "acks")} /> (<code>acks={config.acks}</code>).
+    </p>
+  );
+}
+
+function OfGroup(bench: Bench & { group: Group }) {
+  const { state, limits, group, set } = bench;
+  const target = `group:${group.id}`;
+  const times = [2_000, 50_000, 200_000, 500_000, 1_000_000].map((value) => ({ value, label: duration(value) }));
+  return (
+    <p>
+      Group <Subject bench={bench} kind="group" name="Group" id={group.id} all={state.groups} /> has{" "}
+      <Setting
+        name="Consumers"
+        value={group.members.length}
+        choices={amounts(0, limits.members, "consumer")}
+        onChange={set(target, "members")}
+      />
+      . Each needs <Setting name="Processing time" value={group.process_us ?? 0} choices={times} onChange={set(target, "process_us")} /> for
+      a record, and commits <Setting<string> name="Commit" value={group.commit ?? ""} choices={COMMITS} onChange={set(target, "commit")} />.
+    </p>
+  );
+}

@@ -1,0 +1,32 @@
+import { once } from "node:events";
+import { createServer, request } from "node:http";
+import { connect, type AddressInfo } from "node:net";
+import { pipeline } from "node:stream";
+
+/** A reverse proxy that serves a node under `prefix`, and notes the requests that miss it. */
+export async function startProxy(target: string, prefix: string) {
+  const { hostname: host, port } = new URL(target);
+  const strays: string[] = [];
+  const inner = (url = "") => {
+    if (!url.startsWith(prefix)) strays.push(url);
+    return `/${url.slice(prefix.length)}`;
+  };
+  const server = createServer(({ url, headers }, response) => {
+    request({ host, port, path: inner(url), headers }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+    )
+      .on("error", () => response.destroy())
+      .end();
+  });
+  server.on("upgrade", ({ url, headers }, socket) => {
+    const upstream = connect(Number(port), host);
+    upstream.write([`GET ${inner(url)} HTTP/1.1`, ...Object.entries(headers).map((header) => header.join(": ")), "", ""].join("\r\n"));
+    pipeline(socket, upstream, socket, () => upstream.destroy());
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${prefix}`,
+    strays,
+    stop: () => server.close().closeAllConnections(),
+  };
+}
