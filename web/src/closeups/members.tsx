@@ -1,8 +1,8 @@
 import type { Group, Member, Move } from "../contract";
 import { Drawing, Pick, Sized } from "../marks/drawing";
-import { clamp, type Point } from "../marks/geometry";
+import { clamp } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
-import { Plate, Ring } from "../marks/shapes";
+import { Chip, Plate, Ring } from "../marks/shapes";
 import { count, number } from "../words/format";
 import { partitionNames } from "../words/names";
 import { focusGroup, focusLog, logsOf, partOf, useSubjects, type CloseUpProps, type Log } from "./focus";
@@ -202,10 +202,13 @@ function Held({
   const indent = chip.width + (bar > 0 ? bar + 20 : 6);
   return (
     <>
-      <Chip look={member.state === "dead" ? "held-gone" : isInk ? "held told-fill" : "held"} x={x} y={y} chip={chip} />
-      <text class="held-name" x={x + chip.width / 2} y={y + 4.5}>
-        {fit([`P${partition}`, `${partition}`], chip.width - 1, "strong")}
-      </text>
+      <Chip
+        look={member.state === "dead" ? "held-gone" : isInk ? "held told-fill" : "held"}
+        x={x}
+        y={y}
+        {...chip}
+        name={fit([`P${partition}`, `${partition}`], chip.width - 1, "strong")}
+      />
       {bar > 0 && <rect class={isInk ? "lag told-fill" : "lag"} x={x + chip.width + 12} y={y - 4} width={bar} height={8} rx={1} />}
       {lag > 0 && (
         <text class={isInk ? "now" : undefined} x={x + indent} y={y + 4}>
@@ -216,12 +219,6 @@ function Held({
   );
 }
 
-function Chip({ look, x, y, chip }: Point & { look: string; chip: Board["chip"] }) {
-  return (
-    <rect class={look} x={x + 0.5} y={y - chip.height / 2 + 0.5} width={Math.max(0, chip.width - 1)} height={chip.height - 1} rx={5} />
-  );
-}
-
 /** The empty place where a partition was, and its way to the new owner. */
 function Handover({ group: { members }, move, chip, columnX, rowY }: Board & { move: Move }) {
   const [from, to] = [members.findIndex(({ id }) => id === move.from), members.findIndex(({ id }) => id === move.to)];
@@ -229,7 +226,7 @@ function Handover({ group: { members }, move, chip, columnX, rowY }: Board & { m
   const [x, clear] = [columnX(move.partition), Math.sign(to - from) * (chip.height / 2 + 4)];
   return (
     <>
-      <Chip look={members[from]?.state === "dead" ? "held-gone" : "late"} x={x} y={rowY(from)} chip={chip} />
+      <Chip look={members[from]?.state === "dead" ? "held-gone" : "late"} x={x} y={rowY(from)} {...chip} />
       <path class="told-next" d={`M${x + chip.width / 2} ${rowY(from) + clear}V${rowY(to) - clear}`} />
     </>
   );

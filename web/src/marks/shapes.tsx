@@ -63,3 +63,17 @@ export function Thread({ from, to, isInk, isCut }: { from: Point; to: Point; isI
     </>
   );
 }
+
+/** A partition in a consumer's hands, or the place where one was. `y` is its middle line. */
+export function Chip({ x, y, width = 40, height = 26, look = "held", name }: Point & Partial<Box> & { look?: string; name?: string }) {
+  return (
+    <>
+      <rect class={look} x={x + 0.5} y={y - height / 2 + 0.5} width={Math.max(0, width - 1)} height={height - 1} rx={5} />
+      {name && (
+        <text class="held-name" x={x + width / 2} y={y + 4.5}>
+          {name}
+        </text>
+      )}
+    </>
+  );
+}
