@@ -1,0 +1,34 @@
+// The drawings of the scenes, cut down to what a figure is about.
+
+import { Members as MemberRows } from "../closeups/members";
+import { Reading } from "../closeups/reading";
+import { Replicas } from "../closeups/replicas";
+import { ClusterStage } from "../cluster/stage";
+import type { State } from "../contract";
+import type { DrawingProps } from "./figure";
+
+const only = (state: State, partition: number): State => ({
+  ...state,
+  topics: state.topics.map((topic) => ({ ...topic, partitions: topic.partitions.filter(({ id }) => id === partition) })),
+});
+
+export const replicasOf =
+  (partition: number, { hasController = false } = {}) =>
+  ({ moment: { state, t_us }, ink }: DrawingProps) => (
+    <Replicas state={only(state, partition)} t_us={t_us} ink={ink} hide={hasController ? ["producers"] : ["producers", "deciders"]} />
+  );
+
+export const offsetsOf =
+  (partition: number, { isLogOnly = false } = {}) =>
+  ({ moment: { state, t_us, recalled }, ink }: DrawingProps) => (
+    <Reading state={only(state, partition)} t_us={t_us} ink={ink} past={recalled} isLogOnly={isLogOnly} />
+  );
+
+export const Members = ({ moment: { state, t_us }, ink }: DrawingProps) => (
+  <MemberRows state={state} t_us={t_us} ink={ink} hide={["progress"]} />
+);
+
+export function Cluster({ moment: { state, t_us, recalled }, ink }: DrawingProps) {
+  const told = recalled.filter(({ recs }) => recs.some((rec) => ink === `rec:${rec}`));
+  return <ClusterStage state={state} t_us={t_us} ink={ink} told={told} hide={["deciders", "unbuilt"]} />;
+}

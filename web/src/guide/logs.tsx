@@ -1,0 +1,173 @@
+import type { Group, Partition, Producer } from "../contract";
+import { Drawing, Sized } from "../marks/drawing";
+import { range } from "../marks/geometry";
+import { fit } from "../marks/measure";
+import { Thread } from "../marks/shapes";
+import { Strip } from "../marks/strip";
+import { count, number } from "../words/format";
+import { faultCaption, partitionOf, splitId } from "../words/names";
+import { lastOf } from "../world/view";
+import type { DrawingProps } from "./figure";
+
+interface LogsProps extends DrawingProps {
+  /** Keys stand under the cells instead of offsets, and the partitioner's sum below them. */
+  showsKeys?: boolean;
+  showsSegments?: boolean;
+}
+
+/** Where offset 0 of a log is drawn. */
+interface Place {
+  x: number;
+  y: number;
+  pitch: number;
+}
+
+/** No script writes more records to a partition that is drawn whole. */
+const CELLS = 9;
+const ROW = 76;
+const READER = 26;
+
+/** Short logs from their first offset on, with the producer before them and each group's committed offset below. */
+export function Logs(props: LogsProps) {
+  return <Sized>{(width) => <Picture {...props} width={width} />}</Sized>;
+}
+
+function Picture({ moment, ink, width, showsKeys, showsSegments }: LogsProps & { width: number }) {
+  const { topics, producers, groups } = moment.state;
+  const partitions = topics[0]?.partitions ?? [];
+  const isNarrow = width < 520;
+  const [x, top] = isNarrow ? [28, 76] : [184, 38];
+  const place = (id: number): Place => ({ x, y: top + id * ROW, pitch: Math.floor((width - x) / CELLS) });
+  const bottom = place(partitions.length - 1).y + 36 + (showsSegments ? 26 : 0);
+  const height = bottom + groups.length * READER + (showsKeys ? 50 : 0);
+  return (
+    <Drawing width={width} height={height} label="The logs of the topic orders">
+      {producers.map((producer) => (
+        <Writer producer={producer} places={partitions.map(({ id }) => place(id))} isNarrow={isNarrow} ink={ink} />
+      ))}
+      {partitions.map((partition) => (
+        <>
+          <Log partition={partition} {...place(partition.id)} ink={ink} showsKeys={showsKeys} isAlone={partitions.length === 1} />
+          {showsSegments && <Segments partition={partition} {...place(partition.id)} />}
+        </>
+      ))}
+      {groups.map((group, row) => (
+        <Reader group={group} {...place(0)} y={bottom + 6 + row * READER} isInk={ink === `group:${group.id}`} />
+      ))}
+      {showsKeys && <Sum moment={moment} x={isNarrow ? 0 : x} y={height - 24} />}
+    </Drawing>
+  );
+}
+
+function Writer({ producer, places, isNarrow, ink }: { producer: Producer; places: Place[]; isNarrow: boolean; ink: string | null }) {
+  const y = isNarrow ? 12 : places.reduce((sum, { y }) => sum + y, 0) / places.length;
+  const batch = producer.batches[0];
+  const openTo = batch?.to == null ? null : partitionOf(batch.part);
+  const note = isNarrow ? { x: 84, y: y + 5 } : { x: 0, y: y + 23 };
+  return (
+    <>
+      {places.map((to, id) =>
+        isNarrow ? (
+          <path class={id === openTo ? "told" : "thread"} d={`M6 26V${to.y - 12}q0 12 12 12h6`} />
+        ) : (
+          <Thread from={{ x: 100, y }} to={{ x: to.x - 8, y: to.y }} isInk={id === openTo} />
+        ),
+      )}
+      <text class={ink === `prod:${producer.id}` ? "name now" : "name"} y={y + 5}>
+        {producer.id}
+      </text>
+      <text class={batch && "now"} {...note}>
+        {!batch ? "producer" : openTo === null ? `batch of ${batch.recs.length}` : "waiting"}
+      </text>
+      {batch?.recs.map((_, index) => {
+        const to = places[openTo ?? -1];
+        const at = to ? { x: to.x - (isNarrow ? 29 : 26), y: to.y - (isNarrow ? 22 : 0) } : { x: isNarrow ? 156 : 80, y };
+        return <rect class="told-fill" x={at.x + index * 16} y={at.y - 7.5} width={15} height={15} rx={2.5} />;
+      })}
+    </>
+  );
+}
+
+function Log({
+  partition,
+  x,
+  y,
+  pitch,
+  ink,
+  showsKeys,
+  isAlone,
+}: Place & { partition: Partition; ink: string | null; showsKeys?: boolean; isAlone: boolean }) {
+  const { id, start, leo, hw, leader, replicas } = partition;
+  const cells = replicas.find((replica) => replica.id === leader)?.tail ?? [];
+  const isInk = ink === `part:orders/${id}` || splitId(ink ?? "")[0] === "topic";
+  const inked = cells.filter(({ rec, key }) => isInk || ink === `rec:${rec}` || ink === `key:${key}`).map(({ offset }) => offset);
+  const name = isAlone ? "orders" : `P${id}`;
+  return (
+    <g role="img" aria-label={`${name} on Broker ${leader}, ${count(leo - start, "record")}`}>
+      <text x={x} y={y - 22}>
+        <tspan class={isInk ? "label strong now" : "label strong"}>{name}</tspan> on Broker {leader}
+        {!isAlone && `, log end ${leo}`}
+      </text>
+      {start > 0 && (
+        <>
+          <path class="late" d={`M${x} ${y - 13.5}h${start * pitch - 4}M${x} ${y + 13.5}h${start * pitch - 4}`} />
+          <text class="mid" x={x + (start * pitch) / 2} y={y + 4}>
+            deleted
+          </text>
+        </>
+      )}
+      <Strip x={x} y={y} pitch={pitch} height={28} first={0} start={start} end={leo} hw={hw} ink={inked} isLeader />
+      {range(0, leo).map((offset) => (
+        <text class={inked.includes(offset) ? "mid now" : "mid"} x={x + (offset + 0.5) * pitch - 1} y={y + 29}>
+          {showsKeys ? fit(cells.find((cell) => cell.offset === offset)?.key ?? "", pitch) : offset}
+        </text>
+      ))}
+    </g>
+  );
+}
+
+function Segments({ partition: { replicas, leo }, x, y, pitch }: Place & { partition: Partition }) {
+  const bases = replicas[0]?.segments.filter((base) => base < leo) ?? [];
+  return bases.map((base, index) => {
+    const [left, right] = [x + base * pitch + 2, x + (bases[index + 1] ?? leo) * pitch - 4];
+    return (
+      <>
+        <path class="bracket" d={`M${left} ${y + 32}v5.5H${right}v-5.5`} />
+        <text class="mid" x={(left + right) / 2} y={y + 53}>
+          segment
+        </text>
+      </>
+    );
+  });
+}
+
+function Reader({ group, x, y, pitch, isInk }: Place & { group: Group; isInk: boolean }) {
+  const offset = group.offsets[0]?.committed ?? 0;
+  const at = x + offset * pitch - 1;
+  const fault = faultCaption(group.members[0]?.faults ?? []);
+  const isRight = offset > CELLS / 2;
+  return (
+    <>
+      <path class={isInk ? "told-fill" : "committed"} d={`M${at} ${y}l6 9h-12z`} />
+      <text class={isRight ? "end" : undefined} x={at + (isRight ? -12 : 12)} y={y + 9}>
+        <tspan class={isInk ? "label strong now" : "label strong"}>{group.id}</tspan>{" "}
+        {fault ? <tspan class="bad">{fault}</tspan> : `reads ${offset} next`}
+      </text>
+    </>
+  );
+}
+
+function Sum({ moment: { recalled }, x, y }: Pick<DrawingProps, "moment"> & { x: number; y: number }) {
+  const [sent, sum] = [lastOf(recalled, "producer.send")?.d, lastOf(recalled, "producer.partitioned")?.d];
+  if (!sent || sum?.masked == null) return null;
+  return (
+    <>
+      <text x={x} y={y}>
+        murmur2(“{sent.key}”) &amp; 0x7fffffff = {number(sum.masked)}
+      </text>
+      <text class="label strong now" x={x} y={y + 20}>
+        {number(sum.masked)} % {sum.n} = {partitionOf(sum.part)}
+      </text>
+    </>
+  );
+}

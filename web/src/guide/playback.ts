@@ -1,0 +1,54 @@
+import { signal } from "@preact/signals";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { isMotionReduced } from "../shell/preferences";
+import type { Step } from "./recording";
+
+/** One switch for all figures of a page: who pauses wants quiet. */
+export const isPlaying = signal(!isMotionReduced.value);
+export const togglePlaying = () => (isPlaying.value = !isPlaying.value);
+
+/** The subject of the term that the reader points at. It takes the figure's ink, and the figure holds still. */
+export const pointedAt = signal<string | null>(null);
+
+const LOOK_MS = 1200;
+const READ_LETTER_MS = 40;
+const REST_AT_END_MS = 3000;
+/** A second of the run between two steps takes this long, and all of them together at most `APPROACH_MS`. */
+const SECOND_MS = 250;
+const APPROACH_MS = 2500;
+
+/** Whether at least `share` of an element is on the screen. */
+export function useInView<E extends Element>(share: number) {
+  const ref = useRef<E>(null);
+  const [isInView, setInView] = useState(false);
+  useEffect(() => {
+    const observer = new IntersectionObserver((entries) => setInView((entries.at(-1)?.intersectionRatio ?? 0) >= share), {
+      threshold: share,
+    });
+    if (ref.current) observer.observe(ref.current);
+    return () => observer.disconnect();
+  }, []);
+  return [ref, isInView] as const;
+}
+
+/** Goes round `total` steps at a reader's pace, and waits for those that are not recorded yet. */
+export function usePlayback(steps: Step[], total: number, isInView: boolean) {
+  const [{ index, seconds }, setPlace] = useState({ index: 0, seconds: 0 });
+  const nextIndex = (index + 1) % total;
+  const [step, next] = [steps[index], steps[nextIndex]];
+  const approach = (nextIndex > 0 && next?.approach) || [];
+  const isRunning = isInView && isPlaying.value && !pointedAt.value;
+  useEffect(() => {
+    if (!isRunning || !step || !next) return;
+    const hold_ms = LOOK_MS + step.caption.length * READ_LETTER_MS + (nextIndex === 0 ? REST_AT_END_MS : 0);
+    const place = seconds < approach.length ? { index, seconds: seconds + 1 } : { index: nextIndex, seconds: 0 };
+    const timer = setTimeout(() => setPlace(place), seconds === 0 ? hold_ms : Math.min(SECOND_MS, APPROACH_MS / approach.length));
+    return () => clearTimeout(timer);
+  }, [isRunning, step, next, seconds]);
+  const show = (index: number) => {
+    isPlaying.value = false;
+    setPlace({ index, seconds: 0 });
+  };
+  // At rest the picture is that of the caption.
+  return { index, step, moment: (isRunning && approach[seconds - 1]) || step?.moment, show };
+}

@@ -1,0 +1,65 @@
+import { Varied } from "../../guide/figure";
+import { Logs } from "../../guide/logs";
+import { allWritten, type Beat, type Script, sendKey, shop } from "../../guide/script";
+import { Heard, Watch } from "../../guide/prose";
+
+const order = (key: string, count: number, say: (partition: string) => string): Beat => ({
+  do: [sendKey(key, count)],
+  until: allWritten,
+  ink: `key:${key}`,
+  say: ({ last }) => say(last("producer.partitioned").d.part.replace("orders/", "P")),
+});
+
+const script = (partitions: string): Script => ({
+  spec: shop({ partitions: Number(partitions), rf: 1 }),
+  beats: [
+    { do: ["cy", "dee", "ida", "lea", "gus"].map((key) => sendKey(key)), until: allWritten },
+    order("ann", 1, (partition) => `Ann orders. The hash of her key points to ${partition}.`),
+    order("bob", 1, (partition) => `Bob’s key has another hash. His order goes to ${partition}.`),
+    order("ann", 1, (partition) => `Ann orders again. The sum is the same, so it goes to ${partition}, behind her first.`),
+    order("acme", 5, (partition) => `One big customer sends five orders. ${partition} gets them all, however idle the others are.`),
+  ],
+});
+
+export function Keys() {
+  return (
+    <>
+      <p>
+        “Order placed” must be read before “order cancelled”, so both must go to the same partition. Give them the same key: the number of
+        the order, the customer or the account. The producer turns the key into a partition, without asking anybody.
+      </p>
+      <p class="formula">
+        <code>(murmur2(key) &amp; 0x7fffffff) % partitions</code>
+      </p>
+      <p>
+        It hashes the key’s bytes, clears the sign bit, and takes the remainder. While the number of partitions stays the same, so does the
+        answer.
+      </p>
+      <Varied
+        name="Keys choose partitions"
+        script={script}
+        drawing={(props) => <Logs {...props} showsKeys />}
+        setting="Partitions"
+        values={["3", "4"]}
+        rule={(choice) => <>The topic has {choice} partitions.</>}
+      />
+      <Heard>
+        that every client puts a key in the same place. Java uses murmur2. Clients built on librdkafka use CRC32 unless told otherwise.
+      </Heard>
+      <p>
+        A record without a key may go anywhere. The producer sticks to one partition for about a batch, then picks another. That makes
+        fewer, larger requests than taking turns would, and evens out over time.
+      </p>
+      <h2>When one key is too busy</h2>
+      <p>
+        A hash spreads keys, not traffic. If one customer causes most orders, one partition gets most records, and its broker and its
+        consumer do most of the work. That is a hot partition. More partitions or more consumers do not cool it.
+      </p>
+      <p>
+        A finer key does: the order instead of the customer, or the customer with a random ending. You give up the order among that
+        customer’s records. So choose the smallest thing whose records must stay in order.
+      </p>
+      <Watch at="hotKey">Watch one key overload a partition</Watch>
+    </>
+  );
+}

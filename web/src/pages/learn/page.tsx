@@ -1,0 +1,50 @@
+import { Misconceptions } from "../../guide/misconceptions";
+import { Article } from "../../guide/prose";
+import { Apology } from "../../shell/apology";
+import type { PageProps } from "../../shell/route";
+import { CHAPTERS } from "./chapters";
+import { Crash } from "./crash";
+import { Glossary } from "./glossary";
+import { Groups } from "./groups";
+import { Keys } from "./keys";
+import { TheLog } from "./log";
+import { Offsets } from "./offsets";
+import { Rebalancing } from "./rebalancing";
+import { Replication } from "./replication";
+import { Retention } from "./retention";
+import { Topics } from "./topics";
+
+const TEXTS = {
+  "what-is-kafka": TheLog,
+  topics: Topics,
+  keys: Keys,
+  replication: Replication,
+  "broker-crash": Crash,
+  groups: Groups,
+  offsets: Offsets,
+  rebalancing: Rebalancing,
+  retention: Retention,
+  misconceptions: Misconceptions,
+  glossary: Glossary,
+};
+
+const WALKTHROUGH = { href: "explore/walkthrough", title: "Walkthrough: all parts in one run" };
+
+export default function Page({ slug = CHAPTERS[0].slug }: PageProps) {
+  const index = CHAPTERS.findIndex((chapter) => chapter.slug === slug);
+  const chapter = CHAPTERS[index];
+  if (!chapter) return <Apology say={["The guide has no such chapter.", "“Guide” in the bar above leads to its contents."]} />;
+  const contents = CHAPTERS.map(({ slug, title }, at) => ({ href: `learn/${slug}`, title, isCurrent: at === index }));
+  const next = contents[index + 1] ?? WALKTHROUGH;
+  const Text = TEXTS[chapter.slug];
+  return (
+    <Article title={chapter.title} contents={[...contents, WALKTHROUGH]}>
+      <Text />
+      <p class="next">
+        <a href={next.href}>
+          <small>Next</small> {next.title}
+        </a>
+      </p>
+    </Article>
+  );
+}
