@@ -1,0 +1,63 @@
+type NineLines = readonly [string, string, string, string, string, string, string, string, string];
+
+/** For each of the nine steps, the code in a program that causes it, governs it, or learns of it. */
+export const CODE = {
+  Java: {
+    client: "kafka-clients",
+    lines: [
+      'var sent = producer.send(\n  new ProducerRecord<>(\n    "orders", key, order));',
+      'props.put("value.serializer",\n  StringSerializer.class);',
+      '// murmur2 is the default\nvar key = "order-1003";',
+      'props.put("linger.ms", 5);',
+      'props.put(\n  "enable.idempotence", true);',
+      "// known with the answer\nsent.get().offset();",
+      'props.put("acks", "all");',
+      "for (var record :\n    consumer.poll(timeout))\n  charge(record.value());",
+      "consumer.commitSync();",
+    ],
+  },
+  Python: {
+    client: "confluent-kafka",
+    lines: [
+      'producer.produce("orders",\n  key=key, value=value,\n  on_delivery=done)',
+      "text = json.dumps(order)\nvalue = text.encode()",
+      '# the default is CRC32\nconf["partitioner"] = \\\n  "murmur2_random"',
+      'conf["linger.ms"] = 5',
+      'conf["enable.idempotence"] = True',
+      "def done(error, record):\n  print(error or record.offset())",
+      'conf["acks"] = "all"',
+      "record = consumer.poll(1.0)\nif record and not record.error():\n  charge(record.value())",
+      "consumer.commit(\n  asynchronous=False)",
+    ],
+  },
+  Go: {
+    client: "franz-go",
+    lines: [
+      'client.Produce(ctx, &kgo.Record{\n  Topic: "orders", Key: key,\n  Value: value}, done)',
+      "value, err := json.Marshal(order)",
+      '// murmur2 is the default\nkey := []byte("order-1003")',
+      "kgo.ProducerLinger(\n  5 * time.Millisecond)",
+      "// idempotent unless you pass\n// kgo.DisableIdempotentWrite()",
+      "func done(r *kgo.Record, e error) {\n  log.Println(r.Offset, e)\n}",
+      "kgo.RequiredAcks(\n  kgo.AllISRAcks())",
+      "got := client.PollFetches(ctx)\ngot.EachRecord(charge)",
+      "err := client.\n  CommitUncommittedOffsets(ctx)",
+    ],
+  },
+  Rust: {
+    client: "rdkafka",
+    lines: [
+      'let sent = producer.send_result(\n  FutureRecord::to("orders")\n    .key(key).payload(&value));',
+      "let value =\n  serde_json::to_vec(&order)?;",
+      '// the default is CRC32\nconfig.set("partitioner",\n  "murmur2_random");',
+      'config.set("linger.ms", "5");',
+      'config.set(\n  "enable.idempotence", "true");',
+      "// the answer has the offset\nlet answer = sent\n  .map_err(|(e, _)| e)?.await?;",
+      'config.set("acks", "all");',
+      "let record =\n  consumer.recv().await?;\ncharge(record.payload());",
+      "consumer.commit_message(\n  &record, CommitMode::Sync)?;",
+    ],
+  },
+} satisfies Record<string, { client: string; lines: NineLines }>;
+
+export type Language = keyof typeof CODE;

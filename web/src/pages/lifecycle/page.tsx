@@ -1,0 +1,145 @@
+import { signal } from "@preact/signals";
+import { INCIDENTS, tellIncident } from "../../cluster/incidents";
+import { ClusterStage } from "../../cluster/stage";
+import { Buttons } from "../../controls/action";
+import { Scene } from "../../frame/scene";
+import { Section } from "../../panel/facts";
+import { duration, type Say } from "../../words/format";
+import type { Player } from "../../world/player";
+import { useScenePlayer } from "../../world/use-player";
+import type { Director, View } from "../../world/view";
+import { CODE, type Language } from "./code";
+import { currentStep, eventsOf, filterOf, KEY, REC, SENT_US, SPEC, STEPS } from "./steps";
+import "./lifecycle.css";
+
+/** What a fault puts between the nine steps. */
+const DETOURS = [{ kinds: ["fault.injected", "leader.elected", "part.offline", "member.expired"] }];
+
+const isOver = (view: View) => eventsOf(view).every(Boolean);
+
+const DIRECTOR: Director = {
+  beats: () => [...STEPS.map(filterOf), ...DETOURS],
+  hold: () => 4000,
+  speed: () => 4,
+  pausesAt: isOver,
+  follow: () => REC,
+  recall: [{ list: DETOURS, limit: 1 }],
+  list: [{ rec: REC }, ...INCIDENTS],
+};
+
+const language = signal<Language>("Java");
+
+export default function Page() {
+  const player = useScenePlayer({ v: 1, spec: SPEC }, DIRECTOR, (player) => player.advance(SENT_US, [filterOf(STEPS[0])]));
+  return (
+    <Scene
+      player={player}
+      title="One record"
+      story={(view) => tell(view).say}
+      stage={(view) => (
+        <ClusterStage state={view.state} t_us={view.t_us} ink={tell(view).ink} told={view.told} passed={view} hide={["unbuilt"]} />
+      )}
+      time={(view) => <Stops view={view} player={player} />}
+      controls={(view) => <BackAndNext view={view} player={player} />}
+      faults={() => []}
+      panel={(view) => <AboutStep view={view} player={player} />}
+      hasLedger={false}
+    />
+  );
+}
+
+function tell(view: View): { say: Say; ink: string | null } {
+  const index = currentStep(view);
+  const [step, event, detour] = [STEPS[index], eventsOf(view)[index], view.recalled.at(-1)];
+  if (!step || !event)
+    return { say: [`The shop is about to send ${KEY}.`, "Nine steps lead from its send() to the consumer’s commit."], ink: null };
+  return (detour && detour.seq > event.seq && tellIncident(detour, view.state)) || { say: step.say(event.d, view), ink: `rec:${REC}` };
+}
+
+interface Props {
+  view: View;
+  player: Player;
+}
+
+/** The time line: nine stops, each with the time since `send()`. */
+function Stops({ view, player }: Props) {
+  const [events, current] = [eventsOf(view), currentStep(view)];
+  return (
+    <ol class="stops" aria-label="Steps">
+      {STEPS.map((step, index) => {
+        const event = events[index];
+        return (
+          <li class={index < current ? "passed" : undefined}>
+            <button
+              aria-current={index === current && "step"}
+              onClick={() => (event ? player.seek(event.t_us, event.seq) : player.step([filterOf(step)]))}
+            >
+              <span>{step.name}</span> <small>{event && duration(event.t_us - SENT_US)}</small>
+            </button>
+          </li>
+        );
+      })}
+    </ol>
+  );
+}
+
+function BackAndNext({ view, player }: Props) {
+  const index = currentStep(view);
+  return (
+    <span class="turn push">
+      <span data-testid="step-counter">
+        Step {index + 1} / {STEPS.length}
+      </span>
+      <button class="button" aria-disabled={index === 0} onClick={() => index > 0 && player.back()}>
+        Back
+      </button>
+      <button class="button" aria-disabled={isOver(view)} onClick={() => isOver(view) || player.step()}>
+        Next
+      </button>
+    </span>
+  );
+}
+
+function AboutStep({ view, player }: Props) {
+  const index = currentStep(view);
+  const { title, setting, metric, failure, proof } = STEPS[index] ?? STEPS[0];
+  const { client, lines } = CODE[language.value];
+  return (
+    <Section title={`${index + 1}. ${title}`}>
+      <div class="languages" role="group" aria-label="Language">
+        {(Object.keys(CODE) as Language[]).map((name) => (
+          <button aria-pressed={name === language.value} onClick={() => (language.value = name)}>
+            {name}
+          </button>
+        ))}
+        <span class="push">{client}</span>
+      </div>
+      <pre class="lines">
+        <code>{lines[index]}</code>
+      </pre>
+      <dl class="about">
+        <dt>The setting that matters</dt>
+        <dd>
+          <code>{setting[0]}</code> {setting[1]}
+        </dd>
+        <dt>The metric that shows it</dt>
+        <dd>
+          <code>{metric[0]}</code> {metric[1]}
+        </dd>
+        <dt>What can fail here</dt>
+        <dd>{failure}</dd>
+      </dl>
+      <div class="row">
+        {proof && "href" in proof && (
+          <a class="button" href={proof.href}>
+            {proof.label}
+          </a>
+        )}
+        {proof && "cmd" in proof && <Buttons actions={[{ label: proof.label, run: () => player.command(proof.cmd) }]} />}
+        {Boolean(player.setup?.run.commands?.length) && (
+          <Buttons actions={[{ label: "Start over", run: () => player.open({ v: 1, spec: SPEC }, [filterOf(STEPS[0])]) }]} />
+        )}
+      </div>
+    </Section>
+  );
+}

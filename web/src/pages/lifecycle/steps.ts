@@ -1,0 +1,173 @@
+import type { Command, Details, Event, EventOf, Filter, Spec } from "../../contract";
+import { count, duration, number, type Say, SECOND } from "../../words/format";
+import { partitionOf, partName } from "../../words/names";
+import type { View } from "../../world/view";
+
+export const KEY = "order-1003";
+/** Where the key's hash points. */
+const PARTITION = 1;
+const EARLIER_RECORDS = 24;
+export const REC = EARLIER_RECORDS + 1;
+export const SENT_US = 2 * SECOND;
+
+export const SPEC: Spec = {
+  v: 1,
+  name: "One record",
+  cluster: { brokers: 3 },
+  topics: [{ id: "orders", partitions: 3, rf: 3, config: { "min.insync.replicas": "2" } }],
+  producers: [
+    {
+      id: "Orders",
+      topic: "orders",
+      note: "acks=all, idempotent",
+      keys: { dist: "counter", prefix: "order-", from: 1003 - EARLIER_RECORDS },
+    },
+  ],
+  groups: [{ id: "billing", topic: "orders", members: 3, commit: "sync", process_us: 20_000 }],
+  script: [
+    { at_us: SECOND / 10, cmd: { type: "send", prod: "Orders", count: EARLIER_RECORDS } },
+    { at_us: SENT_US, cmd: { type: "send", prod: "Orders", key: KEY, value: '{"item":"tea","cents":450}' } },
+  ],
+};
+
+export interface Step<K extends keyof Details = keyof Details> {
+  /** On the time line. */
+  name: string;
+  title: string;
+  /** The event that completes the step. */
+  kind: K;
+  say(d: EventOf<K>["d"], view: View): Say;
+  setting: [name: string, meaning: string];
+  /** Under Kafka's name. */
+  metric: [name: string, meaning: string];
+  failure: string;
+  /** A fault to try here, or else the page that shows the failure. */
+  proof?: { label: string; cmd: Command } | { label: string; href: string };
+}
+
+const step = <K extends keyof Details>(step: Step<K>) => step as unknown as Step;
+const crash = (label: string, target: string) => ({ label, cmd: { type: "fault", fault: "crash", target } as const });
+const stopLeader = crash("Stop the leader now", `leader:orders/${PARTITION}`);
+
+export const STEPS = [
+  step({
+    name: "Send",
+    title: "producer.send()",
+    kind: "producer.send",
+    say: () => [`The program hands ${KEY} to its producer.`, "send() returns at once, and nothing has left the machine."],
+    setting: ["max.block.ms", "How long send() may wait for the topic’s metadata, or for memory."],
+    metric: ["buffer-available-bytes", "At 0, send() blocks."],
+    failure: "Most errors come later, in the callback. A program that ignores it loses records without knowing.",
+    proof: { label: "Watch a write being refused", href: "explore/run/min-insync" },
+  }),
+  step({
+    name: "Serialize",
+    title: "Serialize",
+    kind: "producer.serialized",
+    say: (d) => [
+      `The key becomes ${number(d.key_bytes)} bytes, the value ${d.value_bytes}.`,
+      "Brokers store bytes, and never ask what they mean.",
+    ],
+    setting: ["value.serializer", "Turns your object into bytes. With a schema registry, it puts the schema’s id in front."],
+    metric: ["record-size-max", "The largest record lately."],
+    failure: "The serializer throws, or the record exceeds max.request.size. No retry can help.",
+  }),
+  step({
+    name: "Partition",
+    title: "Choose the partition",
+    kind: "producer.partitioned",
+    say: (d) => [
+      `Its key belongs to ${partName(d.part)}.`,
+      `The hash is ${number(d.masked)}, and ${number(d.masked)} % ${d.n} = ${partitionOf(d.part)}.`,
+    ],
+    setting: ["partitioner.class", "Unset, Java hashes the key with murmur2. Other clients may need to be told."],
+    metric: ["LogEndOffset", "Compare how fast it grows in each partition."],
+    failure: "One busy key overloads its partition. Adding partitions sends keys elsewhere.",
+    proof: { label: "Watch a hot partition", href: "explore/run/hot-partition" },
+  }),
+  step({
+    name: "Batch",
+    title: "Wait in a batch",
+    kind: "producer.batched",
+    say: (d) => [
+      `It waits in ${partName(d.part)}’s batch, now ${d.bytes} bytes.`,
+      "The batch leaves when it is full, or has lingered long enough.",
+    ],
+    setting: ["linger.ms=5", "How long a batch waits for more records, unless it reaches batch.size first."],
+    metric: ["record-queue-time-avg", "How long batches wait."],
+    failure: "The batch is only in memory, and dies with the program. If the leader dies instead, the producer retries.",
+    proof: stopLeader,
+  }),
+  step({
+    name: "Request",
+    title: "Send to the leader",
+    kind: "producer.request",
+    say: (d) => [
+      `The batch is on its way to Broker ${d.to}.`,
+      `It carries producer id ${d.pid} and sequence ${d.base_seq}, so a retry is recognised.`,
+    ],
+    setting: ["enable.idempotence=true", "The leader stores a batch once, however often it is sent."],
+    metric: ["record-retry-rate", "Above 0, requests are failing."],
+    failure: "No answer comes. The producer waits for request.timeout.ms, asks who leads now, and sends again.",
+    proof: stopLeader,
+  }),
+  step({
+    name: "Append",
+    title: "The leader appends",
+    kind: "log.appended",
+    say: (d) => [`Broker ${d.broker} stores it at offset ${d.base}.`, "There is one copy, and no consumer may read it yet."],
+    setting: ["min.insync.replicas=2", "With fewer copies in sync, the leader refuses the batch."],
+    metric: ["MessagesInPerSec", "Records that a broker appends as a leader."],
+    failure: "The leader dies before it answers. With acks=all nothing was promised yet, and the producer sends again.",
+    proof: stopLeader,
+  }),
+  step({
+    name: "Replicate",
+    title: "Followers copy",
+    kind: "producer.acked",
+    say: (d) => [
+      "Every in-sync follower has fetched it.",
+      `The high watermark moved, and Orders heard “written” after ${duration(d.latency_us)}.`,
+    ],
+    setting: ["acks=all", "The answer waits for the high watermark. With acks=1 it would have left a step ago."],
+    metric: ["UnderReplicatedPartitions", "Above 0, a follower is out of sync."],
+    failure: "A slow follower delays every answer. From here on, the record outlives its leader, and its reader too.",
+    proof: crash("Stop its consumer now", `owner:billing/${PARTITION}`),
+  }),
+  step({
+    name: "Poll",
+    title: "consumer.poll()",
+    kind: "consumer.processed",
+    say: (d, { state }) => [
+      `${d.member} got it from poll(), and has processed it.`,
+      `Nothing is committed yet, so billing is still ${count(state.groups[0]?.lag ?? 0, "record")} behind.`,
+    ],
+    setting: ["max.poll.interval.ms", "How long the work between two polls may take."],
+    metric: ["time-between-poll-max", "Keep it well below that limit."],
+    failure: "The work hangs. The consumer leaves its group, and another one gets the same record.",
+    proof: { label: "Watch a stuck consumer", href: "explore/run/slow-consumer" },
+  }),
+  step({
+    name: "Commit",
+    title: "commitSync()",
+    kind: "commit.stored",
+    say: (d, { state }) => [
+      `commitSync() stores ${d.offset}, the next offset to read.`,
+      `The lag is ${state.groups[0]?.lag}. The record stays in the log for other readers.`,
+    ],
+    setting: ["enable.auto.commit=false", "The program commits after its work, into __consumer_offsets."],
+    metric: ["commit-latency-avg", "How long the coordinator takes to store and replicate a commit."],
+    failure: "The consumer dies between work and commit. Its successor processes the record again.",
+    proof: { label: "Watch a consumer crash", href: "explore/run/consumer-crash" },
+  }),
+] as const;
+
+export const filterOf = ({ kind }: Step): Filter => ({ kinds: [kind], rec: REC });
+
+/** For each step the event that completed it, if it has happened. After a retry that is the last attempt's. */
+export const eventsOf = ({ told }: View): (Event | undefined)[] => STEPS.map(({ kind }) => told.findLast((event) => event.kind === kind));
+
+/** The index of the step that was completed last. A retry goes back to the request. */
+export function currentStep({ told }: View): number {
+  return told.map((event) => STEPS.findIndex(({ kind }) => kind === event.kind)).findLast((index) => index >= 0) ?? 0;
+}
