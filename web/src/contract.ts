@@ -246,6 +246,17 @@ export type Command =
 
 // State. `GET api/v1/state` gives the same shape for the live cluster.
 
+/** The answer to `GET api/v1/state`. A group that reads several topics is in `state` once for each. */
+export interface Live {
+  v: 1;
+  t_us: number;
+  /** `node` has answered, and clients reach the cluster at `bootstrap`. */
+  cluster: { id: string; version: string; node: number; bootstrap: string };
+  state: State;
+  /** How many of each are not in `state`, whose size is bounded. */
+  omitted: { topics: number; partitions: number; groups: number };
+}
+
 export interface State {
   src: "sim" | "live";
   controller: { active: number | null; epoch: number; voters: { id: number; faults: ActiveFault[] }[] };

@@ -2,6 +2,9 @@ import type { Frame, Operations } from "../contract";
 import { Connection, type Ask } from "./carrier";
 import { openSocket } from "./socket";
 
+/** The page was built as a static site: no node stands behind it. */
+export const IS_SITE = import.meta.env.MODE === "site";
+
 /** Opens a world. This is the one place that chooses the carrier. */
 export const connect = () => new Connection(openSocket);
 

@@ -9,6 +9,7 @@ export interface Node {
   url: string;
   /** Gives the process a line on its standard input. */
   say(line: string): void;
+  signal(name: NodeJS.Signals): void;
   stop(): Promise<void>;
 }
 
@@ -40,6 +41,7 @@ export async function startNode(...args: string[]): Promise<Node> {
   return {
     url: `${origin}/`,
     say: (line) => void child.stdin.write(`${line}\n`),
+    signal: (name) => void child.kill(name),
     async stop() {
       child.kill("SIGKILL");
       await exited;

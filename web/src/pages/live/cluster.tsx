@@ -1,0 +1,145 @@
+import { useSignal } from "@preact/signals";
+import { useState } from "preact/hooks";
+import { ClusterStage } from "../../cluster/stage";
+import { ClusterTables } from "../../cluster/tables";
+import { lagCaption, partitionsOf } from "../../cluster/things";
+import type { Id, Live, State } from "../../contract";
+import { Setting } from "../../controls/setting";
+import { Layout } from "../../frame/layout";
+import { type Fact, Facts, Section } from "../../panel/facts";
+import { Metrics } from "../../panel/metrics";
+import { Picked } from "../../panel/picked";
+import { isTextMode } from "../../shell/preferences";
+import { count, duration, list, number } from "../../words/format";
+import { excerptsOf, shows } from "./excerpts";
+import { ExploreCopy } from "./explore-copy";
+import type { Loss } from "./feed";
+import { FeedLost, NodeLinks } from "./node";
+import { ailing, type Verdict } from "./verdict";
+
+const MAX_LISTED = 8;
+
+/** The live cluster on the stage of the scenes. Nothing here can change it. */
+export function LiveCluster({ live, verdict, loss }: { live: Live; verdict: Verdict; loss: Loss | null }) {
+  const { state, t_us } = live;
+  const picked = useSignal<Id | null>(null);
+  const excerpts = excerptsOf(state);
+  const nameOfExcerptWith = (id = "") => excerpts.find((excerpt) => shows(excerpt, id))?.name;
+  const [chosen, choose] = useState(() => nameOfExcerptWith(ailing(state)[0]?.id ?? verdict.ink));
+  const shown = excerpts.find(({ name }) => name === chosen) ?? excerpts[0] ?? { name: "", state };
+  const reveal = (id: Id, place = id) => {
+    picked.value = id;
+    choose(nameOfExcerptWith(place));
+  };
+  return (
+    <div class={loss ? "live stale" : "live"}>
+      <Layout
+        title="Live cluster"
+        say={verdict.say}
+        picked={picked}
+        notice={loss && <FeedLost loss={loss} />}
+        stage={
+          isTextMode.value ? (
+            <ClusterTables state={shown.state} />
+          ) : (
+            <ClusterStage state={shown.state} t_us={t_us} ink={loss ? null : verdict.ink} hide={["producers", "unbuilt"]} />
+          )
+        }
+        settings={
+          excerpts.length > 1 && (
+            <>
+              The picture shows{" "}
+              <Setting<string> name="Topics" value={shown.name} choices={excerpts.map(({ name }) => name)} onChange={choose} />.
+            </>
+          )
+        }
+        time={
+          <div class="keys">
+            <span class="clock" data-testid="clock">
+              {loss ? `seen ${duration(loss.age_us)} ago` : "live"}
+            </span>
+            <button class="aside" onClick={isTextMode.toggle}>
+              {isTextMode.value ? "Show the picture" : "Show as text"}
+            </button>
+            <a class="aside push" href="#invitations">
+              Scenarios and guide
+            </a>
+            <ExploreCopy live={live} />
+          </div>
+        }
+        panel={
+          <>
+            <Picked state={state} t_us={t_us} picked={picked} />
+            <Concerns state={state} reveal={reveal} />
+            <Metrics state={state} t_us={t_us} />
+            <Summary {...live} />
+          </>
+        }
+      />
+    </div>
+  );
+}
+
+/** The ailing partitions and the groups of the whole cluster. Each name brings its thing into the picture. */
+function Concerns({ state, reveal }: { state: State; reveal(id: Id, place?: Id): void }) {
+  const partitions = ailing(state).map(({ id, topic, partition, ailment }): Fact => ({
+    name: (
+      <button onClick={() => reveal(id)}>
+        P{partition.id} of {topic.id}
+      </button>
+    ),
+    value: ailment.word,
+    look: "bad",
+  }));
+  const groups = state.groups
+    .toSorted((a, b) => b.lag - a.lag)
+    .map((group) => ({
+      name: (
+        <button onClick={() => reveal(`group:${group.id}`, `topic:${group.topic}`)}>
+          {group.id} on {group.topic}
+        </button>
+      ),
+      value: lagCaption(group),
+    }));
+  return (
+    <>
+      <WorstFirst title="Partitions in trouble" rows={partitions} />
+      <WorstFirst title="Groups" rows={groups} />
+    </>
+  );
+}
+
+function WorstFirst({ title, rows }: { title: string; rows: Fact[] }) {
+  if (rows.length === 0) return null;
+  return (
+    <Section title={title}>
+      <Facts rows={rows.slice(0, MAX_LISTED)} />
+      {rows.length > MAX_LISTED && <p>And {number(rows.length - MAX_LISTED)} more, none of them worse.</p>}
+    </Section>
+  );
+}
+
+function Summary({ cluster, state, omitted }: Live) {
+  const partitions = partitionsOf(state);
+  const rates = partitions.flatMap(({ partition }) => partition.rate ?? []);
+  const unseen = (["topic", "partition", "group"] as const)
+    .filter((kind) => omitted[`${kind}s`] > 0)
+    .map((kind) => count(omitted[`${kind}s`], kind));
+  return (
+    <Section title="This cluster">
+      <Facts
+        rows={[
+          { name: "Clients connect to", value: cluster.bootstrap },
+          { name: "Records a second", value: rates.length > 0 ? rates.reduce((sum, rate) => sum + rate) : null },
+          { name: "Topics", value: state.topics.length + omitted.topics },
+          { name: "Partitions", value: partitions.length + omitted.partitions },
+          { name: "Seen from", value: `node ${cluster.node}, ottla ${cluster.version}` },
+        ]}
+      />
+      {unseen.length > 0 && <p>Picture, rate and lag leave out {list(unseen)}.</p>}
+      <p>
+        <NodeLinks />
+      </p>
+    </Section>
+  );
+}

@@ -1,0 +1,91 @@
+import type { Group, GroupSpec, Limits, Live, Spec, Topic, TopicSpec } from "../../contract";
+import { number } from "../../words/format";
+
+export interface Copy {
+  spec: Spec;
+  /** A sentence for each way in which its shape is not that of the cluster. */
+  differences: string[];
+}
+
+/** A world with the brokers, topics, leaders and groups of a live cluster. It has none of its records: a producer a topic makes some up. */
+export function copyOf({ state, omitted }: Live, limits: Limits): Copy {
+  const copier = new Copier(limits);
+  const brokers = state.brokers.slice(0, copier.atMost(limits.brokers, state.brokers.length, "brokers"));
+  const ids = brokers.map(({ id }) => id);
+  if (ids.some((id, index) => id !== index + 1)) copier.differences.add("Its brokers are numbered from 1, in the same order.");
+  if (brokers.some(({ is_fenced }) => is_fenced)) copier.differences.add("Brokers that are down here run there.");
+
+  const topics = state.topics.slice(0, copier.atMost(limits.topics, state.topics.length + omitted.topics, "topics"));
+  const readers = state.groups.filter((group) => topics.some(({ id }) => id === group.topic));
+  const groups = readers.filter((group) => readers.find(({ id }) => id === group.id) === group);
+  if (groups.length < readers.length) copier.differences.add("A group that reads several topics reads only the first.");
+  const allGroups = new Set(state.groups.map(({ id }) => id)).size + omitted.groups;
+  groups.length = copier.atMost(Math.min(limits.groups, groups.length), allGroups, "groups");
+
+  const racks = brokers.flatMap(({ rack }) => (rack ? copier.name(rack) : []));
+  const spec: Spec = {
+    v: 1,
+    name: "A copy of your cluster",
+    cluster: {
+      brokers: brokers.length,
+      controllers: state.controller.voters.length >= 3 ? 3 : 1,
+      racks: racks.length === brokers.length ? racks : undefined,
+    },
+    topics: topics.map((topic) => copier.topic(topic, ids)),
+    producers: topics.map(({ id }, index) => ({
+      id: `writer-${index + 1}`,
+      topic: copier.name(id),
+      note: "made-up traffic",
+      rate: 2,
+      keys: { dist: "uniform", prefix: "key-", n: 50 },
+    })),
+    groups: groups.map((group) => copier.group(group)),
+  };
+  return { spec, differences: [...copier.differences] };
+}
+
+/** Fits things into the limits of a world, and notes what that changes. */
+class Copier {
+  readonly differences = new Set<string>();
+  private readonly renamed = new Map<string, string>();
+
+  constructor(private readonly limits: Limits) {}
+
+  atMost(limit: number, real: number, what: string): number {
+    if (real > limit) this.differences.add(`It has ${limit} of the ${number(real)} ${what}.`);
+    return Math.min(limit, real);
+  }
+
+  /** A world takes plain names only. The number keeps two changed names apart. */
+  name(real: string): string {
+    if (/^(?!__)[\w.-]{1,249}$/.test(real)) return real;
+    const name = this.renamed.get(real) ?? `${real.replace(/^_+|[^\w.-]+/g, "-").slice(0, 40)}-${this.renamed.size + 1}`;
+    this.renamed.set(real, name);
+    this.differences.add(`“${real}” is called ${name}.`);
+    return name;
+  }
+
+  /** `brokers` are the live ids of the copied brokers. A replica on another one goes to one of these. */
+  topic({ id, partitions, rf: realRf, min_isr }: Topic, brokers: number[]): TopicSpec {
+    const rf = this.atMost(Math.min(this.limits.rf, brokers.length), realRf, `copies of ${id}`);
+    const kept = partitions.slice(0, this.atMost(this.limits.partitions, partitions.length, `partitions of ${id}`));
+    const replicas = kept.map(({ leader, replicas }, index) => {
+      const wanted = new Set([leader ?? [], replicas.map(({ id }) => id), brokers.slice(index % brokers.length), brokers].flat());
+      return [...wanted]
+        .map((broker) => brokers.indexOf(broker) + 1)
+        .filter(Boolean)
+        .slice(0, rf);
+    });
+    return { id: this.name(id), partitions: kept.length, rf, replicas, config: { "min.insync.replicas": String(Math.min(min_isr, rf)) } };
+  }
+
+  group({ id, topic, members, is_static, config }: Group): GroupSpec {
+    return {
+      id: this.name(id),
+      topic: this.name(topic),
+      members: this.atMost(this.limits.members, members.length, `members of ${id}`),
+      is_static,
+      config: config["group.protocol"] === "consumer" ? { "group.protocol": "consumer" } : undefined,
+    };
+  }
+}

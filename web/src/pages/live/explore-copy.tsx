@@ -1,0 +1,32 @@
+import { useState } from "preact/hooks";
+import type { Live } from "../../contract";
+import { Buttons } from "../../controls/action";
+import { connect } from "../../world/connect";
+import { writeLink } from "../../world/permalink";
+import { copyOf } from "./copy";
+
+/** Opens the sandbox with the shape of the live cluster. If the copy must differ, it first says how. */
+export function ExploreCopy({ live }: { live: Live }) {
+  const [offer, setOffer] = useState<{ href: string; differences: string[] } | null>(null);
+  const run = async () => {
+    const connection = connect();
+    const { limits } = await connection.ask("catalogue", {}).finally(() => connection.close());
+    const { spec, differences } = copyOf(live, limits);
+    const href = await writeLink("explore/sandbox", { spec });
+    if (differences.length === 0) location.assign(href);
+    else setOffer({ href, differences });
+  };
+  return (
+    <>
+      <Buttons actions={[{ label: "Explore a copy of it", run }]} />
+      {offer && (
+        <p class="differences" role="alert">
+          The copy differs from your cluster. {offer.differences.join(" ")}{" "}
+          <a class="link" href={offer.href}>
+            Open it all the same
+          </a>
+        </p>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,47 @@
+// What the page says of the node that serves it.
+
+import { useState } from "preact/hooks";
+import type { Live } from "../../contract";
+import { Buttons } from "../../controls/action";
+import type { Say } from "../../words/format";
+import type { Loss } from "./feed";
+
+export function FeedLost({ loss }: { loss: Loss }) {
+  return (
+    <p class="notice bad" role="alert">
+      Live feed lost. {loss.why} The page keeps trying.
+    </p>
+  );
+}
+
+export function NodeLinks() {
+  return (
+    <span class="node-links">
+      <a href="metrics">Metrics</a> <a href="healthz">Health</a> <a href="readyz">Readiness</a>
+    </span>
+  );
+}
+
+/** A healthy cluster without topics has nothing to draw. This says how to change that. */
+export function FirstRecord({ live: { cluster }, say }: { live: Live; say: Say }) {
+  const [isCopied, setCopied] = useState(false);
+  const command = `echo hi | kcat -b ${cluster.bootstrap} -P -t orders`;
+  const run = async () => {
+    if (!isSecureContext) throw new Error("Browsers copy only over HTTPS and on localhost. A click on the command selects it.");
+    await navigator.clipboard.writeText(command);
+    setCopied(true);
+  };
+  return (
+    <>
+      <p>
+        {say[0]} <small>{say[1]}</small>
+      </p>
+      <p class="aside">Send one with any Kafka client, and it appears here.</p>
+      <code class="command">{command}</code>
+      <div class="row">
+        <Buttons actions={[{ label: isCopied ? "Copied" : "Copy the command", run }]} />
+        <NodeLinks />
+      </div>
+    </>
+  );
+}
