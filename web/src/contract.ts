@@ -464,6 +464,8 @@ export interface Ledger {
   stored_twice: number;
   /** Cut from replicas. */
   truncated: number;
+  /** The longest time from `send` to an acknowledgement. */
+  longest_wait_us: number;
 }
 
 // Events
@@ -504,6 +506,8 @@ export interface Details {
   "fault.injected": { fault: Fault; target: Id; from: string | null; by: "you" | "story" };
   "fault.cleared": { target: Id; by: "you" | "story" };
   "thing.removed": { target: Id };
+  /** A node or a consumer cannot go on, or an invariant does not hold. */
+  "node.failed": { reason: string };
 
   "ctrl.added": { ctrl: number };
   "ctrl.elected": { ctrl: number; epoch: number };

@@ -26,8 +26,6 @@ pub enum Observation {
         machine: usize,
         /// Who sent it.
         from: Place,
-        /// The id that a consumer gives as a member of its group.
-        member_id: Option<String>,
     },
     /// The node of a machine cannot start or go on, for this reason.
     Failed(usize, String),
@@ -44,13 +42,8 @@ pub enum Observation {
 impl Observation {
     /// What a request tells, if it is a sign of life.
     pub(super) fn of_request(machine: usize, from: Place, body: &RequestBody) -> Option<Self> {
-        let member_id = match body {
-            RequestBody::BrokerHeartbeat(_) => None,
-            RequestBody::Heartbeat(request) => Some(request.member_id.clone()),
-            RequestBody::SyncGroup(request) => Some(request.member_id.clone()),
-            RequestBody::ConsumerGroupHeartbeat(request) => Some(request.member_id.clone()),
-            _ => return None,
-        };
-        Some(Self::Heartbeat { machine, from, member_id })
+        use RequestBody::{BrokerHeartbeat, ConsumerGroupHeartbeat, Heartbeat, SyncGroup};
+        let is_heartbeat = matches!(body, BrokerHeartbeat(_) | Heartbeat(_) | SyncGroup(_) | ConsumerGroupHeartbeat(_));
+        is_heartbeat.then_some(Self::Heartbeat { machine, from })
     }
 }

@@ -1,0 +1,181 @@
+//! How things are named.
+
+use std::fmt;
+use std::sync::Arc;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+/// The name of a topic, producer, group or consumer, or a record's key.
+pub type Name = Arc<str>;
+/// The records of a run are numbered 1, 2, 3, ... in the order in which they are sent.
+pub type Rec = u32;
+/// The events of a run are numbered 1, 2, 3, ...
+pub type Seq = u32;
+
+/// A partition: `orders/0`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Part {
+    pub topic: Name,
+    pub partition: i32,
+}
+
+/// A thing in a world.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Id {
+    /// `cluster`
+    Cluster,
+    /// `ctrl:101`
+    Controller(i32),
+    /// `broker:2`
+    Broker(i32),
+    /// `topic:orders`
+    Topic(Name),
+    /// `part:orders/0`
+    Partition(Part),
+    /// `rep:orders/0@2`
+    Replica(Part, i32),
+    /// `prod:Orders`
+    Producer(Name),
+    /// `group:billing`
+    Group(Name),
+    /// `cons:billing/C1`
+    Consumer(Name, Name),
+}
+
+/// What a command is about: a thing, or whoever has a role at that moment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Target {
+    Id(Id),
+    /// `leader:orders/1`
+    Leader(Part),
+    /// `owner:billing/1`: the consumer that reads this partition.
+    Owner(Name, i32),
+    /// `coordinator:billing`
+    Coordinator(Name),
+    /// `ctrl:active`
+    ActiveController,
+}
+
+impl Part {
+    /// A partition of this topic.
+    #[must_use]
+    pub fn of(topic: &Name, partition: i32) -> Self {
+        Self { topic: topic.clone(), partition }
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        let (topic, partition) = text.rsplit_once('/')?;
+        Some(Self { topic: topic.into(), partition: partition.parse().ok()? })
+    }
+}
+
+impl Id {
+    /// Whether the other thing is this one, or a part of it.
+    #[must_use]
+    pub fn contains(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Cluster, _) => true,
+            (Self::Broker(broker), Self::Replica(_, on)) => broker == on,
+            (Self::Topic(topic), Self::Partition(part) | Self::Replica(part, _)) => *topic == part.topic,
+            (Self::Partition(part), Self::Replica(of, _)) => part == of,
+            (Self::Group(group), Self::Consumer(of, _)) => group == of,
+            _ => self == other,
+        }
+    }
+
+    /// What people call it: `Broker 2`, `P0`.
+    #[must_use]
+    pub fn label(&self) -> String {
+        match self {
+            Self::Cluster => "the cluster".to_owned(),
+            Self::Controller(id) => format!("Controller {id}"),
+            Self::Broker(id) => format!("Broker {id}"),
+            Self::Partition(part) => format!("P{}", part.partition),
+            Self::Replica(part, broker) => format!("P{} on Broker {broker}", part.partition),
+            Self::Topic(name) | Self::Producer(name) | Self::Group(name) | Self::Consumer(_, name) => name.to_string(),
+        }
+    }
+
+    fn parse(text: &str) -> Option<Self> {
+        let Some((kind, rest)) = text.split_once(':') else { return (text == "cluster").then_some(Self::Cluster) };
+        match kind {
+            "ctrl" => rest.parse().ok().map(Self::Controller),
+            "broker" => rest.parse().ok().map(Self::Broker),
+            "topic" => Some(Self::Topic(rest.into())),
+            "part" => Part::parse(rest).map(Self::Partition),
+            "rep" => {
+                rest.rsplit_once('@').and_then(|(part, on)| Some(Self::Replica(Part::parse(part)?, on.parse().ok()?)))
+            }
+            "prod" => Some(Self::Producer(rest.into())),
+            "group" => Some(Self::Group(rest.into())),
+            "cons" => rest.rsplit_once('/').map(|(group, member)| Self::Consumer(group.into(), member.into())),
+            _ => None,
+        }
+    }
+}
+
+impl Target {
+    fn parse(text: &str) -> Option<Self> {
+        match text.split_once(':') {
+            Some(("leader", part)) => Part::parse(part).map(Self::Leader),
+            Some(("owner", rest)) => Part::parse(rest).map(|it| Self::Owner(it.topic, it.partition)),
+            Some(("coordinator", group)) => Some(Self::Coordinator(group.into())),
+            Some(("ctrl", "active")) => Some(Self::ActiveController),
+            _ => Id::parse(text).map(Self::Id),
+        }
+    }
+}
+
+impl fmt::Display for Part {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.topic, self.partition)
+    }
+}
+
+impl fmt::Display for Id {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Cluster => f.write_str("cluster"),
+            Self::Controller(id) => write!(f, "ctrl:{id}"),
+            Self::Broker(id) => write!(f, "broker:{id}"),
+            Self::Topic(name) => write!(f, "topic:{name}"),
+            Self::Partition(part) => write!(f, "part:{part}"),
+            Self::Replica(part, broker) => write!(f, "rep:{part}@{broker}"),
+            Self::Producer(name) => write!(f, "prod:{name}"),
+            Self::Group(name) => write!(f, "group:{name}"),
+            Self::Consumer(group, member) => write!(f, "cons:{group}/{member}"),
+        }
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Id(id) => id.fmt(f),
+            Self::Leader(part) => write!(f, "leader:{part}"),
+            Self::Owner(group, partition) => write!(f, "owner:{group}/{partition}"),
+            Self::Coordinator(group) => write!(f, "coordinator:{group}"),
+            Self::ActiveController => f.write_str("ctrl:active"),
+        }
+    }
+}
+
+/// In JSON each of these is a string.
+macro_rules! as_text {
+    ($($name:ident like $example:literal),*) => {$(
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.collect_str(self)
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                let text = String::deserialize(deserializer)?;
+                Self::parse(&text).ok_or_else(|| de::Error::custom(format!("{text:?} is no name like {}", $example)))
+            }
+        }
+    )*};
+}
+
+as_text!(Part like "orders/0", Id like "broker:2", Target like "broker:2 or leader:orders/0");

@@ -1,0 +1,203 @@
+//! How large a world may be. Specs come from links that anybody can write, and worlds run beside a broker.
+
+use std::fmt::Display;
+use std::ops::RangeInclusive;
+
+use ottla_engine::config::topic;
+use serde::Serialize;
+
+use super::event::Detail;
+use super::filter::{Filter, covers};
+use super::refusal::{Code, Refusal};
+use super::spec::{ClusterSpec, GroupSpec, Keys, ProducerSpec, TopicSpec};
+use super::story::Spec;
+
+/// The most of each thing.
+#[derive(Debug, Clone, Copy, Serialize)]
+pub struct Limits {
+    pub brokers: u32,
+    pub topics: usize,
+    /// Of each topic.
+    pub partitions: u32,
+    pub rf: u32,
+    pub producers: usize,
+    pub groups: usize,
+    /// Of each group.
+    pub members: u32,
+    /// Records a second, of each producer.
+    pub rate: f64,
+    /// Records of one command.
+    pub send_count: u32,
+    pub commands: usize,
+    pub duration_us: u64,
+    pub events: u32,
+}
+
+/// The limits of every world.
+pub const LIMITS: Limits = Limits {
+    brokers: 7,
+    topics: 6,
+    partitions: 12,
+    rf: 5,
+    producers: 8,
+    groups: 6,
+    members: 12,
+    rate: 200.0,
+    send_count: 500,
+    commands: 1_000,
+    duration_us: 1_800_000_000,
+    events: 200_000,
+};
+
+/// The settings of nodes that a spec may change. Others could ask for any amount of memory.
+const CLUSTER_KEYS: &[&str] = &[
+    "auto.leader.rebalance.enable",
+    "broker.heartbeat.interval.ms",
+    "broker.session.timeout.ms",
+    "group.consumer.assignment.interval.ms",
+    "group.consumer.heartbeat.interval.ms",
+    "group.consumer.session.timeout.ms",
+    "group.initial.rebalance.delay.ms",
+    "leader.imbalance.check.interval.seconds",
+    "log.retention.check.interval.ms",
+    "replica.fetch.wait.max.ms",
+    "replica.lag.time.max.ms",
+    "replica.selector.class",
+    "unclean.leader.election.enable",
+];
+
+/// The settings of topics whose effect the explorer can show.
+const TOPIC_KEYS: &[&str] = &[
+    "flush.messages",
+    "max.message.bytes",
+    "min.insync.replicas",
+    "retention.bytes",
+    "retention.ms",
+    "segment.bytes",
+    "segment.ms",
+    "unclean.leader.election.enable",
+];
+
+impl Spec {
+    /// Checks the story and the nodes. Topics and clients are checked when they are added.
+    pub(crate) fn check(&self) -> Result<(), Refusal> {
+        within("The length of a run in µs", self.duration_us, 1..=LIMITS.duration_us)?;
+        within("The seed", self.seed, 0..=(1 << 53) - 1)?;
+        within("The number of acts", self.acts.len(), 0..=200)?;
+        within("The number of expectations and results", self.expect.len() + self.results.len(), 0..=50)?;
+        let commands = self.script.len() + self.acts.iter().map(|act| act.commands.len()).sum::<usize>();
+        within("The number of commands", commands, 0..=LIMITS.commands)?;
+        for act in &self.acts {
+            within("The wait of an act in µs", act.when.after_us, 0..=LIMITS.duration_us)?;
+            Filter::check(act.when.event.as_slice())?;
+            act.say.iter().flatten().chain(&act.ink).try_for_each(|text| check_text("a sentence", text))?;
+        }
+        self.results.iter().try_for_each(|result| check_text("a result", &result.value))?;
+        self.cluster.check()
+    }
+}
+
+impl ClusterSpec {
+    fn check(&self) -> Result<(), Refusal> {
+        within("The number of brokers", self.brokers, 1..=LIMITS.brokers)?;
+        if !matches!(self.controllers, 1 | 3) {
+            return Err(Code::Limit.because("A world has 1 controller, or 3."));
+        }
+        self.racks.iter().try_for_each(|rack| check_name(rack))?;
+        for (key, value) in &self.config {
+            check_key(key, CLUSTER_KEYS)?;
+            if let Some(ms) = value.trim().parse::<i64>().ok().filter(|_| key.ends_with(".ms")) {
+                let may_be_zero = key.ends_with("delay.ms") || key.ends_with("assignment.interval.ms");
+                within(key, ms, if may_be_zero { 0 } else { 100 }..=3_600_000)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl TopicSpec {
+    pub(crate) fn check(&self) -> Result<(), Refusal> {
+        check_name(&self.id)?;
+        within("The number of partitions", self.partitions, 1..=LIMITS.partitions)?;
+        within("The replication factor", self.rf, 1..=LIMITS.rf)?;
+        if self.replicas.iter().any(|brokers| brokers.len() != self.rf as usize) {
+            return Err(Code::InvalidSpec.because(format!("Each partition of {} needs {} replicas.", self.id, self.rf)));
+        }
+        self.config.iter().try_for_each(|(key, value)| check_topic_config(key, value))
+    }
+}
+
+impl ProducerSpec {
+    pub(crate) fn check(&self) -> Result<(), Refusal> {
+        check_name(&self.id)?;
+        self.note.iter().try_for_each(|note| check_text("a note", note))?;
+        self.config.values().try_for_each(|value| check_text("a setting", value))?;
+        if self.rate != 0.0 {
+            within("The number of records a second", self.rate, 0.01..=LIMITS.rate)?;
+        }
+        match &self.keys {
+            Keys::None => Ok(()),
+            Keys::Counter { prefix, .. } | Keys::Uniform { prefix, .. } => check_text("a key", prefix),
+            Keys::Hot { key, prefix, .. } => check_text("a key", key).and(check_text("a key", prefix)),
+        }
+    }
+}
+
+impl GroupSpec {
+    pub(crate) fn check(&self) -> Result<(), Refusal> {
+        check_name(&self.id)?;
+        self.config.values().try_for_each(|value| check_text("a setting", value))?;
+        within("The number of consumers in a group", self.members, 0..=LIMITS.members)?;
+        within("The time for a record in µs", self.process_us, 0..=LIMITS.duration_us)
+    }
+}
+
+impl Filter {
+    pub(crate) fn check(filters: &[Self]) -> Result<(), Refusal> {
+        within("The number of filters", filters.len(), 0..=32)?;
+        let mut kinds = filters.iter().flat_map(|filter| filter.kinds.iter().flatten());
+        within("The number of kinds in filters", kinds.clone().count(), 0..=200)?;
+        match kinds.find(|pattern| !Detail::KINDS.iter().any(|kind| covers(pattern, kind))) {
+            Some(unknown) => Err(Code::BadRequest.because(format!("No event has the kind {unknown:?}."))),
+            None => Ok(()),
+        }
+    }
+}
+
+pub(crate) fn within<T: PartialOrd + Display>(what: &str, value: T, range: RangeInclusive<T>) -> Result<(), Refusal> {
+    if range.contains(&value) {
+        return Ok(());
+    }
+    Err(Code::Limit.because(format!("{what} can be {} to {} here, not {value}.", range.start(), range.end())))
+}
+
+pub(crate) fn check_text(what: &str, text: &str) -> Result<(), Refusal> {
+    within(&format!("The length of {what} in bytes"), text.len(), 0..=256)
+}
+
+pub(crate) fn check_topic_config(key: &str, value: &str) -> Result<(), Refusal> {
+    check_key(key, TOPIC_KEYS)?;
+    check_text("a setting", value)?;
+    if let ("segment.ms", Ok(ms)) = (key, value.trim().parse()) {
+        within(key, ms, 500..=i64::MAX)?;
+    }
+    topic::check(key, value).map_err(|why| Code::Refused.because(format!("{why}.")))
+}
+
+fn check_key(key: &str, allowed: &[&str]) -> Result<(), Refusal> {
+    if allowed.contains(&key) {
+        return Ok(());
+    }
+    Err(Code::Limit.because(format!("The explorer cannot set {key}. It can set {}.", allowed.join(", "))))
+}
+
+/// Names stand inside ids, which `:`, `/` and `@` take apart.
+fn check_name(name: &str) -> Result<(), Refusal> {
+    check_text("a name", name)?;
+    let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
+    if is_plain && !name.is_empty() && !name.starts_with("__") {
+        return Ok(());
+    }
+    Err(Code::Refused
+        .because(format!("{name:?} is no name: use letters, digits, '.', '_' and '-', and no '__' in front.")))
+}

@@ -1,0 +1,118 @@
+//! Finding things in a state.
+
+use super::id::{Id, Part, Target};
+use super::refusal::{Code, Refusal};
+use super::state::{ActiveFault, Broker, Group, GroupOffset, Member, Partition, Producer, Replica, State, Topic};
+
+/// For each list: a function that finds an item by its `id`, and one that finds it to be changed.
+macro_rules! by_id {
+    ($($owner:ident . $list:ident: $find:ident, $find_mut:ident ($key:ty) -> $item:ty;)*) => {$(
+        impl $owner {
+            /// The one with this id.
+            #[must_use]
+            pub fn $find(&self, id: $key) -> Option<&$item> {
+                self.$list.iter().find(|item| item.id.is(id))
+            }
+
+            pub(crate) fn $find_mut(&mut self, id: $key) -> Option<&mut $item> {
+                self.$list.iter_mut().find(|item| item.id.is(id))
+            }
+        }
+    )*};
+}
+
+by_id! {
+    State.brokers: broker, broker_mut(i32) -> Broker;
+    State.topics: topic, topic_mut(&str) -> Topic;
+    State.producers: producer, producer_mut(&str) -> Producer;
+    State.groups: group, group_mut(&str) -> Group;
+    Topic.partitions: partition, partition_mut(i32) -> Partition;
+    Partition.replicas: replica, replica_mut(i32) -> Replica;
+    Group.members: member, member_mut(&str) -> Member;
+    Group.offsets: offset, offset_mut(i32) -> GroupOffset;
+}
+
+/// An id that is a number or a name.
+trait Is<Key> {
+    fn is(&self, key: Key) -> bool;
+}
+
+impl Is<Self> for i32 {
+    fn is(&self, key: Self) -> bool {
+        *self == key
+    }
+}
+
+impl Is<&Self> for str {
+    fn is(&self, key: &Self) -> bool {
+        self == key
+    }
+}
+
+impl State {
+    /// A partition of any topic.
+    #[must_use]
+    pub fn partition(&self, part: &Part) -> Option<&Partition> {
+        self.topic(&part.topic)?.partition(part.partition)
+    }
+
+    pub(crate) fn partition_mut(&mut self, part: &Part) -> Option<&mut Partition> {
+        self.topic_mut(&part.topic)?.partition_mut(part.partition)
+    }
+
+    /// Every partition of every topic.
+    pub(crate) fn partitions(&self) -> impl Iterator<Item = (Part, &Partition)> {
+        self.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| (Part::of(&topic.id, it.id), it)))
+    }
+
+    /// Every fault that is not healed, with what has it.
+    pub(crate) fn faults(&self) -> impl Iterator<Item = (Id, &ActiveFault)> {
+        let voters = self.controller.voters.iter().map(|it| (Id::Controller(it.id), &it.faults));
+        let brokers = self.brokers.iter().map(|it| (Id::Broker(it.id), &it.faults));
+        let producers = self.producers.iter().map(|it| (Id::Producer(it.id.clone()), &it.faults));
+        let members = self.groups.iter().flat_map(|group| {
+            group.members.iter().map(|it| (Id::Consumer(group.id.clone(), it.id.clone()), &it.faults))
+        });
+        let all = voters.chain(brokers).chain(producers).chain(members);
+        all.flat_map(|(id, faults)| faults.iter().map(move |fault| (id.clone(), fault)))
+    }
+
+    pub(crate) fn faults_mut(&mut self, id: &Id) -> Option<&mut Vec<ActiveFault>> {
+        Some(match id {
+            Id::Controller(id) => &mut self.controller.voters.iter_mut().find(|voter| voter.id == *id)?.faults,
+            Id::Broker(id) => &mut self.broker_mut(*id)?.faults,
+            Id::Producer(id) => &mut self.producer_mut(id)?.faults,
+            Id::Consumer(group, member) => &mut self.group_mut(group)?.member_mut(member)?.faults,
+            _ => return None,
+        })
+    }
+
+    /// The thing that a target stands for now.
+    pub(crate) fn resolve(&self, target: &Target) -> Result<Id, Refusal> {
+        let found = match target {
+            Target::Id(id) => self.has(id).then(|| id.clone()),
+            Target::Leader(part) => self.partition(part).and_then(|it| it.leader).map(Id::Broker),
+            Target::Owner(group, partition) => {
+                let owner = self.group(group).and_then(|it| it.offset(*partition)?.owner.clone());
+                owner.map(|member| Id::Consumer(group.clone(), member))
+            }
+            Target::Coordinator(group) => self.group(group).and_then(|it| it.coordinator).map(Id::Broker),
+            Target::ActiveController => self.controller.active.map(Id::Controller),
+        };
+        found.ok_or_else(|| Code::InvalidTarget.because(format!("This world does not have {} now.", target.label())))
+    }
+
+    pub(crate) fn has(&self, id: &Id) -> bool {
+        match id {
+            Id::Cluster => true,
+            Id::Controller(id) => self.controller.voters.iter().any(|voter| voter.id == *id),
+            Id::Broker(id) => self.broker(*id).is_some(),
+            Id::Topic(id) => self.topic(id).is_some(),
+            Id::Partition(part) => self.partition(part).is_some(),
+            Id::Replica(part, broker) => self.partition(part).is_some_and(|it| it.replica(*broker).is_some()),
+            Id::Producer(id) => self.producer(id).is_some(),
+            Id::Group(id) => self.group(id).is_some(),
+            Id::Consumer(group, member) => self.group(group).is_some_and(|it| it.member(member).is_some()),
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! One run, and a moment in it.
+//!
+//! | move | how | costs |
+//! |---|---|---|
+//! | to what is recorded | adds up events from a checkpoint | the same anywhere in a run |
+//! | into the future | the world runs | the work of that time |
+//! | a command in the past | another world replays the run up to there | the work of the whole past |
+
+use serde::Deserialize;
+
+use crate::contract::{
+    Code, Command, Ending, Event, EventView, Filter, Frame, LIMITS, Rec, Refusal, Run, Seq, Spec, State, Stopped,
+    TimedCommand, VERSION, within,
+};
+use crate::recording::Recording;
+use crate::simulation::Simulation;
+use crate::{ENGINE, scenarios};
+
+/// A move ends after so many steps of the world, so that the page is never kept waiting.
+const WORK_OF_MOVE: u64 = 20_000;
+/// How many events a frame has: of those passed, and of one record.
+const EVENTS_OF_FRAME: usize = 200;
+const RECENT_EVENTS: usize = 20;
+
+/// Where to go.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub struct Move {
+    /// To this time, after all its events.
+    pub t_us: u64,
+    /// But not beyond this event.
+    pub seq: Option<Seq>,
+    /// The move ends right after the first event on its way that matches one of these.
+    #[serde(default)]
+    pub stop: Vec<Filter>,
+}
+
+/// Moves through a run.
+pub struct Player {
+    run: Run,
+    spec: Spec,
+    simulation: Simulation,
+    /// The steps of worlds that were dropped.
+    former_work: u64,
+    t_us: u64,
+    seq: Seq,
+    state: State,
+}
+
+impl Player {
+    /// A run at time 0.
+    ///
+    /// # Errors
+    ///
+    /// The run has another version, describes no cluster that can exist, or is beyond the [`LIMITS`].
+    pub fn new(run: Run) -> Result<Self, Refusal> {
+        let spec = spec_of(&run)?;
+        within("The number of commands", run.commands.len(), 0..=LIMITS.commands)?;
+        if !run.commands.is_sorted_by_key(|command| command.at_us) {
+            return Err(Code::InvalidSpec.because("The commands of this run are not in the order of time."));
+        }
+        let simulation = Simulation::new(&spec, &run.commands)?;
+        let (seq, state) = (simulation.recording().last(), simulation.recording().state().clone());
+        Ok(Self { run, spec, simulation, former_work: 0, t_us: 0, seq, state })
+    }
+
+    /// The spec, with the variant and the seed of the run.
+    #[must_use]
+    pub const fn spec(&self) -> &Spec {
+        &self.spec
+    }
+
+    /// The state at this moment.
+    #[must_use]
+    pub const fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// The time of this moment.
+    #[must_use]
+    pub const fn t_us(&self) -> u64 {
+        self.t_us
+    }
+
+    /// The last event that has happened.
+    #[must_use]
+    pub const fn seq(&self) -> Seq {
+        self.seq
+    }
+
+    /// Of all events so far.
+    #[must_use]
+    pub fn digest(&self) -> String {
+        self.recording().digest(self.seq)
+    }
+
+    /// How many steps its worlds have taken.
+    #[must_use]
+    pub const fn work(&self) -> u64 {
+        self.former_work + self.simulation.work()
+    }
+
+    /// The run with this moment and its digest: what a run file holds.
+    #[must_use]
+    pub fn saved(&self) -> Run {
+        let (t_us, seq, digest, engine) =
+            (Some(self.t_us), Some(self.seq), Some(self.digest()), Some(ENGINE.to_owned()));
+        Run { t_us, seq, digest, engine, ..self.run.clone() }
+    }
+
+    /// Moves forward or back. A long move into the future is cut short.
+    pub fn go(&mut self, to: &Move) -> Stopped {
+        let last = to.seq.unwrap_or(Seq::MAX).max(self.recording().first());
+        let is_stop = |event: &&Event| Filter::any(&to.stop, event);
+        let (work_until, mut seen) = (self.simulation.work() + WORK_OF_MOVE, self.seq);
+        loop {
+            let (recording, now) = (self.recording(), self.simulation.now());
+            let end = recording.last_at(to.t_us).min(last);
+            let behind = recording.between(end - 1, self.seq - 1).iter().rev().take_while(|it| it.t_us >= to.t_us);
+            if let Some(event) = recording.between(seen, end).iter().chain(behind).find(is_stop) {
+                self.arrive(event.t_us, event.seq);
+                return Stopped::Event;
+            }
+            let stopped = if now >= to.t_us || end < recording.last() {
+                Stopped::Time
+            } else if self.simulation.is_at_limit() {
+                Stopped::Limit
+            } else if self.simulation.work() >= work_until {
+                Stopped::Busy
+            } else {
+                seen = end;
+                self.simulation.advance(to.t_us);
+                continue;
+            };
+            // The clock never stands beyond an event that has not happened.
+            self.arrive(recording.get(end + 1).map_or(now, |next| next.t_us).min(to.t_us), end);
+            return stopped;
+        }
+    }
+
+    /// The same, however long it takes.
+    pub fn go_all_the_way(&mut self, to: &Move) -> Stopped {
+        std::iter::repeat_with(|| self.go(to)).find(|stopped| *stopped != Stopped::Busy).unwrap_or(Stopped::Limit)
+    }
+
+    /// Goes to the end of the story. `None`: there is no story, or it is not over after the spec's `duration_us`.
+    pub fn play_story(&mut self) -> Option<&Ending> {
+        if self.state.ending.is_none() {
+            self.go_all_the_way(&Move {
+                t_us: self.spec.duration_us,
+                seq: None,
+                stop: vec![Filter::of_kind("story.ended")],
+            });
+        }
+        self.state.ending.as_ref()
+    }
+
+    /// Does something at this moment. What was recorded after it is dropped.
+    ///
+    /// # Errors
+    ///
+    /// It cannot be done. The run is as before then, with its future.
+    pub fn command(&mut self, cmd: Command) -> Result<(), Refusal> {
+        let kept = self.simulation.commands_until(self.seq);
+        within("The number of commands", kept + 1, 0..=LIMITS.commands)?;
+        if self.simulation.now() == self.t_us && kept == self.simulation.commands_until(Seq::MAX) {
+            self.simulation.command(&cmd)?;
+        } else {
+            let mut branch = Simulation::new(&self.spec, &self.run.commands[..kept])?;
+            while branch.now() < self.t_us && !branch.is_at_limit() {
+                branch.advance(self.t_us);
+            }
+            branch.command(&cmd).inspect_err(|_| self.former_work += branch.work())?;
+            self.former_work += std::mem::replace(&mut self.simulation, branch).work();
+        }
+        self.run.commands.truncate(kept);
+        self.run.commands.push(TimedCommand { at_us: self.t_us, cmd });
+        self.arrive(self.t_us, self.recording().last());
+        Ok(())
+    }
+
+    /// The events from the beginning to this moment that match one of the filters, oldest first.
+    pub fn events<'a>(&'a self, filters: &'a [Filter]) -> impl DoubleEndedIterator<Item = EventView<'a>> {
+        let events = self.recording().between(self.recording().first() - 1, self.seq).iter();
+        events.filter(|event| Filter::any(filters, event)).map(|event| self.recording().view(event))
+    }
+
+    /// An event, its main cause, that one's main cause, and so on. Empty if the event is not recorded.
+    #[must_use]
+    pub fn why(&self, seq: Seq) -> Vec<EventView<'_>> {
+        let recording = self.recording();
+        let chain = std::iter::successors(recording.get(seq), |event| recording.get(*event.cause.first()?));
+        chain.take(EVENTS_OF_FRAME).map(|event| recording.view(event)).collect()
+    }
+
+    /// This moment, for a page that was after the event `before`, and watches for some events and for one record.
+    pub(crate) fn frame<'a>(
+        &'a self,
+        before: Seq,
+        stopped: Stopped,
+        list: &'a [Filter],
+        rec: Option<Rec>,
+    ) -> Frame<'a> {
+        let recording = self.recording();
+        let view = |event| recording.view(event);
+        let passed = recording.between(before.max(recording.first() - 1), self.seq);
+        let told = rec.into_iter().flat_map(|rec| recording.of_record(rec)).take_while(|event| event.seq <= self.seq);
+        let (flags, troubles) = recording.timeline();
+        Frame {
+            v: VERSION,
+            t_us: self.t_us,
+            seq: self.seq,
+            stopped,
+            event: recording.get(self.seq).map(view),
+            recorded_us: self.simulation.now(),
+            digest: self.digest(),
+            state: &self.state,
+            events: passed.iter().skip(passed.len().saturating_sub(EVENTS_OF_FRAME)).map(view).collect(),
+            recent: self.events(list).rev().take(RECENT_EVENTS).collect(),
+            told: told.take(EVENTS_OF_FRAME).map(view).collect(),
+            flags,
+            troubles,
+        }
+    }
+
+    fn arrive(&mut self, t_us: u64, seq: Seq) {
+        self.simulation.recording().move_state(&mut self.state, self.seq, seq);
+        (self.t_us, self.seq) = (t_us, seq);
+    }
+
+    const fn recording(&self) -> &Recording {
+        self.simulation.recording()
+    }
+}
+
+fn spec_of(run: &Run) -> Result<Spec, Refusal> {
+    let spec = match (&run.scenario, &run.spec) {
+        (Some(slug), None) => {
+            scenarios::find(slug).ok_or_else(|| Code::InvalidSpec.because(format!("There is no scenario {slug:?}.")))?
+        }
+        (None, Some(spec)) => spec.clone(),
+        _ => return Err(Code::InvalidSpec.because("A run names a scenario or has a spec: one of the two.")),
+    };
+    if let Some(other) = [run.v, spec.v].into_iter().find(|v| *v != VERSION) {
+        return Err(Code::InvalidSpec
+            .because(format!("This run is of version {other}. Ottla {ENGINE} reads version {VERSION}.")));
+    }
+    let spec = spec.in_variant(run.variant.as_deref())?;
+    Ok(Spec { seed: run.seed.unwrap_or(spec.seed), ..spec })
+}

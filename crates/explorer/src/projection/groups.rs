@@ -1,0 +1,177 @@
+//! Groups, their members and their offsets.
+//!
+//! | a consumer that is | after | is |
+//! |---|---|---|
+//! | anything | `consumer.started` | joining |
+//! | anything | `consumer.assigned` | active, or idle |
+//! | active | `consumer.revoked`, of all that it has | paused |
+//! | not dead | `member.left`, `member.expired` | out |
+//! | out | `member.joined` | joining |
+//! | anything | `consumer.stopped` | dead |
+
+use crate::contract::Detail::*;
+use crate::contract::{Event, Group, GroupOffset, Id, Member, MemberState, Moved, Name, Rebalance, State};
+
+pub(super) fn apply(state: &mut State, event: &Event) {
+    match &event.detail {
+        RunBegan {} => state.groups.iter_mut().for_each(|group| (group.rebalances, group.rebalance) = (0, None)),
+        GroupConfigured { spec, .. } if state.group(&spec.id).is_none() => {
+            state.groups.push(Group { id: spec.id.clone(), state: "Empty".to_owned(), ..Group::default() });
+        }
+        Removed { target: Id::Group(id) } => state.groups.retain(|group| group.id != *id),
+        _ => {}
+    }
+    let about = if matches!(event.node, Id::Consumer(..)) { event.node.clone() } else { event.subject() };
+    if let Id::Group(id) | Id::Consumer(id, _) = &about
+        && let Some(group) = state.group_mut(id)
+    {
+        apply_to_group(group, event);
+        apply_to_offsets(group, event);
+        if let Id::Consumer(_, member) = &about {
+            apply_to_member(group, member, event);
+            group.idle = group.members.iter().filter(|member| member.state == MemberState::Idle).count();
+        }
+    }
+    measure_lag(state);
+}
+
+fn apply_to_group(group: &mut Group, event: &Event) {
+    match &event.detail {
+        GroupConfigured { spec, offsets_partition, session_us } => {
+            (group.topic, group.config, group.is_static) = (spec.topic.clone(), spec.config.clone(), spec.is_static);
+            (group.commit, group.process_us) = (Some(spec.commit), Some(spec.process_us));
+            (group.offsets_partition, group.session_us) = (*offsets_partition, *session_us);
+        }
+        CoordinatorMoved { to, .. } => group.coordinator = *to,
+        GroupState { state, generation, .. } => (group.state, group.generation) = ((*state).to_owned(), *generation),
+        // A cooperative rebalance takes two generations. People count it once.
+        RebalanceStarted { reason, .. } if group.rebalance.as_ref().is_none_or(|last| last.ended_us.is_some()) => {
+            group.rebalances += 1;
+            group.rebalance = Some(Rebalance { began_us: event.t_us, reason: reason.clone(), ..Rebalance::default() });
+        }
+        RebalanceFinished { .. } => group.rebalance.iter_mut().for_each(|last| last.ended_us = Some(event.t_us)),
+        ConsumerStarted { member, .. } if group.member(member).is_none() => {
+            group.members.push(Member { id: member.clone(), ..Member::default() });
+            group.members.sort_by_key(|member| (member.id.len(), member.id.clone()));
+        }
+        ConsumerStopped { skipped, .. } => group.skipped += skipped,
+        Polled { again, .. } => {
+            group.delivered += event.recs.len();
+            group.duplicates += again;
+        }
+        Processed { is_out_of_order, .. } => {
+            group.processed += 1;
+            group.out_of_order += usize::from(*is_out_of_order);
+        }
+        LagSampled { lag, .. } => group.lag_area += lag,
+        _ => {}
+    }
+}
+
+fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
+    match &event.detail {
+        Positioned { part, offset, why, .. } => {
+            let at = group.offset_mut(part.partition)?;
+            at.position = Some(*offset);
+            match *why {
+                "committed" => at.committed = Some(*offset),
+                "earliest" | "latest" => at.began_at = *offset,
+                _ => {}
+            }
+        }
+        Polled { part, from, next, .. } => {
+            let at = group.offset_mut(part.partition)?;
+            (at.from, at.position, at.delivered_to) = (Some(*from), Some(*next), at.delivered_to.max(*next));
+        }
+        Processed { part, offset, .. } => group.offset_mut(part.partition)?.last_processed = Some(*offset),
+        CommitStored { part, offset, .. } => group.offset_mut(part.partition)?.committed = Some(*offset),
+        _ => {}
+    }
+    Some(())
+}
+
+fn apply_to_member(group: &mut Group, id: &Name, event: &Event) -> Option<()> {
+    let t_us = event.t_us;
+    let member = group.member_mut(id)?;
+    match &event.detail {
+        HeartbeatReceived { .. } => member.heard_us = Some(t_us),
+        Processed { .. } => member.processed += 1,
+        MemberJoined { .. } if matches!(member.state, MemberState::Out | MemberState::Joining) => {
+            (member.state, member.heard_us) = (MemberState::Joining, Some(t_us));
+        }
+        ConsumerStarted { .. } => {
+            member.state = MemberState::Joining;
+            release(group, id, t_us, |_| true);
+        }
+        Assigned { partitions, .. } => {
+            member.state = if partitions.is_empty() { MemberState::Idle } else { MemberState::Active };
+            assign(group, id, partitions, t_us);
+        }
+        Revoked { partitions, .. } => {
+            if member.state == MemberState::Active && member.assigned.iter().all(|it| partitions.contains(it)) {
+                member.state = MemberState::Paused;
+            }
+            release(group, id, t_us, |partition| partitions.contains(&partition));
+        }
+        // One that is joining has started again: it is its former self that leaves.
+        MemberLeft { .. } | MemberExpired { .. } if member.state != MemberState::Joining => {
+            if member.state != MemberState::Dead {
+                member.state = MemberState::Out;
+            }
+            release(group, id, t_us, |_| true);
+        }
+        ConsumerStopped { .. } => {
+            member.state = MemberState::Dead;
+            group.offsets.iter_mut().filter(|at| at.owner.as_ref() == Some(id)).for_each(|at| stop_reading(at, t_us));
+        }
+        Removed { .. } => {
+            release(group, id, t_us, |_| true);
+            group.members.retain(|member| member.id != *id);
+        }
+        _ => {}
+    }
+    Some(())
+}
+
+fn assign(group: &mut Group, to: &Name, partitions: &[i32], t_us: u64) {
+    for at in group.offsets.iter_mut().filter(|at| partitions.contains(&at.id)) {
+        at.owner = Some(to.clone());
+        let (from, unread_since) = (at.last_owner.replace(to.clone()), at.unread_since_us.take());
+        if let Some(rebalance) = group.rebalance.as_mut().filter(|last| last.ended_us.is_none()) {
+            rebalance.paused_us += unread_since.map_or(0, |since| t_us - since);
+            if from.as_ref() != Some(to) {
+                rebalance.moved.push(Moved { partition: at.id, from, to: to.clone() });
+            }
+        }
+    }
+    release(group, to, t_us, |partition| !partitions.contains(&partition));
+}
+
+/// A member has some of its partitions no more.
+fn release(group: &mut Group, member: &Name, t_us: u64, is_released: impl Fn(i32) -> bool) {
+    for at in group.offsets.iter_mut().filter(|at| at.owner.as_ref() == Some(member) && is_released(at.id)) {
+        at.owner = None;
+        stop_reading(at, t_us);
+    }
+    for member in &mut group.members {
+        let own = group.offsets.iter().filter(|at| at.owner.as_ref() == Some(&member.id));
+        member.assigned = own.map(|at| at.id).collect();
+    }
+}
+
+fn stop_reading(at: &mut GroupOffset, t_us: u64) {
+    (at.position, at.from) = (None, None);
+    at.unread_since_us.get_or_insert(t_us);
+}
+
+fn measure_lag(state: &mut State) {
+    for group in &mut state.groups {
+        let Some(topic) = state.topics.iter().find(|topic| topic.id == group.topic) else { continue };
+        group.offsets.resize_with(topic.partitions.len(), GroupOffset::default);
+        for (at, partition) in group.offsets.iter_mut().zip(&topic.partitions) {
+            at.id = partition.id;
+            at.lag = (partition.leo - at.committed.unwrap_or(at.began_at.max(partition.start))).max(0);
+        }
+        group.lag = group.offsets.iter().map(|at| at.lag).sum();
+    }
+}

@@ -1,0 +1,81 @@
+//! What would have told you: the metrics of Kafka that an event moves.
+
+use crate::contract::Detail::*;
+use crate::contract::{Event, Id, Level, Metric, Partition, State};
+
+/// Changes in one direction that follow each other within this time are one movement.
+const MOVEMENT_GAP_US: u64 = 3_000_000;
+/// Lag that changes by fewer records is at rest.
+const LAG_STEP: usize = 10;
+/// Brokers of Kafka do not tell lag: this is the name that the common exporter gives it. Here it is that of the worst partition.
+const LAG: &str = "kafka_consumergroup_lag";
+
+impl State {
+    /// The metrics that tell how a cluster is at one moment, under Kafka's names.
+    #[must_use]
+    pub fn gauges(&self) -> [(&'static str, usize); 5] {
+        let count = |is: fn(&Partition, usize) -> bool| {
+            let topics = self.topics.iter();
+            topics.map(|topic| topic.partitions.iter().filter(|it| is(it, topic.min_isr.min(topic.rf))).count()).sum()
+        };
+        [
+            ("UnderReplicatedPartitions", count(|it, _| it.leader.is_some() && it.isr.len() < it.replicas.len())),
+            ("UnderMinIsrPartitionCount", count(|it, min_isr| it.leader.is_some() && it.isr.len() < min_isr)),
+            ("OfflinePartitionsCount", count(|it, _| it.leader.is_none())),
+            ("FencedBrokerCount", self.brokers.iter().filter(|broker| broker.is_fenced).count()),
+            ("ActiveControllerCount", self.controller.active.iter().count()),
+        ]
+    }
+}
+
+pub(super) fn apply(state: &mut State, event: &Event) {
+    let t_us = event.t_us;
+    let mut add = |id, more| change(&mut state.metrics, id, t_us, |value| value + more);
+    match &event.detail {
+        IsrShrunk { .. } => add("IsrShrinksPerSec", 1),
+        IsrExpanded { .. } => add("IsrExpandsPerSec", 1),
+        LeaderElected { clean: false, .. } => add("UncleanLeaderElectionsPerSec", 1),
+        HeartbeatMissed { from: Id::Broker(_), .. } => add("TimedOutBrokerHeartbeatCount", 1),
+        ControllerElected { .. } => add("NewActiveControllersCount", 1),
+        Retry { .. } => add("record-retry-total", event.recs.len()),
+        Failed { .. } => add("record-error-total", event.recs.len()),
+        RebalanceFinished { .. } => add("rebalance-total", 1),
+        Expired { new_start, .. } => {
+            change(&mut state.metrics, "LogStartOffset", t_us, |old| old.max(usize::try_from(*new_start).unwrap_or(0)));
+        }
+        LagSampled { .. } => {
+            let worst = state.groups.iter().flat_map(|group| &group.offsets).map(|at| at.lag).max();
+            let worst = usize::try_from(worst.unwrap_or(0)).unwrap_or(0);
+            change(&mut state.metrics, LAG, t_us, |old| {
+                if worst == 0 || old.abs_diff(worst) >= LAG_STEP { worst } else { old }
+            });
+        }
+        RunBegan {} => {
+            state.metrics = state.gauges().map(|(id, value)| Metric { id, value, from: value, moved_us: None }).into()
+        }
+        _ => {}
+    }
+    if event.detail.level() >= Level::Notice {
+        for (id, value) in state.gauges() {
+            change(&mut state.metrics, id, t_us, |_| value);
+        }
+    }
+}
+
+fn change(metrics: &mut Vec<Metric>, id: &'static str, t_us: u64, to: impl FnOnce(usize) -> usize) {
+    let at = metrics.iter().position(|metric| metric.id == id).unwrap_or_else(|| {
+        metrics.push(Metric { id, ..Metric::default() });
+        metrics.len() - 1
+    });
+    let metric = &mut metrics[at];
+    let value = to(metric.value);
+    if value == metric.value {
+        return;
+    }
+    let keeps_direction = (value > metric.value) == (metric.value > metric.from);
+    let goes_on = |last: u64| last == t_us || (keeps_direction && t_us - last <= MOVEMENT_GAP_US);
+    if !metric.moved_us.is_some_and(goes_on) {
+        metric.from = metric.value;
+    }
+    (metric.value, metric.moved_us) = (value, (value != metric.from).then_some(t_us));
+}

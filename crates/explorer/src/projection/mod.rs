@@ -1,0 +1,68 @@
+//! The state is the sum of the events: nothing else changes it.
+//!
+//! An event about something that was removed changes nothing. A client may still finish its work then.
+
+mod groups;
+mod logs;
+mod metrics;
+mod producers;
+
+use crate::contract::Detail::*;
+use crate::contract::{ActiveFault, Broker, Cell, Ending, Event, Fault, Id, Name, Rec, State, Story, Voter};
+
+/// How many of a log's last records the state has.
+const TAIL_LEN: usize = 12;
+
+/// Takes a state one event further. `key_of` knows the key of each record.
+pub(crate) fn apply(state: &mut State, event: &Event, key_of: impl Fn(Rec) -> Option<Name>) {
+    apply_to_nodes(state, event);
+    logs::apply(state, event, key_of);
+    producers::apply(state, event);
+    groups::apply(state, event);
+    metrics::apply(state, event);
+}
+
+/// The last of these records, as many as the state has.
+pub(crate) fn tail(cells: &[Cell]) -> Vec<Cell> {
+    cells[cells.len().saturating_sub(TAIL_LEN)..].to_vec()
+}
+
+fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
+    let t_us = event.t_us;
+    match &event.detail {
+        FaultInjected { fault, target, from, delay_us, .. } => {
+            let faults = state.faults_mut(target)?;
+            faults.retain(|known| (known.fault, &known.from) != (*fault, from));
+            faults.push(ActiveFault { fault: *fault, since_us: t_us, from: from.clone(), delay_us: *delay_us });
+            if matches!(fault, Fault::Crash | Fault::Kill | Fault::Stop) {
+                state.controller.active.take_if(|active| Id::Controller(*active) == *target);
+            }
+        }
+        FaultCleared { target, .. } => state.faults_mut(target)?.clear(),
+        Removed { target: Id::Broker(id) } => state.brokers.retain(|broker| broker.id != *id),
+        ControllerAdded { ctrl } => state.controller.voters.push(Voter { id: *ctrl, faults: Vec::new() }),
+        ControllerElected { ctrl, epoch } => {
+            (state.controller.active, state.controller.epoch) = (Some(*ctrl), *epoch);
+            // A new controller gives every broker a whole session.
+            state.brokers.iter_mut().filter(|it| !it.is_fenced).for_each(|it| it.heard_us = Some(t_us));
+        }
+        BrokerAdded { broker, rack, session_us } => state.brokers.push(Broker {
+            id: *broker,
+            rack: rack.clone(),
+            session_us: *session_us,
+            is_fenced: true,
+            ..Broker::default()
+        }),
+        BrokerStarted { broker } => state.broker_mut(*broker)?.is_running = true,
+        BrokerStopped { broker } => state.broker_mut(*broker)?.is_running = false,
+        BrokerFenced { broker } => state.broker_mut(*broker)?.is_fenced = true,
+        BrokerUnfenced { broker } => state.broker_mut(*broker)?.is_fenced = false,
+        HeartbeatReceived { from: Id::Broker(broker) } => state.broker_mut(*broker)?.heard_us = Some(t_us),
+        Act { id, say, ink } => state.story = Some(Story { id: id.clone(), say: say.clone(), ink: ink.clone(), t_us }),
+        StoryEnded { expect, results } => {
+            state.ending = Some(Ending { expect: expect.clone(), results: results.clone() })
+        }
+        _ => {}
+    }
+    Some(())
+}

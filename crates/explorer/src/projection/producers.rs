@@ -1,0 +1,88 @@
+//! Producers, their batches, and what they were told.
+
+use crate::contract::Detail::*;
+use crate::contract::{Batch, Event, Id, Ledger, Producer, Rec, State};
+
+pub(super) fn apply(state: &mut State, event: &Event) -> Option<()> {
+    count(&mut state.ledger, event);
+    let Id::Producer(id) = &event.node else { return None };
+    match &event.detail {
+        ProducerConfigured { .. } if state.producer(id).is_none() => {
+            state.producers.push(Producer { id: id.clone(), ..Producer::default() });
+        }
+        Removed { .. } => state.producers.retain(|producer| producer.id != *id),
+        _ => {}
+    }
+    apply_to_producer(state.producer_mut(id)?, event)
+}
+
+fn count(ledger: &mut Ledger, event: &Event) {
+    let records = event.recs.len();
+    match &event.detail {
+        Send { .. } => ledger.sent += records,
+        Acked { base_offset: Some(_), latency_us, .. } => {
+            ledger.acked += records;
+            ledger.longest_wait_us = ledger.longest_wait_us.max(*latency_us);
+        }
+        Retry { .. } => ledger.retried += records,
+        Failed { .. } => ledger.rejected += records,
+        Appended { twice, .. } => ledger.stored_twice += twice,
+        Truncated { .. } => ledger.truncated += records,
+        Lost { acked: true, .. } => ledger.lost_acked += records,
+        Lost { .. } => ledger.lost_unacked += records,
+        _ => {}
+    }
+}
+
+fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
+    match &event.detail {
+        ProducerConfigured { spec } => {
+            let spec = (**spec).clone();
+            (producer.topic, producer.note, producer.rate) = (spec.topic, spec.note, spec.rate);
+            (producer.keys, producer.config) = (spec.keys, spec.config);
+        }
+        Send { .. } => producer.sent += 1,
+        Batched { batch, part, count: 1, bytes, .. } => producer.batches.push(Batch {
+            id: *batch,
+            part: part.clone(),
+            recs: event.recs.to_vec(),
+            bytes: *bytes,
+            opened_us: event.t_us,
+            to: None,
+            sent_us: None,
+            attempt: 0,
+            base_seq: None,
+        }),
+        Batched { batch, bytes, .. } => {
+            let batch = batch_of(producer, *batch)?;
+            batch.recs.extend(&event.recs);
+            batch.bytes = *bytes;
+        }
+        Request { batch, to, pid, base_seq, attempt, .. } => {
+            producer.pid = *pid;
+            let batch = batch_of(producer, *batch)?;
+            (batch.to, batch.sent_us, batch.attempt, batch.base_seq) =
+                (Some(*to), Some(event.t_us), *attempt, *base_seq);
+        }
+        Retry { batch, code, .. } => {
+            producer.error = Some(code);
+            let batch = batch_of(producer, *batch)?;
+            (batch.to, batch.sent_us) = (None, None);
+        }
+        Acked { batch, base_offset, .. } => {
+            producer.error = None;
+            producer.acked += base_offset.map_or(0, |_| event.recs.len());
+            producer.batches.retain(|it| it.id != *batch);
+        }
+        Failed { batch, code, .. } => {
+            producer.error = Some(code);
+            producer.batches.retain(|it| Some(it.id) != *batch);
+        }
+        _ => {}
+    }
+    Some(())
+}
+
+fn batch_of(producer: &mut Producer, id: Rec) -> Option<&mut Batch> {
+    producer.batches.iter_mut().find(|batch| batch.id == id)
+}

@@ -1,0 +1,182 @@
+//! Why each kind of event happens.
+//!
+//! The protocol carries no causes from node to node. So each rule here names the kinds of events that can bring one about, and the cause is the
+//! latest of them that concerns the same record, partition, broker or consumer. The state is still that before the event.
+
+use super::Recording;
+use crate::contract::Detail::*;
+use crate::contract::{Command, Detail, Event, Fault, Id, Part, Peers, Seq};
+
+/// How many notable events back a cause is looked for.
+const LOOK_BACK: usize = 2_000;
+
+/// Whether an event has one of these kinds.
+macro_rules! is {
+    ($($kind:ident)|+) => { |detail: &Detail| matches!(detail, $($kind { .. })|+) };
+}
+
+impl Recording {
+    pub(super) fn causes_of(&self, event: &Event) -> Box<[Seq]> {
+        let change = self.change_of_cluster(event).or_else(|| self.change_of_group(event));
+        let mut causes: Vec<Seq> = change.into_iter().chain(self.step_before(event)).collect();
+        if causes.is_empty() {
+            causes.extend(self.command);
+        }
+        causes.into()
+    }
+
+    /// The step before on a record's way.
+    fn step_before(&self, event: &Event) -> Option<Seq> {
+        let rec = *event.recs.last()?;
+        let before = |is: &dyn Fn(&Detail) -> bool| self.of_record(rec).rfind(|it| is(&it.detail)).map(|it| it.seq);
+        match &event.detail {
+            Serialized { .. } | Partitioned { .. } => before(&is!(Send)),
+            Batched { .. } => before(&is!(Partitioned)),
+            Request { .. } => before(&is!(Batched | Retry)),
+            Appended { .. } | Deduplicated { .. } | Retry { .. } => before(&is!(Request)),
+            Failed { .. } => before(&is!(Send | Batched | Request | Retry)),
+            Copied { .. } => before(&is!(Appended)),
+            HighWatermarkAdvanced { .. } => before(&is!(Appended | Copied)),
+            Acked { .. } if before(&|it| matches!(it, Request { acks: "all", .. })).is_some() => {
+                before(&is!(Appended | HighWatermarkAdvanced | Deduplicated))
+            }
+            Acked { .. } => before(&is!(Request | Appended)),
+            Lost { .. } => before(&is!(Acked)),
+            Polled { .. } => before(&is!(Appended | HighWatermarkAdvanced)),
+            Processed { group: own, .. } | CommitRequested { group: own, .. } => {
+                before(&|it| matches!(it, Polled { group, .. } | Processed { group, .. } if group == own))
+            }
+            CommitStored { group: own, .. } => {
+                before(&|it| matches!(it, CommitRequested { group, .. } if group == own))
+            }
+            _ => None,
+        }
+    }
+
+    fn change_of_cluster(&self, event: &Event) -> Option<Seq> {
+        let it = event.subject();
+        let whole = |part: &Part| Id::Partition(part.clone());
+        match &event.detail {
+            HeartbeatMissed { .. } | ConnectionClosed { .. } => {
+                self.fault_of(&it).or_else(|| self.latest(&it, is!(FaultInjected)))
+            }
+            BrokerStopped { .. } => self.fault_of(&it),
+            BrokerFenced { .. } => {
+                self.latest(&it, is!(HeartbeatMissed | ConnectionClosed | FaultInjected | BrokerStarted))
+            }
+            BrokerUnfenced { .. } => self.latest(&it, is!(BrokerStarted | FaultCleared)),
+            ControllerElected { .. } => {
+                self.notable(|it| matches!(it.node, Id::Controller(_)) && is!(FaultInjected | FaultCleared)(&it.detail))
+            }
+            TopicConfigured { .. } | PartitionCreated { .. } => {
+                self.given(|it| matches!(it, Command::Set { .. } | Command::Add(_)))
+            }
+            LeaderElected { part, from, to, .. } => from.and_then(|from| self.absence_of(from)).or_else(|| {
+                let asked = self.given(|it| matches!(it, Command::Elect { .. }));
+                let allowed = self.latest(&Id::Topic(part.topic.clone()), is!(TopicConfigured));
+                asked.max(allowed).max(self.latest(&Id::Broker(*to), is!(BrokerUnfenced)))
+            }),
+            PartitionOffline { part, .. } => self.absence_of(self.state.partition(part)?.leader?),
+            IsrShrunk { broker, .. } => self.absence_of(*broker).or_else(|| self.fault_of(&Id::Broker(*broker))),
+            IsrExpanded { part, broker, .. } => {
+                let returned = self.latest(&Id::Broker(*broker), is!(BrokerUnfenced | FaultCleared));
+                returned.max(self.latest(&whole(part), is!(LeaderElected)))
+            }
+            ElrChanged { part, .. } => self.latest(&whole(part), is!(IsrShrunk | IsrExpanded)),
+            Truncated { part, .. } | Lost { part, acked: true, .. } => {
+                self.command.or_else(|| self.latest(&whole(part), is!(LeaderElected)))
+            }
+            HighWatermarkAdvanced { part, .. } => {
+                let since = self.step_before(event)?;
+                let mut later = self.notable_events().take_while(|it| it.seq > since);
+                later.find(|it| is!(IsrShrunk | IsrExpanded)(&it.detail) && it.is_about(&whole(part))).map(|it| it.seq)
+            }
+            Retry { .. } | Failed { .. } | Lost { .. } => self.obstacle(event),
+            CoordinatorMoved { group, .. } => self.absence_of(self.state.group(group)?.coordinator?),
+            _ => None,
+        }
+    }
+
+    fn change_of_group(&self, event: &Event) -> Option<Seq> {
+        let (it, node) = (event.subject(), &event.node);
+        match &event.detail {
+            ConsumerStalled { .. } => self.fault_of(node),
+            ConsumerStarted { .. } if self.command.is_none() => self.latest(node, is!(ConsumerStopped)),
+            ConsumerStopped { .. } | MemberLeft { .. } if self.command.is_none() => {
+                let told = self.given(|it| matches!(it, Command::Set { .. } | Command::Remove { .. }));
+                told.max(self.latest(&it, is!(ConsumerStalled | FaultInjected)))
+            }
+            MemberJoined { .. } => self.latest(&it, is!(ConsumerStarted | FaultCleared | MemberExpired | MemberLeft)),
+            MemberExpired { .. } => self.latest(&it, is!(HeartbeatMissed | FaultInjected)),
+            RebalanceStarted { group, .. } => {
+                let grown = self.latest(&Id::Topic(self.state.group(group)?.topic.clone()), is!(PartitionCreated));
+                grown.max(self.latest(&it, is!(MemberJoined | MemberLeft | MemberExpired)))
+            }
+            GroupState { group, .. } | RebalanceFinished { group, .. } => {
+                self.latest(&Id::Group(group.clone()), is!(RebalanceStarted))
+            }
+            Assigned { group, .. } | Revoked { group, .. } | CommitFailed { group, .. } => {
+                let own = self.latest(node, is!(ConsumerStarted | ConsumerStalled | FaultInjected));
+                own.max(self.command).max(self.latest(&Id::Group(group.clone()), is!(RebalanceStarted)))
+            }
+            Positioned { why: "seek", .. } => self.given(|it| matches!(it, Command::Seek { .. })),
+            Positioned { why: "out_of_range", .. } => self.latest(&it, is!(Expired | LeaderElected)),
+            Positioned { .. } => self.latest(node, is!(Assigned)),
+            Polled { again: 1.., .. } => {
+                self.notable(|other| is!(Positioned)(&other.detail) && other.node == *node && other.is_about(&it))
+            }
+            _ => None,
+        }
+    }
+
+    /// What kept a batch from being written.
+    fn obstacle(&self, event: &Event) -> Option<Seq> {
+        let last = self.of_record(*event.recs.last()?).rfind(|it| is!(Request | Batched)(&it.detail))?;
+        let of_broker = if let Request { to, .. } = last.detail { self.fault_of(&Id::Broker(to)) } else { None };
+        let of_partition = self.latest(&last.subject(), is!(IsrShrunk | LeaderElected | PartitionOffline));
+        match event.detail {
+            Retry { code, .. } | Failed { code, .. } if code.starts_with("NOT_") => of_partition,
+            _ => self.fault_of(&last.node).or(of_broker).or(of_partition),
+        }
+    }
+
+    /// Why a broker may not lead, if that is so.
+    fn absence_of(&self, broker: i32) -> Option<Seq> {
+        let (id, broker) = (Id::Broker(broker), self.state.broker(broker)?);
+        if broker.is_fenced {
+            return self.latest(&id, is!(BrokerFenced));
+        }
+        broker.faults.iter().find(|it| it.fault == Fault::Stop).and_then(|_| self.fault_of(&id))
+    }
+
+    /// The fault that something has; or else a cut that it is on the other side of.
+    fn fault_of(&self, id: &Id) -> Option<Seq> {
+        let own = self.state.faults().find(|(of, _)| of == id);
+        let is_beyond = |from: &Peers| from.contains(id);
+        let (of, _) = own.or_else(|| self.state.faults().find(|(_, it)| it.from.as_ref().is_some_and(is_beyond)))?;
+        self.latest(&of, is!(FaultInjected))
+    }
+
+    fn given(&self, is: impl Fn(&Command) -> bool) -> Option<Seq> {
+        self.notable(|event| matches!(&event.detail, CommandGiven { cmd, .. } if is(cmd)))
+    }
+
+    /// The latest of these events whose subject is this thing, or a part of it.
+    fn latest(&self, about: &Id, is: impl Fn(&Detail) -> bool) -> Option<Seq> {
+        self.notable(|event| is(&event.detail) && about.contains(&event.subject()))
+    }
+
+    fn notable(&self, is: impl Fn(&Event) -> bool) -> Option<Seq> {
+        self.notable_events().find(|event| is(event)).map(|event| event.seq)
+    }
+
+    /// The newest first.
+    fn notable_events(&self) -> impl Iterator<Item = &Event> {
+        self.notable
+            .iter()
+            .rev()
+            .take(LOOK_BACK)
+            .take_while(|seq| **seq > self.first())
+            .filter_map(|seq| self.get(*seq))
+    }
+}

@@ -1,0 +1,38 @@
+//! A short name for all that has happened: FNV-1a over the JSON of the events. It shows that two runs differ, and protects against nobody.
+
+use std::{fmt, io};
+
+use crate::contract::Event;
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Digest(u64);
+
+impl Digest {
+    pub(super) fn after(mut self, event: &Event) -> Self {
+        serde_json::to_writer(&mut self, event).expect("an event is JSON, and a digest takes every byte");
+        self
+    }
+}
+
+impl Default for Digest {
+    fn default() -> Self {
+        Self(0xcbf2_9ce4_8422_2325)
+    }
+}
+
+impl io::Write for Digest {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 = bytes.iter().fold(self.0, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3));
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl fmt::Display for Digest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}", self.0)
+    }
+}

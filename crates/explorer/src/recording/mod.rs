@@ -1,0 +1,157 @@
+//! Every event of a run, and the state after any of them.
+
+mod causes;
+mod digest;
+mod timeline;
+
+use self::digest::Digest;
+use self::timeline::Timeline;
+use crate::contract::{Detail, Event, EventView, Flag, Id, Level, Name, Rec, Seq, State, Trouble};
+use crate::projection;
+
+/// The state is kept after so many events. To go anywhere, at most so many are added up again.
+const CHECKPOINT_EVERY: Seq = 4096;
+
+#[derive(Debug, Default)]
+pub(crate) struct Recording {
+    /// The time of the next events. While the world is set up, it is 0.
+    pub(crate) now: u64,
+    /// The command that is being carried out: the cause of what has no other.
+    pub(crate) command: Option<Seq>,
+    events: Vec<Event>,
+    /// After each event.
+    digests: Vec<Digest>,
+    /// The state after the last event.
+    state: State,
+    /// The states after 0 events, after `CHECKPOINT_EVERY`, and so on.
+    checkpoints: Vec<State>,
+    /// The events of level `Notice` and above.
+    notable: Vec<Seq>,
+    records: Vec<Record>,
+    /// How often events name a record.
+    mentions: usize,
+    /// The event `run.began`.
+    began: Option<Seq>,
+    timeline: Timeline,
+}
+
+#[derive(Debug)]
+struct Record {
+    key: Option<Name>,
+    events: Vec<Seq>,
+}
+
+impl Recording {
+    /// Writes down an event that concerns no record.
+    pub(crate) fn record(&mut self, node: Id, detail: Detail) -> Seq {
+        self.record_about(node, &[], detail)
+    }
+
+    /// Writes down an event that concerns these records.
+    pub(crate) fn record_about(&mut self, node: Id, recs: &[Rec], detail: Detail) -> Seq {
+        if self.last().is_multiple_of(CHECKPOINT_EVERY) {
+            self.checkpoints.push(self.state.clone());
+        }
+        let seq = self.last() + 1;
+        let mut event = Event { seq, t_us: self.now, node, cause: Box::default(), recs: recs.into(), detail };
+        event.cause = self.causes_of(&event);
+        projection::apply(&mut self.state, &event, |rec| key_in(&self.records, rec));
+        for rec in recs {
+            self.records[index(*rec)].events.push(seq);
+        }
+        self.mentions += recs.len();
+        if event.detail.level() >= Level::Notice {
+            self.notable.push(seq);
+        }
+        if self.began.is_some() {
+            self.timeline.add(&event, &self.state);
+        } else if matches!(event.detail, Detail::RunBegan {}) {
+            self.began = Some(seq);
+        }
+        self.digests.push(self.digests.last().copied().unwrap_or_default().after(&event));
+        self.events.push(event);
+        seq
+    }
+
+    /// Gives the next record its number.
+    pub(crate) fn new_record(&mut self, key: Option<Name>) -> Rec {
+        self.records.push(Record { key, events: Vec::new() });
+        Rec::try_from(self.records.len()).expect("a run ends at its limit of events")
+    }
+
+    pub(crate) fn key_of(&self, rec: Rec) -> Option<Name> {
+        key_in(&self.records, rec)
+    }
+
+    /// The state after the last event.
+    pub(crate) const fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// The first event that a person sees.
+    pub(crate) fn first(&self) -> Seq {
+        self.began.unwrap_or(0)
+    }
+
+    pub(crate) fn last(&self) -> Seq {
+        self.events.last().map_or(0, |event| event.seq)
+    }
+
+    /// Its size in events. An event about many records counts as several.
+    pub(crate) const fn size(&self) -> usize {
+        self.events.len() + self.mentions / 32
+    }
+
+    /// The last event at or before a time.
+    pub(crate) fn last_at(&self, t_us: u64) -> Seq {
+        self.events[..self.events.partition_point(|event| event.t_us <= t_us)].last().map_or(0, |event| event.seq)
+    }
+
+    pub(crate) fn get(&self, seq: Seq) -> Option<&Event> {
+        self.events.get(index(seq))
+    }
+
+    /// The events after one, up to and with another.
+    pub(crate) fn between(&self, after: Seq, to: Seq) -> &[Event] {
+        self.events.get(after as usize..to as usize).unwrap_or_default()
+    }
+
+    /// The events of a record, oldest first.
+    pub(crate) fn of_record(&self, rec: Rec) -> impl DoubleEndedIterator<Item = &Event> {
+        self.records.get(index(rec)).into_iter().flat_map(|record| &record.events).filter_map(|seq| self.get(*seq))
+    }
+
+    pub(crate) fn view<'a>(&self, event: &'a Event) -> EventView<'a> {
+        event.view(event.recs.first().and_then(|rec| self.key_of(*rec)).as_deref())
+    }
+
+    /// Of all events up to and with this one.
+    pub(crate) fn digest(&self, seq: Seq) -> String {
+        self.digests.get(index(seq)).copied().unwrap_or_default().to_string()
+    }
+
+    pub(crate) fn timeline(&self) -> (&[Flag], &[Trouble]) {
+        (&self.timeline.flags, &self.timeline.troubles)
+    }
+
+    /// Makes the state after one event that after another.
+    pub(crate) fn move_state(&self, state: &mut State, mut from: Seq, to: Seq) {
+        let checkpoint = to.saturating_sub(1) / CHECKPOINT_EVERY;
+        if !(checkpoint * CHECKPOINT_EVERY..=to).contains(&from) {
+            state.clone_from(&self.checkpoints[checkpoint as usize]);
+            from = checkpoint * CHECKPOINT_EVERY;
+        }
+        for event in self.between(from, to) {
+            projection::apply(state, event, |rec| self.key_of(rec));
+        }
+    }
+}
+
+/// Events and records are counted from 1. For 0, no list has the result.
+const fn index(number: u32) -> usize {
+    (number as usize).wrapping_sub(1)
+}
+
+fn key_in(records: &[Record], rec: Rec) -> Option<Name> {
+    records.get(index(rec))?.key.clone()
+}

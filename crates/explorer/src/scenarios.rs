@@ -1,0 +1,43 @@
+//! The stories that come with Ottla. Each is a file in `scenarios/`, which `ottla sim check` takes as it is.
+
+use crate::contract::Spec;
+
+macro_rules! files {
+    ($($slug:literal),* $(,)?) => { &[$(($slug, include_str!(concat!("../scenarios/", $slug, ".json")))),*] };
+}
+
+const FILES: &[(&str, &str)] = files![
+    "kafka-101",
+    "consumer-crash",
+    "broker-crash",
+    "hot-partition",
+    "scaling-consumers",
+    "many-groups",
+    "rebalance-storm",
+    "slow-consumer",
+    "isr-of-one",
+    "min-insync",
+    "unclean-election",
+    "zombie-leader",
+    "idempotent-retry",
+    "retention",
+    "add-partitions",
+    "controller-failover",
+    "rolling-restart",
+    "rack-aware",
+];
+
+/// Every scenario with its slug, in the order of the menu.
+pub fn all() -> impl Iterator<Item = (&'static str, Spec)> {
+    FILES.iter().map(|(slug, json)| (*slug, parse(json)))
+}
+
+/// The scenario with this slug.
+#[must_use]
+pub fn find(slug: &str) -> Option<Spec> {
+    FILES.iter().find(|(known, _)| *known == slug).map(|(_, json)| parse(json))
+}
+
+fn parse(json: &str) -> Spec {
+    serde_json::from_str(json).expect("the tests play every scenario")
+}

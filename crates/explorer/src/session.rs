@@ -1,0 +1,151 @@
+//! One page's conversation with its world: a request in, a reply out, both JSON. Who carries them does not matter here.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::contract::{Code, Command, Filter, Frame, LIMITS, Level, Rec, Refusal, Run, Seq, Stopped, present};
+use crate::{ENGINE, Move, Player, scenarios};
+
+const REQUEST_BYTES_MAX: usize = 1 << 20;
+const EVENTS_MAX: usize = 2_000;
+
+#[derive(Deserialize)]
+#[serde(tag = "op", rename_all = "snake_case")]
+enum Request {
+    Catalogue,
+    Init {
+        run: Box<Run>,
+    },
+    Go(Move),
+    Command {
+        cmd: Box<Command>,
+    },
+    /// What is left out stays as it is.
+    Watch {
+        list: Option<Vec<Filter>>,
+        #[serde(default, deserialize_with = "present")]
+        rec: Option<Option<Rec>>,
+    },
+    Why {
+        seq: Seq,
+    },
+    Events {
+        list: Vec<Filter>,
+        limit: usize,
+    },
+}
+
+#[derive(Serialize)]
+struct Reply<'a> {
+    re: Option<u64>,
+    ok: bool,
+    #[serde(flatten)]
+    fields: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    frame: Option<Frame<'a>>,
+}
+
+/// The fields of a reply; and, if it has a frame, the last event before the request and why the player stopped.
+type Outcome = (Value, Option<(Seq, Stopped)>);
+
+/// Holds one world at a time.
+pub struct Session {
+    player: Option<Player>,
+    /// The steps of the worlds before this one.
+    former_work: u64,
+    list: Vec<Filter>,
+    rec: Option<Rec>,
+}
+
+impl Default for Session {
+    fn default() -> Self {
+        let list = vec![Filter { level: Some(Level::Info), ..Filter::default() }];
+        Self { player: None, former_work: 0, list, rec: None }
+    }
+}
+
+impl Session {
+    /// Answers one request. One that is wrong in any way is refused with a sentence, and changes nothing.
+    pub fn handle(&mut self, request: &str) -> String {
+        let json = read(request);
+        let re = json.as_ref().ok().and_then(|json| json["id"].as_u64());
+        let request = json.and_then(|json| serde_json::from_value(json).map_err(|error| unreadable(&error)));
+        let reply = match request.and_then(|request| self.serve(request)) {
+            Ok((fields, moved)) => {
+                let frame = self
+                    .player
+                    .as_ref()
+                    .zip(moved)
+                    .map(|(it, (before, stopped))| it.frame(before, stopped, &self.list, self.rec));
+                Reply { re, ok: true, fields, frame }
+            }
+            Err(refusal) => Reply { re, ok: false, fields: json!({ "err": refusal }), frame: None },
+        };
+        serde_json::to_string(&reply).expect("a reply is JSON")
+    }
+
+    /// How many steps its worlds have taken.
+    #[must_use]
+    pub fn work(&self) -> u64 {
+        self.former_work + self.player.as_ref().map_or(0, Player::work)
+    }
+
+    fn serve(&mut self, request: Request) -> Result<Outcome, Refusal> {
+        let before = self.player.as_ref().map_or(0, Player::seq);
+        let player =
+            self.player.as_mut().ok_or_else(|| Code::NoWorld.because("There is no world yet: send init first."));
+        Ok(match request {
+            Request::Catalogue => (catalogue(), None),
+            Request::Init { run } => {
+                let player = Player::new(*run)?;
+                let fields = json!({ "engine": ENGINE, "limits": LIMITS, "spec": player.spec() });
+                (self.former_work, self.player, self.rec) = (self.work(), Some(player), None);
+                (fields, Some((0, Stopped::Time)))
+            }
+            Request::Go(to) => {
+                Filter::check(&to.stop)?;
+                (json!({}), Some((before, player?.go(&to))))
+            }
+            Request::Command { cmd } => {
+                let player = player?;
+                player.command(*cmd)?;
+                (json!({ "run": player.saved() }), Some((before, Stopped::Time)))
+            }
+            Request::Watch { list, rec } => {
+                player?;
+                if let Some(list) = list {
+                    Filter::check(&list)?;
+                    self.list = list;
+                }
+                self.rec = rec.unwrap_or(self.rec);
+                (json!({}), Some((before, Stopped::Time)))
+            }
+            Request::Why { seq } => (json!({ "chain": player?.why(seq) }), None),
+            Request::Events { list, limit } => {
+                Filter::check(&list)?;
+                let mut events: Vec<_> = player?.events(&list).rev().take(limit.min(EVENTS_MAX)).collect();
+                events.reverse();
+                (json!({ "events": events }), None)
+            }
+        })
+    }
+}
+
+fn read(request: &str) -> Result<Value, Refusal> {
+    if request.len() > REQUEST_BYTES_MAX {
+        return Err(Code::Limit.because("A request can have 1 MiB at most."));
+    }
+    serde_json::from_str(request).map_err(|error| unreadable(&error))
+}
+
+fn unreadable(error: &serde_json::Error) -> Refusal {
+    Code::BadRequest.because(format!("This cannot be read: {:.200}.", error.to_string()))
+}
+
+fn catalogue() -> Value {
+    let scenarios = scenarios::all().map(|(slug, spec)| {
+        let variants: Value = spec.variants.iter().map(|it| json!({ "id": it.id, "name": it.name })).collect();
+        json!({ "slug": slug, "name": spec.name, "summary": spec.summary, "variants": variants })
+    });
+    json!({ "engine": ENGINE, "limits": LIMITS, "scenarios": scenarios.collect::<Value>() })
+}

@@ -1,0 +1,194 @@
+//! Carries out what was decided. Nothing fails here.
+
+use ottla_client_core::{Address, Consumer, ConsumerConfig, GroupProtocol, Input, Producer, ProducerConfig};
+use ottla_protocol::group::coordinator_partition;
+use ottla_protocol::messages::RequestBody;
+use ottla_sim::world::HeldWorld;
+
+use super::consumer::{Afterwards, Reader};
+use super::processes::OPERATOR;
+use super::producer::{Order, Workload, Writer};
+use super::program::Program as _;
+use super::settings::{OFFSETS_PARTITIONS, shown};
+use super::{Simulation, admin};
+use crate::contract::{
+    ActiveFault, Author, Command, Detail, Fault, GroupSpec, Id, Name, ProducerSpec, Refusal, SeekTo, TopicSpec,
+};
+use crate::witness::finish_rebalance;
+
+const CHECKED: &str = "settings are checked before they are taken";
+
+/// A command that can be done.
+pub(super) enum Action {
+    Send(Name, Order, usize),
+    /// The operator sends a request.
+    Ask(Box<RequestBody>),
+    AddBroker,
+    AddTopic(TopicSpec),
+    /// A producer is like this from now on.
+    Producer(Box<ProducerConfig>, ProducerSpec),
+    /// A group is like this from now on.
+    Group(Box<ConsumerConfig>, GroupSpec),
+    Remove(Id),
+    Fault(Id, ActiveFault),
+    Heal(Id),
+    Poll(Id, usize),
+    Process(Id, usize),
+    Commit(Id),
+    Seek(Id, Option<i32>, SeekTo),
+}
+
+impl Simulation {
+    pub(super) fn carry_out(&mut self, command: &Command, by: Author) -> Result<(), Refusal> {
+        let action = self.decide(command)?;
+        if !matches!(action, Action::Fault(..) | Action::Heal(_)) {
+            self.record_root(Id::Cluster, Detail::CommandGiven { cmd: command.clone().into(), by });
+        }
+        match action {
+            Action::Send(name, order, count) => {
+                self.with_writer(&name, |it, cx| (0..count).for_each(|_| it.send(&order, cx)))
+            }
+            Action::Ask(request) => self.ask(*request),
+            Action::AddBroker => self.add_broker(),
+            Action::AddTopic(spec) => {
+                self.ask(admin::create_topic(&spec, self.recording.state()));
+                self.topics.insert(spec.id);
+            }
+            Action::Producer(config, spec) => self.configure_producer(*config, spec),
+            Action::Group(config, spec) => self.configure_group(&config, spec),
+            Action::Remove(id) => self.remove(id),
+            Action::Fault(id, fault) => self.inject(&id, fault, by),
+            Action::Heal(id) => self.heal(&id, by),
+            Action::Poll(id, count) => self.with_readers(&id, |it, cx| it.ask_for(count, cx.now)),
+            Action::Process(id, count) => self.with_readers(&id, |it, cx| (0..count).for_each(|_| it.process(cx))),
+            Action::Commit(id) => self.with_readers(&id, |it, cx| it.commit(cx.now)),
+            Action::Seek(id, partition, to) => self.with_readers(&id, |it, cx| it.seek(partition, to, cx.now)),
+        }
+        self.recording.command = None;
+        self.update_network();
+        self.observe();
+        Ok(())
+    }
+
+    /// Writes down a command, as the cause of what it does.
+    pub(super) fn record_root(&mut self, node: Id, detail: Detail) {
+        self.recording.command = None;
+        self.recording.command = Some(self.recording.record(node, detail));
+    }
+
+    pub(super) fn ask(&mut self, request: RequestBody) {
+        let now = self.clock();
+        self.processes.operator.ask(request, self.recording.state(), now);
+        self.run(OPERATOR, Input::Tick);
+    }
+
+    fn configure_producer(&mut self, mut config: ProducerConfig, spec: ProducerSpec) {
+        let name = spec.id.clone();
+        let told = ProducerSpec { config: shown(config.entries()), ..spec.clone() };
+        let keeps_client = self.recording.state().producer(&name).is_some_and(|it| it.config == told.config);
+        self.recording.record(Id::Producer(name.clone()), Detail::ProducerConfigured { spec: told.into() });
+        self.with_writer(&name, |writer, _| writer.change(spec.clone()));
+        if keeps_client {
+            return;
+        }
+        let (seed, acks) = (self.random.next(), config.acks);
+        let workload =
+            self.processes.writer(&name).map_or_else(|| Workload::new(spec, seed), |(_, it)| it.workload().clone());
+        self.with_writer(&name, |writer, cx| writer.close(cx.now));
+        config.client.bootstrap_servers = addresses(&self.world);
+        let writer = Writer::new(Producer::new(config, seed).expect(CHECKED), acks, workload, self.clock());
+        let process = self.processes.next_number();
+        self.processes.writers.insert(process, writer);
+        self.run(process, Input::Tick);
+    }
+
+    fn configure_group(&mut self, config: &ConsumerConfig, spec: GroupSpec) {
+        let (name, id, wanted) = (spec.id.clone(), Id::Group(spec.id.clone()), spec.members as usize);
+        let told = GroupSpec { config: shown(config.entries()), ..spec.clone() };
+        let before = self.recording.state().group(&name);
+        let keeps_clients = before.is_none_or(|it| {
+            (&it.config, it.commit, it.is_static) == (&told.config, Some(told.commit), told.is_static)
+        });
+        let session_us = match config.group_protocol {
+            GroupProtocol::Classic => u64::from(config.session_timeout_ms) * 1000,
+            GroupProtocol::Consumer => self.cluster.micros("group.consumer.session.timeout.ms"),
+        };
+        let offsets_partition = coordinator_partition(&name, OFFSETS_PARTITIONS).get();
+        self.recording.record(id.clone(), Detail::GroupConfigured { spec: told.into(), offsets_partition, session_us });
+        self.witness.find_coordinators(&mut self.recording);
+        self.groups.insert(name.clone(), spec);
+        self.with_readers(&id, |reader, _| {
+            if !keeps_clients {
+                reader.stop(Afterwards::Restart)
+            }
+        });
+
+        let members = self.staying_members(&name);
+        for member in members.iter().skip(wanted) {
+            self.remove(Id::Consumer(name.clone(), member.clone()));
+        }
+        let is_free = |member: &Name| !self.recording.state().has(&Id::Consumer(name.clone(), member.clone()));
+        let free = (1..).map(|number| Name::from(format!("C{number}"))).filter(is_free);
+        for member in free.take(wanted.saturating_sub(members.len())).collect::<Vec<_>>() {
+            self.start_reader(&name, &member);
+        }
+    }
+
+    /// The consumers of a group, running or not, without those that are being removed.
+    pub(super) fn staying_members(&self, group: &Name) -> Vec<Name> {
+        let leaving = self
+            .processes
+            .readers
+            .values()
+            .filter(|it| it.group == *group && it.afterwards == Some(Afterwards::Remove));
+        let members = self.recording.state().group(group).into_iter().flat_map(|it| &it.members);
+        members.map(|it| it.id.clone()).filter(|id| !leaving.clone().any(|it| it.member == *id)).collect()
+    }
+
+    pub(super) fn start_reader(&mut self, group: &Name, member: &Name) {
+        let Some(spec) = self.groups.get(group) else { return };
+        let mut config = spec.client_config().expect(CHECKED);
+        config.client.bootstrap_servers = addresses(&self.world);
+        config.client.client_id = member.to_string();
+        config.group_instance_id = spec.is_static.then(|| member.to_string());
+        let reader =
+            Reader::new(Consumer::new(config, self.random.next()).expect(CHECKED), spec, member.clone(), self.clock());
+        self.recording.record(reader.id(), Detail::ConsumerStarted { group: group.clone(), member: member.clone() });
+        let process = self.processes.next_number();
+        self.processes.readers.insert(process, reader);
+        self.update_network();
+        self.run(process, Input::Tick);
+    }
+
+    pub(super) fn reader_ended(&mut self, reader: &Reader) {
+        let (id, group, member) = (reader.id(), reader.group.clone(), reader.member.clone());
+        let skipped = reader.committed_in_hand(self.recording.state());
+        self.recording.record(id.clone(), Detail::ConsumerStopped { group, member, skipped });
+        let stays_down =
+            self.recording.state().faults().any(|(of, it)| of == id && matches!(it.fault, Fault::Crash | Fault::Stop));
+        match reader.afterwards {
+            Some(Afterwards::Remove) => self.remove(id),
+            Some(Afterwards::Restart) if !stays_down => self.start_reader(&reader.group, &reader.member),
+            _ => {}
+        }
+        finish_rebalance(&reader.group, &mut self.recording);
+    }
+
+    /// A consumer stays on the stage until it has left its group. Other things go at once, and finish their work unseen.
+    fn remove(&mut self, id: Id) {
+        if !matches!(id, Id::Consumer(..)) || !self.is_running(&id) {
+            self.recording.record(id.clone(), Detail::Removed { target: id.clone() });
+        }
+        match &id {
+            Id::Producer(name) => self.with_writer(name, |writer, cx| writer.close(cx.now)),
+            Id::Group(name) => self.groups.retain(|group, _| group != name),
+            _ => self.machine(&id).into_iter().for_each(|machine| self.world.stop(machine)),
+        }
+        self.with_readers(&id, |reader, _| reader.stop(Afterwards::Remove));
+    }
+}
+
+/// `bootstrap.servers`.
+pub(super) fn addresses(world: &HeldWorld) -> Vec<Address> {
+    world.endpoints().map(|it| Address { host: it.host, port: it.port }).collect()
+}

@@ -1,0 +1,96 @@
+//! The settings of nodes and clients: Kafka's defaults, but for a few time-outs that nobody wants to sit through.
+
+use std::collections::BTreeMap;
+
+use ottla_client_core::{ConfigError, ConsumerConfig, ProducerConfig};
+use ottla_engine::config::{Properties, default_of};
+
+use crate::contract::{ClusterSpec, Code, CommitMode, Config, GroupSpec, ProducerSpec, Refusal};
+
+/// `offsets.topic.num.partitions`.
+pub(super) const OFFSETS_PARTITIONS: i32 = 50;
+
+const NODES: &[(&str, &str)] = &[
+    ("auto.create.topics.enable", "false"),
+    ("group.consumer.heartbeat.interval.ms", "3000"),
+    ("group.consumer.min.heartbeat.interval.ms", "100"),
+    ("group.consumer.min.session.timeout.ms", "100"),
+    ("group.consumer.session.timeout.ms", "10000"),
+    ("group.min.session.timeout.ms", "100"),
+    ("log.cleaner.dedupe.buffer.size", "100000"),
+    ("log.retention.check.interval.ms", "1000"),
+];
+
+const CLIENTS: &[(&str, &str)] = &[("metadata.max.age.ms", "5000"), ("request.timeout.ms", "10000")];
+const CONSUMERS: &[(&str, &str)] = &[("auto.offset.reset", "earliest"), ("session.timeout.ms", "10000")];
+/// A person polls when they like.
+const BY_HAND: &[(&str, &str)] = &[("max.poll.interval.ms", "3600000")];
+/// The world sets these.
+const OWN: &[&str] = &["bootstrap.servers", "client.id", "enable.auto.commit", "group.id", "group.instance.id"];
+
+impl ClusterSpec {
+    pub(super) fn properties(&self) -> Properties {
+        let mut properties: Properties =
+            NODES.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+        properties.insert("offsets.topic.num.partitions".to_owned(), OFFSETS_PARTITIONS.to_string());
+        properties.insert("offsets.topic.replication.factor".to_owned(), self.brokers.min(3).to_string());
+        properties.extend(self.config.clone());
+        properties
+    }
+
+    /// A setting of the nodes that is in ms, in µs. Nodes do not start with one that is no number.
+    pub(super) fn micros(&self, key: &str) -> u64 {
+        let properties = self.properties();
+        let ms = properties.get(key).map(String::as_str).or_else(|| default_of(key));
+        ms.and_then(|ms| ms.trim().parse().ok()).map_or(0, |ms: u32| u64::from(ms) * 1000)
+    }
+}
+
+impl ProducerSpec {
+    pub(super) fn client_config(&self) -> Result<ProducerConfig, Refusal> {
+        let mut config = ProducerConfig::default();
+        configure(&[CLIENTS], &self.config, |key, value| config.set(key, value))?;
+        config.client.client_id = self.id.to_string();
+        config.validate().map_err(|error| refused(&error))?;
+        Ok(config)
+    }
+}
+
+impl GroupSpec {
+    pub(super) fn client_config(&self) -> Result<ConsumerConfig, Refusal> {
+        let mut config = ConsumerConfig::default();
+        let by_hand = if self.commit == CommitMode::Manual { BY_HAND } else { &[] };
+        configure(&[CLIENTS, CONSUMERS, by_hand], &self.config, |key, value| config.set(key, value))?;
+        config.group_id = self.id.to_string();
+        config.enable_auto_commit = self.commit == CommitMode::Auto;
+        config.validate().map_err(|error| refused(&error))?;
+        Ok(config)
+    }
+}
+
+/// A client's settings for the page.
+pub(super) fn shown(entries: BTreeMap<&'static str, String>) -> Config {
+    let given = entries.into_iter().filter(|(key, value)| !OWN.contains(key) && !value.is_empty());
+    given.map(|(key, value)| (key.to_owned(), value)).collect()
+}
+
+fn configure(
+    defaults: &[&[(&str, &str)]],
+    config: &Config,
+    mut set: impl FnMut(&str, &str) -> Result<(), ConfigError>,
+) -> Result<(), Refusal> {
+    if let Some(own) = OWN.iter().find(|key| config.contains_key(**key)) {
+        return Err(Code::Limit.because(format!("The explorer sets {own} itself.")));
+    }
+    let given = config.iter().map(|(key, value)| (key.as_str(), value.as_str()));
+    defaults
+        .concat()
+        .into_iter()
+        .chain(given)
+        .try_for_each(|(key, value)| set(key, value))
+        .map_err(|error| refused(&error))
+}
+
+fn refused(error: &ConfigError) -> Refusal {
+    Code::Refused.because(error.to_string())
+}

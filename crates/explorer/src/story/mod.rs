@@ -1,0 +1,87 @@
+//! Tells a story in the order of its acts. An act follows events and the state; nothing in it is timed for one seed.
+
+mod expression;
+
+use std::collections::VecDeque;
+
+use self::expression::{Condition, Facts};
+use crate::contract::{Act, Command, Detail, Expectation, Id, Reading, Refusal, Seq, Spec, Verdict, When};
+use crate::recording::Recording;
+
+#[derive(Debug, Default)]
+pub(crate) struct Story {
+    /// Those that have not begun.
+    acts: VecDeque<Act>,
+    expect: Vec<Expectation>,
+    results: Vec<Reading>,
+    /// The earliest time for its end; `None` once it is over, and for a spec that tells nothing.
+    ends_us: Option<u64>,
+    /// When the last act began.
+    since_us: u64,
+    /// The last event that was looked at.
+    seen: Seq,
+    /// How often the whole state was read, which is costly.
+    readings: u64,
+}
+
+impl Story {
+    /// The story of a spec, from the event after `seen` on.
+    pub(crate) fn new(spec: &Spec, seen: Seq) -> Result<Self, Refusal> {
+        let waits = spec.acts.iter().filter_map(|act| act.when.that.as_ref());
+        for condition in waits.chain(spec.expect.iter().map(|it| &it.that)) {
+            Condition::parse(condition)?;
+        }
+        let ends_us =
+            if spec.acts.is_empty() { (!spec.expect.is_empty()).then_some(spec.duration_us) } else { Some(0) };
+        let (acts, expect, results) = (spec.acts.clone().into(), spec.expect.clone(), spec.results.clone());
+        Ok(Self { acts, expect, results, ends_us, seen, ..Self::default() })
+    }
+
+    pub(crate) const fn readings(&self) -> u64 {
+        self.readings
+    }
+
+    /// Begins the next act if its moment has come, and returns its commands. Acts that wait for no event begin at a tick of the clock.
+    pub(crate) fn next_act(&mut self, is_tick: bool, recording: &mut Recording) -> Option<Vec<Command>> {
+        if self.acts.is_empty() && self.ends_us.take_if(|at| *at <= recording.now).is_some() {
+            self.end(recording);
+        }
+        let facts = self.cue(is_tick, recording)?;
+        let Act { id, say, ink, commands, .. } = self.acts.pop_front()?;
+        self.since_us = recording.now;
+        if let Some(say) = say {
+            let (say, ink) = (say.map(|it| facts.fill(&it)), ink.map(|it| facts.fill(&it)));
+            recording.record(Id::Cluster, Detail::Act { id, say, ink });
+        }
+        Some(commands)
+    }
+
+    fn cue(&mut self, is_tick: bool, recording: &Recording) -> Option<Facts> {
+        let When { event: filter, that, after_us } = &self.acts.front()?.when;
+        let unseen = recording.between(std::mem::replace(&mut self.seen, recording.last()), recording.last());
+        if recording.now < self.since_us + after_us {
+            return None;
+        }
+        let mut holding = |event| {
+            self.readings += 1;
+            let facts = Facts::of(recording.state(), recording.now, event);
+            that.as_ref().is_none_or(|that| facts.judge(that).0).then_some(facts)
+        };
+        let Some(filter) = filter else { return is_tick.then(|| holding(None)).flatten() };
+        let (seq, facts) =
+            unseen.iter().filter(|it| filter.matches(it)).find_map(|it| Some((it.seq, holding(Some(it))?)))?;
+        self.seen = seq;
+        Some(facts)
+    }
+
+    fn end(&self, recording: &mut Recording) {
+        let facts = Facts::of(recording.state(), recording.now, None);
+        let verdict = |Expectation { that, says, .. }: &Expectation| {
+            let (holds, found) = facts.judge(that);
+            Verdict { that: that.clone(), says: says.clone(), holds, found }
+        };
+        let reading = |it: &Reading| Reading { label: it.label.clone(), value: facts.fill(&it.value) };
+        let (expect, results) = (self.expect.iter().map(verdict).collect(), self.results.iter().map(reading).collect());
+        recording.record(Id::Cluster, Detail::StoryEnded { expect, results });
+    }
+}

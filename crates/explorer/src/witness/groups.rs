@@ -1,0 +1,88 @@
+//! What coordinators report. The engine names these events and their fields alike for both protocols.
+
+use ottla_engine::EventKind;
+use ottla_engine::event::{FieldValue, GroupChange};
+
+use crate::contract::{Detail, Group, Id, MemberState, Name};
+use crate::recording::Recording;
+
+#[derive(Default)]
+struct Fields {
+    member: Name,
+    reason: Name,
+    generation: Option<i32>,
+    is_empty: bool,
+}
+
+impl Fields {
+    fn of(kind: &EventKind) -> Self {
+        let mut fields = Self::default();
+        kind.fields(&mut |name, value| match (name, value) {
+            // A member id is the consumer's name, a hyphen, and something random.
+            ("member", FieldValue::Text(id)) => fields.member = id.split('-').next().unwrap_or(id).into(),
+            ("reason", FieldValue::Text(reason)) => fields.reason = reason.into(),
+            ("gen", FieldValue::Integer(number)) => fields.generation = number.try_into().ok(),
+            ("state", FieldValue::Text(state)) => fields.is_empty = state == "Empty",
+            _ => {}
+        });
+        fields
+    }
+}
+
+pub(super) fn hear(
+    node: Id,
+    id: &Name,
+    change: &GroupChange,
+    kind: &EventKind,
+    recording: &mut Recording,
+) -> Option<()> {
+    let Fields { member, reason, generation, is_empty } = Fields::of(kind);
+    // A coordinator that is cut off goes on with its groups, and nobody hears of it.
+    let known = recording.state().group(id).filter(|it| it.coordinator.map(Id::Broker).as_ref() == Some(&node))?;
+    let (generation, session_us) = (generation.unwrap_or(known.generation), known.session_us);
+    let state = |classic, consumer| {
+        let state = if matches!(change, GroupChange::Classic(_)) { classic } else { consumer };
+        Detail::GroupState { group: id.clone(), state, generation }
+    };
+    let group = id.clone();
+    let details = match kind.name() {
+        "member.joined" => vec![Detail::MemberJoined { group, member }],
+        "member.left" => vec![Detail::MemberLeft { group, member, reason }],
+        "member.expired" if &*reason == "session_expired" => {
+            let from = Id::Consumer(group.clone(), member.clone());
+            vec![Detail::HeartbeatMissed { from, session_us }, Detail::MemberExpired { group, member, reason }]
+        }
+        "member.expired" => vec![Detail::MemberExpired { group, member, reason }],
+        "rebalance.started" => {
+            vec![Detail::RebalanceStarted { group, reason }, state("PreparingRebalance", "Assigning")]
+        }
+        "group.state" if is_empty => vec![state("Empty", "Empty")],
+        "group.state" => vec![state("CompletingRebalance", "Reconciling")],
+        "rebalance.finished" => vec![state("Stable", "Stable")],
+        _ => return None,
+    };
+    for detail in details {
+        recording.record(node.clone(), detail);
+    }
+    finish_rebalance(id, recording)
+}
+
+/// Tells that a rebalance is over, if it is so for the consumers too.
+pub(crate) fn finish_rebalance(id: &Name, recording: &mut Recording) -> Option<()> {
+    let group = recording.state().group(id).filter(|group| is_settled(group))?;
+    let rebalance = group.rebalance.as_ref().filter(|it| it.ended_us.is_none())?;
+    let (generation, moved, paused_us) = (group.generation, rebalance.moved.clone(), rebalance.paused_us);
+    recording
+        .record(Id::Group(id.clone()), Detail::RebalanceFinished { group: id.clone(), generation, moved, paused_us });
+    Some(())
+}
+
+/// After the first round of a cooperative rebalance the coordinator calls a group stable, although its shares are still uneven.
+fn is_settled(group: &Group) -> bool {
+    let members = group.members.iter().filter(|it| !matches!(it.state, MemberState::Out | MemberState::Dead));
+    let shares = members.clone().map(|member| member.assigned.len());
+    let is_even = shares.clone().max().unwrap_or(0) <= shares.min().unwrap_or(0) + 1;
+    let is_assigned = members.clone().all(|it| matches!(it.state, MemberState::Active | MemberState::Idle));
+    let is_read = group.offsets.iter().all(|at| at.owner.is_some());
+    group.state == "Empty" || (group.state == "Stable" && is_even && is_assigned && is_read)
+}

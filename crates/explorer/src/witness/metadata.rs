@@ -1,0 +1,109 @@
+//! What the controller has decided. The first node that applies a decision tells of it.
+
+use ottla_engine::metadata::{self, ConfigResource, Image, Topic};
+use ottla_protocol::ids::NodeId;
+use ottla_sim::world::HeldWorld;
+
+use super::Witness;
+use crate::contract::{Config, Detail, Id, Part, Partition};
+use crate::recording::Recording;
+
+pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+impl Witness {
+    /// Compares the state with the newest metadata, if there is newer than at the last call.
+    pub(crate) fn read_metadata(&mut self, world: &HeldWorld, recording: &mut Recording) {
+        let images = (0..world.machines()).filter_map(|at| world.node(at)).map(|(node, _)| node.image());
+        let newest = images.max_by_key(|image| image.end_offset);
+        let Some(image) = newest.filter(|image| image.end_offset > self.metadata_end) else { return };
+        self.metadata_end = image.end_offset;
+        for (id, known) in &image.brokers {
+            let broker = id.get();
+            if recording.state().broker(broker).is_some_and(|it| it.is_fenced != known.is_fenced) {
+                decided(
+                    if known.is_fenced { Detail::BrokerFenced { broker } } else { Detail::BrokerUnfenced { broker } },
+                    recording,
+                );
+            }
+        }
+        for topic in image.topics.iter() {
+            if &*topic.name == OFFSETS_TOPIC {
+                self.coordinators = topic.partitions.iter().map(|it| it.leader.map(NodeId::get)).collect();
+            } else {
+                self.read_topic(topic, image, recording);
+            }
+        }
+        self.find_coordinators(recording);
+    }
+
+    /// Whether groups can be served.
+    pub(crate) const fn has_coordinators(&self) -> bool {
+        !self.coordinators.is_empty()
+    }
+
+    /// A group's coordinator is the leader of its partition of `__consumer_offsets`.
+    pub(crate) fn find_coordinators(&self, recording: &mut Recording) {
+        let moves = recording.state().groups.iter().filter_map(|group| {
+            let to = *self.coordinators.get(usize::try_from(group.offsets_partition).ok()?)?;
+            (to != group.coordinator).then(|| Detail::CoordinatorMoved { group: group.id.clone(), to })
+        });
+        for detail in moves.collect::<Vec<_>>() {
+            decided(detail, recording);
+        }
+    }
+
+    fn read_topic(&mut self, topic: &Topic, image: &Image, recording: &mut Recording) {
+        self.topics.insert(topic.name.clone(), topic.id);
+        let config: &Config = image.configs.get(&ConfigResource::topic(&topic.name));
+        if recording.state().topic(&topic.name).is_none_or(|known| known.config != *config) {
+            let min_isr = config.get("min.insync.replicas").and_then(|it| it.trim().parse().ok()).unwrap_or(1);
+            let (topic, config) = (topic.name.clone(), config.clone());
+            decided(Detail::TopicConfigured { topic, min_isr, lag_max_us: self.lag_max_us, config }, recording);
+        }
+        for (id, now) in topic.iter() {
+            let part = Part::of(&topic.name, id.get());
+            let Some(before) = recording.state().partition(&part) else {
+                let (replicas, isr) = (numbers(&now.replicas), numbers(&now.isr));
+                decided(
+                    Detail::PartitionCreated { part, replicas, leader: now.leader.map(NodeId::get), isr },
+                    recording,
+                );
+                continue;
+            };
+            if before.epoch != now.leader_epoch.get() {
+                self.promises.doubt(&part, recording.now);
+            }
+            for detail in changes(&part, before, now) {
+                decided(detail, recording);
+            }
+        }
+    }
+}
+
+fn changes(part: &Part, before: &Partition, now: &metadata::Partition) -> Vec<Detail> {
+    let (leader, epoch) = (now.leader.map(NodeId::get), now.leader_epoch.get());
+    let (isr, elr) = (numbers(&now.isr), numbers(&now.eligible_leader_replicas));
+    let mut changes = Vec::new();
+    if (leader, epoch) != (before.leader, before.epoch) {
+        changes.push(leader.map_or(Detail::PartitionOffline { part: part.clone(), epoch }, |to| {
+            let clean = before.isr.contains(&to) || before.elr.contains(&to);
+            Detail::LeaderElected { part: part.clone(), from: before.leader, to, epoch, clean }
+        }));
+    }
+    let left = before.isr.iter().filter(|it| !isr.contains(it));
+    changes.extend(left.map(|it| Detail::IsrShrunk { part: part.clone(), broker: *it, isr: isr.clone() }));
+    let joined = isr.iter().filter(|it| !before.isr.contains(it));
+    changes.extend(joined.map(|it| Detail::IsrExpanded { part: part.clone(), broker: *it, isr: isr.clone() }));
+    if elr != before.elr {
+        changes.push(Detail::ElrChanged { part: part.clone(), elr });
+    }
+    changes
+}
+
+fn decided(detail: Detail, recording: &mut Recording) {
+    recording.record(recording.state().controller.active.map_or(Id::Cluster, Id::Controller), detail);
+}
+
+fn numbers(nodes: &[NodeId]) -> Vec<i32> {
+    nodes.iter().map(|node| node.get()).collect()
+}

@@ -1,0 +1,152 @@
+//! Makes the events of the contract from what nodes report and from what their disks hold. It only looks: it decides nothing for a node.
+
+mod groups;
+mod logs;
+mod metadata;
+mod promises;
+
+use std::collections::BTreeMap;
+
+use ottla_engine::event::{Cause, ExpiryReason, PartitionName};
+use ottla_engine::metadata::MetadataEventKind;
+use ottla_engine::node::LeaderReport;
+use ottla_engine::{Event, EventKind};
+use ottla_protocol::ids::{NodeId, Offset, PartitionId, TopicId};
+use ottla_protocol::log::LogId;
+use ottla_sim::world::HeldWorld;
+
+pub(crate) use self::groups::finish_rebalance;
+use self::logs::Logs;
+pub(crate) use self::logs::{REC_HEADER, rec_of};
+pub(crate) use self::metadata::OFFSETS_TOPIC;
+use self::promises::Promises;
+pub(crate) use self::promises::Sent;
+use crate::contract::{Detail, Id, Name, Part, Rec, State};
+use crate::recording::Recording;
+
+#[derive(Debug, Default)]
+pub(crate) struct Witness {
+    /// `replica.lag.time.max.ms`.
+    lag_max_us: u64,
+    /// The end of the newest metadata that any node has had.
+    metadata_end: Offset,
+    topics: BTreeMap<Name, TopicId>,
+    /// The leader of each partition of `__consumer_offsets`.
+    coordinators: Vec<Option<i32>>,
+    logs: Logs,
+    promises: Promises,
+}
+
+impl Witness {
+    pub(crate) fn new(lag_max_us: u64) -> Self {
+        Self { lag_max_us, ..Self::default() }
+    }
+
+    /// A node reports an event.
+    pub(crate) fn hear(&mut self, event: &Event, recording: &mut Recording) -> Option<()> {
+        let broker = event.node.get();
+        let node = node_of(broker, recording.state());
+        match &event.kind {
+            EventKind::Metadata(MetadataEventKind::ControllerElected { node: ctrl, epoch }) => {
+                recording.record(node, Detail::ControllerElected { ctrl: ctrl.get(), epoch: *epoch });
+            }
+            EventKind::Metadata(MetadataEventKind::BrokerFenced { node: fenced }) => {
+                let fenced = recording.state().broker(fenced.get())?;
+                let detail = match event.cause {
+                    Cause::Silence(_) => {
+                        Detail::HeartbeatMissed { from: Id::Broker(fenced.id), session_us: fenced.session_us }
+                    }
+                    Cause::Death(_) => Detail::ConnectionClosed { broker: fenced.id },
+                    _ => return None,
+                };
+                recording.record(node, detail);
+            }
+            EventKind::HighWatermarkAdvanced { part, to, .. } => {
+                self.advance_high_watermark(self.shown(part)?, broker, *to, recording);
+            }
+            EventKind::LogRolled { part, segment, .. } => {
+                recording.record(node, Detail::Rolled { part: self.shown(part)?, broker, segment: segment.get() });
+            }
+            EventKind::LogExpired { part, new_start, reason, .. } => {
+                let reason = match reason {
+                    ExpiryReason::Time => "time",
+                    ExpiryReason::Size => "size",
+                    ExpiryReason::DeleteRecords => "leader",
+                };
+                self.expire(self.shown(part)?, broker, new_start.get(), reason, recording);
+            }
+            EventKind::ProducerAcked { part, base_offset, is_duplicate: true, .. } => {
+                let (part, base) = (self.shown(part)?, base_offset.get());
+                let recs = batch_with(self.logs.at(&part, broker, base)?.rec, recording)?;
+                recording.record_about(node, &recs, Detail::Deduplicated { part, broker, base });
+            }
+            EventKind::OffsetCommitted { group, part, offset } => {
+                let (part, offset) = (self.shown(part)?, offset.get());
+                let recs = self.committed_by(group, &part, offset, recording.state());
+                recording.record_about(node, &recs, Detail::CommitStored { group: group.clone(), part, offset });
+            }
+            EventKind::Group { group, change } => groups::hear(node, group, change, &event.kind, recording)?,
+            EventKind::InvariantViolated { name, detail } => {
+                recording.record(node, Detail::NodeFailed { reason: format!("{name} does not hold: {detail}") });
+            }
+            _ => {}
+        }
+        Some(())
+    }
+
+    /// Notes what leaders know and report by no event. `began` is the time of the world at which the run began.
+    pub(crate) fn ask_leaders(&self, world: &HeldWorld, began: u64, recording: &mut Recording) {
+        let led: Vec<_> = recording.state().partitions().filter_map(|(part, it)| Some((part, it.leader?))).collect();
+        for (part, leader) in led {
+            let Some((report, clock_began)) = self.report_of(&part, leader, world) else { continue };
+            self.advance_high_watermark(part.clone(), leader, report.high_watermark, recording);
+            for (follower, at) in report.caught_up {
+                let (broker, at_us) = (follower.get(), (clock_began + at.as_micros()).saturating_sub(began));
+                let known = recording.state().partition(&part).and_then(|it| it.replica(broker)?.caught_up_us);
+                if known != Some(at_us) {
+                    recording.record(Id::Broker(leader), Detail::CaughtUp { part: part.clone(), broker, at_us });
+                }
+            }
+        }
+    }
+
+    /// The records that a commit of this offset passes.
+    pub(crate) fn committed_by(&self, group: &str, part: &Part, offset: i64, state: &State) -> Vec<Rec> {
+        let from =
+            state.group(group).and_then(|it| it.offset(part.partition)).map(|at| at.committed.unwrap_or(at.began_at));
+        let leader = state.partition(part).and_then(|it| it.leader);
+        from.zip(leader).map(|(from, leader)| self.logs.recs(part, leader, from..offset)).unwrap_or_default()
+    }
+
+    /// Only the leader's counts.
+    fn advance_high_watermark(&self, part: Part, broker: i32, to: Offset, recording: &mut Recording) {
+        let Some(known) = recording.state().partition(&part) else { return };
+        let (from, to) = (known.hw, to.get().min(known.leo));
+        if known.leader == Some(broker) && to > from {
+            let recs = self.logs.recs(&part, broker, from..to);
+            recording.record_about(Id::Broker(broker), &recs, Detail::HighWatermarkAdvanced { part, from, to });
+        }
+    }
+
+    /// What a broker says of a partition if it knows that it leads it, and when its clock began.
+    fn report_of(&self, part: &Part, broker: i32, world: &HeldWorld) -> Option<(LeaderReport, u64)> {
+        let (node, began) = world.node(world.machine_of(NodeId::new(broker))?)?;
+        let log = LogId { topic_id: *self.topics.get(&part.topic)?, partition: PartitionId::new(part.partition) };
+        Some((node.leader_report(log)?, began))
+    }
+
+    /// `None` for internal topics.
+    fn shown(&self, part: &PartitionName) -> Option<Part> {
+        self.topics.contains_key(&part.topic).then(|| Part::of(&part.topic, part.partition.get()))
+    }
+}
+
+/// A node by its id.
+pub(crate) fn node_of(id: i32, state: &State) -> Id {
+    if state.has(&Id::Controller(id)) { Id::Controller(id) } else { Id::Broker(id) }
+}
+
+/// The records that were sent together with this one.
+fn batch_with(rec: Rec, recording: &Recording) -> Option<Box<[Rec]>> {
+    recording.of_record(rec).find(|it| matches!(it.detail, Detail::Request { .. })).map(|it| it.recs.clone())
+}

@@ -1,0 +1,119 @@
+//! Records that their producer takes for written, and whether the leader has them.
+
+use std::collections::BTreeMap;
+
+use ottla_sim::world::HeldWorld;
+
+use super::Witness;
+use super::logs::places_of;
+use crate::contract::{Detail, Fault, Id, Part, Rec};
+use crate::projection;
+use crate::recording::Recording;
+
+/// A new leader may still be writing what it fetched as a follower. That takes less than this.
+const SETTLED_AFTER_US: u64 = 10_000;
+/// A request that nothing holds back has arrived after this time, or never will.
+const ARRIVED_AFTER_US: u64 = 100_000;
+
+#[derive(Debug, Default)]
+pub(super) struct Promises {
+    /// The records that must be in each partition, and whether they were acknowledged.
+    records: BTreeMap<Part, BTreeMap<Rec, bool>>,
+    /// Partitions whose leader may lack some of them, and since when.
+    doubted: BTreeMap<Part, u64>,
+    /// Batches with acks=0 that no broker has stored yet.
+    under_way: Vec<Sent>,
+}
+
+/// A batch that its producer is done with.
+#[derive(Debug)]
+pub(crate) struct Sent {
+    pub(crate) producer: Id,
+    pub(crate) broker: i32,
+    pub(crate) part: Part,
+    pub(crate) recs: Vec<Rec>,
+    pub(crate) is_acked: bool,
+    pub(crate) t_us: u64,
+}
+
+impl Promises {
+    /// A partition has another leader.
+    pub(super) fn doubt(&mut self, part: &Part, now: u64) {
+        self.doubted.entry(part.clone()).or_insert(now);
+    }
+
+    /// A broker has stored a batch as its leader.
+    pub(super) fn stored(&mut self, part: &Part, broker: i32, recs: &[Rec], recording: &Recording) {
+        if let Some(at) = self.under_way.iter().position(|it| (&it.part, it.broker, &*it.recs) == (part, broker, recs))
+        {
+            let sent = self.under_way.remove(at);
+            self.add(&sent, recording);
+        }
+    }
+
+    /// Retention has removed these records: that is no loss.
+    pub(super) fn release(&mut self, part: &Part, recs: &[Rec]) {
+        let Some(records) = self.records.get_mut(part) else { return };
+        for rec in recs {
+            records.remove(rec);
+        }
+    }
+
+    fn add(&mut self, sent: &Sent, recording: &Recording) {
+        self.records.entry(sent.part.clone()).or_default().extend(sent.recs.iter().map(|rec| (*rec, sent.is_acked)));
+        if recording.state().partition(&sent.part).is_some_and(|it| it.leader != Some(sent.broker)) {
+            self.doubt(&sent.part, recording.now);
+        }
+    }
+}
+
+impl Witness {
+    /// A producer is done with a batch.
+    pub(crate) fn promised(&mut self, sent: Sent, recording: &Recording) {
+        if sent.is_acked {
+            self.promises.add(&sent, recording);
+        } else {
+            self.promises.under_way.push(sent);
+        }
+    }
+
+    /// Tells of records that are lost since the last call.
+    pub(crate) fn find_losses(&mut self, world: &HeldWorld, recording: &mut Recording) {
+        let now = recording.now;
+        for (part, since) in std::mem::take(&mut self.promises.doubted) {
+            let leader = recording.state().partition(&part).and_then(|it| it.leader);
+            match leader.filter(|it| now >= since + SETTLED_AFTER_US && self.report_of(&part, *it, world).is_some()) {
+                Some(leader) => self.compare_with_leader(&part, leader, recording),
+                None => self.promises.doubt(&part, since),
+            }
+        }
+        for mut sent in std::mem::take(&mut self.promises.under_way) {
+            let mut faults =
+                recording.state().faults().filter(|(of, _)| *of == sent.producer || *of == Id::Broker(sent.broker));
+            if faults.any(|(_, it)| matches!(it.fault, Fault::Freeze | Fault::Cut | Fault::Deaf)) {
+                sent.t_us = now;
+            }
+            drop(faults);
+            if now < sent.t_us + ARRIVED_AFTER_US {
+                self.promises.under_way.push(sent);
+            } else {
+                let detail = Detail::Lost { part: sent.part, acked: false, cells: Vec::new() };
+                recording.record_about(Id::Cluster, &sent.recs, detail);
+            }
+        }
+    }
+
+    fn compare_with_leader(&mut self, part: &Part, leader: i32, recording: &mut Recording) {
+        for acked in [true, false] {
+            let promised = self.promises.records.get(part).into_iter().flatten().filter(|(_, it)| **it == acked);
+            let lost: Vec<Rec> =
+                promised.map(|(rec, _)| *rec).filter(|rec| !self.logs.has(part, leader, *rec, recording)).collect();
+            if !lost.is_empty() {
+                self.promises.release(part, &lost);
+                let cells: Vec<_> = lost.iter().filter_map(|rec| places_of(*rec, recording).last()).collect();
+                let detail = Detail::Lost { part: part.clone(), acked, cells: projection::tail(&cells) };
+                recording.record_about(Id::Cluster, &lost, detail);
+            }
+        }
+    }
+}
