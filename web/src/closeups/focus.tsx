@@ -1,7 +1,8 @@
 // A close-up shows one partition or group of many: the picked one, else the one that the story is about, else the first.
 
 import { useContext } from "preact/hooks";
-import type { Group, Id, Partition, State, Topic } from "../contract";
+import { lookUp, partitionsOf, type TopicPartition } from "../cluster/things";
+import type { Group, Id, Partition, State } from "../contract";
 import { Pick, Picking } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
 import { nameOf, splitId } from "../words/names";
@@ -14,34 +15,22 @@ export interface CloseUpProps {
   ink?: string | null;
 }
 
-export interface Log {
-  topic: Topic;
-  partition: Partition;
-}
-
-export const partOf = ({ topic, partition }: Log) => `${topic.id}/${partition.id}`;
-
 /** The picked thing, then the one in ink. */
 export const useSubjects = (ink?: string | null): Id[] => [useContext(Picking)?.value, ink].flatMap((id) => id ?? []);
 
 /** The partitions that a group reads; without a group, all. */
-export const logsOf = (state: State, group?: Group): Log[] =>
-  state.topics
-    .filter(({ id }) => !group || id === group.topic)
-    .flatMap((topic) => topic.partitions.map((partition) => ({ topic, partition })));
+export const logsOf = (state: State, group?: Group) => partitionsOf(state).filter(({ topic }) => !group || topic.id === group.topic);
 
-export function focusGroup({ groups }: State, subjects: Id[]): Group | undefined {
-  const isAbout = (id: Id, group: Group) =>
-    [`group:${group.id}`, `coordinator:${group.id}`].includes(id) || id.startsWith(`cons:${group.id}/`);
-  return subjects.flatMap((id) => groups.filter((group) => isAbout(id, group)))[0] ?? groups[0];
+export function focusGroup(state: State, subjects: Id[]): Group | undefined {
+  return subjects.flatMap((id) => lookUp(state, id).group ?? [])[0] ?? state.groups[0];
 }
 
-export function focusLog(state: State, subjects: Id[], group?: Group): Log | undefined {
+export function focusLog(state: State, subjects: Id[], group?: Group): TopicPartition | undefined {
   const logs = logsOf(state, group);
   const about = (id: Id) => {
     const [kind, name] = splitId(id);
     if (kind === "rec") return logs.filter(({ partition }) => findCell(partition, id));
-    if (kind !== "cons") return logs.filter((log) => partOf(log) === name.split("@")[0]);
+    if (kind !== "cons") return logs.filter((log) => log.part === name.split("@")[0]);
     const held = group?.members.find((member) => `${group.id}/${member.id}` === name)?.assigned ?? [];
     const taken = held.filter((partition) => group?.rebalance?.moved.some((move) => move.partition === partition));
     return [...taken, ...held].flatMap((partition) => logs[partition] ?? []);

@@ -1,3 +1,4 @@
+import type { TopicPartition } from "../cluster/things";
 import type { Group, Member, Move } from "../contract";
 import { Drawing, Pick, Sized } from "../marks/drawing";
 import { clamp } from "../marks/geometry";
@@ -5,7 +6,7 @@ import { fit, textWidth } from "../marks/measure";
 import { Chip, Plate, Ring } from "../marks/shapes";
 import { count, number } from "../words/format";
 import { partitionNames } from "../words/names";
-import { focusGroup, focusLog, logsOf, partOf, useSubjects, type CloseUpProps, type Log } from "./focus";
+import { focusGroup, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
 import { Listener } from "./listener";
 import { coordinatorOf, freshMoves, MEMBER_WORDS, memberRing, memberTrouble } from "./member-facts";
 import { Progress, progressHeight, spokenProgress } from "./progress";
@@ -122,14 +123,14 @@ function GroupName(board: Board) {
   return <Heading {...board} id={`group:${group.id}`} font="name" names={[group.id]} words={words} x={0} room={left} />;
 }
 
-function ColumnName({ log, ...board }: Board & { log: Log }) {
+function ColumnName({ log, ...board }: Board & { log: TopicPartition }) {
   const { id, leo } = log.partition;
   const offsets = board.group.offsets[id];
   const words = offsets?.owner === null ? [`no reader, ${number(offsets.lag)} behind`, "no reader"] : [count(leo, "record"), number(leo)];
   return (
     <Heading
       {...board}
-      id={`part:${partOf(log)}`}
+      id={`part:${log.part}`}
       font="strong"
       names={[`P${id}`, `${id}`]}
       words={words}

@@ -1,3 +1,4 @@
+import type { TopicPartition } from "../cluster/things";
 import type { Event, Group, GroupOffset, Member } from "../contract";
 import { Drawing, Pick, Sized } from "../marks/drawing";
 import { Flights } from "../marks/flights";
@@ -6,7 +7,7 @@ import { fit, textWidth } from "../marks/measure";
 import { Plate, Ring } from "../marks/shapes";
 import { number } from "../words/format";
 import { ofKind, type View } from "../world/view";
-import { Choices, CHOICES_HEIGHT, focusGroup, focusLog, logsOf, partOf, useSubjects, type CloseUpProps, type Log } from "./focus";
+import { Choices, CHOICES_HEIGHT, focusGroup, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
 import { Listener } from "./listener";
 import { coordinatorOf, MEMBER_WORDS, memberRing, memberTrouble } from "./member-facts";
 import { Progress, progressHeight, spokenProgress } from "./progress";
@@ -20,7 +21,7 @@ interface ReadingProps extends CloseUpProps {
   isLogOnly?: boolean;
 }
 
-type Laid = ReadingProps & Log & { group: Group; offsets: GroupOffset; width: number };
+type Laid = ReadingProps & TopicPartition & { group: Group; offsets: GroupOffset; width: number };
 
 const RING_X = 26;
 const TEXT_X = RING_X + 16;
@@ -35,9 +36,9 @@ export function Reading(props: ReadingProps) {
   return <Sized>{(width) => <Picture {...props} {...log} group={group} width={width} />}</Sized>;
 }
 
-function Picture(props: ReadingProps & Log & { group: Group | undefined; width: number }) {
+function Picture(props: ReadingProps & TopicPartition & { group: Group | undefined; width: number }) {
   const { state, topic, partition, group, past = [], width, isLogOnly } = props;
-  const [part, { id, start, leo }] = [partOf(props), partition];
+  const [part, { id, start, leo }] = [props.part, partition];
   const unread = {
     id,
     owner: null,
@@ -49,7 +50,7 @@ function Picture(props: ReadingProps & Log & { group: Group | undefined; width: 
     lag: leo - start,
   };
   const offsets = group?.offsets[id] ?? unread;
-  const choices = [state.groups.map((one) => `group:${one.id}`), logsOf(state, group).map((log) => `part:${partOf(log)}`)]
+  const choices = [state.groups.map((one) => `group:${one.id}`), logsOf(state, group).map((log) => `part:${log.part}`)]
     .filter((ids) => ids.length > 1)
     .flat();
   const top = choices.length > 0 ? CHOICES_HEIGHT : 0;

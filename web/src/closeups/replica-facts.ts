@@ -1,11 +1,10 @@
 // What can be said of the copies of one partition.
 
+import { missingOn } from "../cluster/things";
 import type { Broker, Cell, Partition, Replica, State } from "../contract";
 import { number, SECOND } from "../words/format";
 
 export const brokerOf = ({ brokers }: State, id: number | null) => brokers.find((broker) => broker.id === id);
-
-export const missing = (partition: Partition, { leo }: Replica) => Math.max(0, partition.leo - (leo ?? partition.leo));
 
 /** The in-sync followers that hold the high watermark back. */
 export const awaited = ({ replicas, isr, leader, hw, leo }: Partition) =>
@@ -14,7 +13,7 @@ export const awaited = ({ replicas, isr, leader, hw, leo }: Partition) =>
 /** For how long an in-sync follower has been behind. `null` within the time that healthy followers leave between two fetches. */
 export function behindFor(partition: Partition, replica: Replica, t_us: number): number | null {
   const behind_us = t_us - (replica.caught_up_us ?? t_us);
-  return partition.isr.includes(replica.id) && missing(partition, replica) > 0 && behind_us > 1.5 * SECOND ? behind_us : null;
+  return partition.isr.includes(replica.id) && missingOn(partition, replica) > 0 && behind_us > 1.5 * SECOND ? behind_us : null;
 }
 
 export const isLost = ({ lost }: Partition, cell: Cell) => lost.some(({ rec }) => rec === cell.rec);
@@ -31,7 +30,7 @@ export function stranded(partition: Partition, replica: Replica, broker?: Broker
 
 /** A replica's role, in wordings from long to short. */
 export function roleWords(partition: Partition, replica: Replica): string[] {
-  const behind = number(missing(partition, replica));
+  const behind = number(missingOn(partition, replica));
   if (partition.leader === replica.id) return partition.epoch > 0 ? [`leader, epoch ${partition.epoch}`, "leader"] : ["leader"];
   if (!partition.isr.includes(replica.id)) return ["out of sync"];
   return behind === "0" ? ["follower"] : [`follower, ${behind} behind`, `${behind} behind`];

@@ -1,3 +1,4 @@
+import { missingOn, type TopicPartition } from "../cluster/things";
 import type { Broker, Cell, Replica } from "../contract";
 import { Pick } from "../marks/drawing";
 import type { Box } from "../marks/geometry";
@@ -8,11 +9,10 @@ import { count, duration, number } from "../words/format";
 import { faultCaption } from "../words/names";
 import type { Axis } from "./axis";
 import { Absent, cellBox, Cells } from "./cells";
-import { partOf, type Log } from "./focus";
-import { awaited, behindFor, isLost, missing, roleWords, stranded } from "./replica-facts";
+import { awaited, behindFor, isLost, roleWords, stranded } from "./replica-facts";
 
 /** One copy of a partition, and its place. */
-export interface Row extends Log {
+export interface Row extends TopicPartition {
   replica: Replica;
   broker: Broker | undefined;
   box: Box;
@@ -42,7 +42,7 @@ export function ReplicaRow(row: RowProps) {
   const spoken = [`P${partition.id} on Broker ${replica.id}`, fault, role[0], `log end ${number(replica.leo)}`, remark?.words[0]];
   const leo = <tspan data-testid={`leo-${replica.id}`}>{number(replica.leo)}</tspan>;
   return (
-    <Pick id={`rep:${partOf(row)}@${replica.id}`} label={spoken.filter(Boolean).join(", ")} box={box}>
+    <Pick id={`rep:${row.part}@${replica.id}`} label={spoken.filter(Boolean).join(", ")} box={box}>
       <Ring x={ringX} y={y} left={!broker || broker.is_fenced ? 0 : sessionLeft(t_us, broker.heard_us, broker.session_us)} />
       <text class="name" x={x} y={top}>
         Broker {replica.id}
@@ -133,7 +133,7 @@ function remarkOn({ topic, partition, replica, broker, t_us }: RowProps): Remark
     return { words: first ? [`${wait} for ${second ? "copies" : `Broker ${first.id}`}`, wait] : [wait] };
   }
   if (!partition.isr.includes(replica.id)) {
-    const lacks = missing(partition, replica);
+    const lacks = missingOn(partition, replica);
     return { words: lacks > 0 ? [`left ISR, ${number(lacks)} missing`, "left ISR"] : ["left ISR"] };
   }
   const behind_us = behindFor(partition, replica, t_us);

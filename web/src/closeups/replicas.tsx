@@ -1,3 +1,4 @@
+import type { TopicPartition } from "../cluster/things";
 import type { Cell, Event, Producer, State } from "../contract";
 import { Drawing, Pick, Sized } from "../marks/drawing";
 import { Flights, type Flight } from "../marks/flights";
@@ -11,7 +12,7 @@ import { faultCaption } from "../words/names";
 import type { View } from "../world/view";
 import { layAxis } from "./axis";
 import { cellBox, cellMiddle, OffsetNumbers } from "./cells";
-import { Choices, CHOICES_HEIGHT, findCell, focusLog, logsOf, partOf, useSubjects, type CloseUpProps, type Log } from "./focus";
+import { Choices, CHOICES_HEIGHT, findCell, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
 import { Listener } from "./listener";
 import { Pointer } from "./progress";
 import { brokerOf, isLost } from "./replica-facts";
@@ -32,10 +33,10 @@ export function Replicas(props: ReplicasProps) {
 
 type Laid = ReturnType<typeof lay>;
 
-function lay(props: ReplicasProps, log: Log, width: number) {
+function lay(props: ReplicasProps, log: TopicPartition, width: number) {
   const [{ state, ink, hide = [] }, { topic, partition }] = [props, log];
   const [isSmall, isLarge] = [width < 760, width >= 900];
-  const choices = logsOf(state).map((other) => `part:${partOf(other)}`);
+  const choices = logsOf(state).map((other) => `part:${other.part}`);
   const producer = hide.includes("producers") ? undefined : state.producers.find((one) => one.topic === topic.id);
   const group = hide.includes("groups") ? undefined : state.groups.find((one) => one.topic === topic.id);
   const head = choices.length > 1 ? CHOICES_HEIGHT : 0;
@@ -63,7 +64,7 @@ function lay(props: ReplicasProps, log: Log, width: number) {
 
 function Picture(laid: Laid) {
   const { state, t_us, ink, passed, hide, partition, columns, axis, ringX, width, choices, producer, told, rows, top, foot } = laid;
-  const part = partOf(laid);
+  const part = laid.part;
   const isInk = ({ replica: { id } }: Row) => ink === `broker:${id}` || ink === `rep:${part}@${id}`;
   const leader = rows.find(({ replica }) => replica.id === partition.leader);
   const isElected = leader && isInk(leader) && partition.epoch > 0 && leader.broker?.faults.length === 0;
@@ -150,7 +151,7 @@ function Reader({ group, partition, axis, bottom, right, ink, width }: Laid) {
 
 function HighWatermark(laid: Laid) {
   const { partition, axis, top, bottom, width, passed, ink } = laid;
-  const [x, isInk] = [axis.x(partition.hw) - 1, ink === `part:${partOf(laid)}`];
+  const [x, isInk] = [axis.x(partition.hw) - 1, ink === `part:${laid.part}`];
   const half = textWidth(`high watermark ${number(partition.hw)}`, "strong") / 2;
   return (
     <g class={passed && !passed.isJump && !isMotionReduced.value ? "glides" : undefined} style={{ transform: `translateX(${x}px)` }}>
@@ -242,7 +243,7 @@ function controllerWords({ controller, brokers }: State, t_us: number): string[]
 }
 
 function route(laid: Laid, event: Event): Flight | null {
-  if (event.kind !== "log.copied" || event.d.part !== partOf(laid)) return null;
+  if (event.kind !== "log.copied" || event.d.part !== laid.part) return null;
   const [from, to] = [event.d.from, event.d.broker].map((id) => laid.rows.find(({ replica }) => replica.id === id));
   if (!from || !to) return null;
   const told = laid.told && event.recs.includes(laid.told.rec) ? laid.told : null;

@@ -78,14 +78,12 @@ function coordinator({ groups }: Plan): Decider[] {
       group.members.filter(({ state }) => state !== "dead" && state !== "out").map((member) => memberId(group, member)),
     ),
   );
-  return groups
-    .slice(0, 1)
-    .map(({ group }) => ({
-      id: `coordinator:${group.id}`,
-      name: "Coordinator",
-      caption: `hears ${count(heard.size, "consumer")}`,
-      isBroken: false,
-    }));
+  return groups.slice(0, 1).map(({ group }) => ({
+    id: `coordinator:${group.id}`,
+    name: "Coordinator",
+    caption: `hears ${count(heard.size, "consumer")}`,
+    isBroken: false,
+  }));
 }
 
 export function Foot({ plan, state, ink, foot: { deciders, unbuilt } }: Layer & { foot: FootPlan }) {

@@ -8,8 +8,6 @@ import { count } from "../words/format";
 import { endsProcess, nameOf, partName } from "../words/names";
 import type { Player } from "../world/player";
 
-export const PARTITIONS_STAY = "Partitions can be added, never removed: their records would have no place.";
-
 interface Offer {
   label: string;
   note?: string;
@@ -21,7 +19,7 @@ const fault = (fault: Fault, target: Id, label: string, note: string, from?: str
   note,
   cmd: { type: "fault", fault, target, from },
 });
-const bind = (player: Player, offers: Offer[]): Action[] =>
+export const bind = (player: Player, offers: Offer[]): Action[] =>
   offers.map(({ cmd, ...words }) => ({ ...words, run: () => player.command(cmd) }));
 
 /** The buttons of the panel: the two plainest faults of the thing, and what else can be done to it. */
@@ -45,7 +43,7 @@ export function faultMenu(state: State, player: Player): Action[] {
   return bind(player, offers);
 }
 
-function faultsOf(id: Id, state: State): Offer[] {
+export function faultsOf(id: Id, state: State): Offer[] {
   const { broker, log, member, producer, voter } = lookUp(state, id);
   const host = broker ?? state.brokers.find((each) => each.id === log?.partition.leader);
   if (host) return withMending(`broker:${host.id}`, host.faults, brokerFaults(host, state));

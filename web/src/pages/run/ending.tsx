@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { Ending, Scenario } from "../../contract";
 import { Facts, Section } from "../../panel/facts";
 import { scenarios } from "../../shell/scenarios";
-import { LagCharts } from "./lag";
+import { LagCharts } from "../../panel/lag";
 import type { VariantOutcome } from "./outcomes";
 
 export function Expectations({ ending, wasChanged, children }: { ending: Ending; wasChanged: boolean; children: ComponentChildren }) {

@@ -12,7 +12,7 @@ import { useScenePlayer } from "../../world/use-player";
 import type { View } from "../../world/view";
 import { DIRECTOR, readingTime } from "./director";
 import { Expectations, Next, Results } from "./ending";
-import { LagOfGroups } from "./lag";
+import { LagOfGroups } from "../../panel/lag";
 import { useOutcomes, variantOf } from "./outcomes";
 import "./run.css";
 

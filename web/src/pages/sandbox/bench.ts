@@ -4,8 +4,9 @@ import { lookUp } from "../../cluster/things";
 import type { Command, Config, Group, Id, Keys, Limits, Producer, Spec, State, Topic } from "../../contract";
 import type { Action } from "../../controls/action";
 import { range } from "../../marks/geometry";
-import { PARTITIONS_STAY } from "../../panel/actions";
+import { PARTITIONS_STAY } from "../../controls/choices";
 import { nameOf } from "../../words/names";
+import { change, setter } from "../../world/change";
 import type { Outcome, Player } from "../../world/player";
 
 export const MANY_KEYS: Keys = { dist: "uniform", prefix: "user-", n: 50 };
@@ -45,7 +46,7 @@ export function benchOf(player: Player): Bench | null {
     topic,
     producer: picked.producer ?? state.producers.find((producer) => producer.topic === topic?.id),
     group: picked.group ?? state.groups.find((group) => group.topic === topic?.id),
-    set: (target, key) => (value) => change(player, { type: "set", target, key, value }),
+    set: (target, key) => setter(player, target, key),
     rebuild({ rf, ...wanted }) {
       const cluster = { ...setup.spec.cluster, brokers: state.brokers.length, ...wanted.cluster };
       const racks = cluster.racks ?? [];
@@ -81,13 +82,6 @@ export function benchOf(player: Player): Bench | null {
 export function chosenOf(config: Config): Config {
   const { "enable.idempotence": idempotence, ...others } = config;
   return idempotence === String(config.acks === "all") ? others : config;
-}
-
-const SETTLE_US = 300_000;
-
-/** A change is a request to the cluster, and takes a moment. A paused clock moves on by that moment, so that one sees the result. */
-export async function change(player: Player, ...commands: Command[]): Outcome {
-  return (await player.command(...commands)) ?? (player.isPlaying.value ? null : player.advance(SETTLE_US));
 }
 
 /** The first of the names that is free; then the same with numbers. */

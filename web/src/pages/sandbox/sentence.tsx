@@ -1,12 +1,12 @@
 import type { Command, Group, Keys, Producer, Topic } from "../../contract";
+import { ACKS, amounts, COMMITS, partitionCounts, PROCESSING_TIMES } from "../../controls/choices";
 import { Setting } from "../../controls/setting";
 import { range } from "../../marks/geometry";
-import { PARTITIONS_STAY } from "../../panel/actions";
-import { count, duration } from "../../words/format";
-import { change, chosenOf, MANY_KEYS, type Bench } from "./bench";
+import { count } from "../../words/format";
+import { change } from "../../world/change";
+import { chosenOf, MANY_KEYS, type Bench } from "./bench";
 
 const ANEW = "the run starts anew";
-const MAX_LISTED = 12;
 
 const KEYS: Record<Keys["dist"], { label: string; keys: Keys }> = {
   uniform: { label: "many keys", keys: MANY_KEYS },
@@ -14,20 +14,6 @@ const KEYS: Record<Keys["dist"], { label: string; keys: Keys }> = {
   hot: { label: "one hot key", keys: { dist: "hot", key: "acme-corp", percent: 80, prefix: "user-", n: 50 } },
   none: { label: "no keys", keys: { dist: "none" } },
 };
-const ACKS = [
-  { value: "all", label: "every in-sync copy", note: "acks=all" },
-  { value: "1", label: "the leader alone", note: "acks=1" },
-  { value: "0", label: "nobody", note: "acks=0" },
-];
-const COMMITS = [
-  { value: "sync", label: "after processing", note: "a crash repeats records" },
-  { value: "before", label: "before processing", note: "a crash skips records" },
-  { value: "auto", label: "on a timer", note: "enable.auto.commit" },
-];
-
-const amounts = (from: number, to: number, one: string, many?: string) =>
-  range(from, Math.min(to, MAX_LISTED) + 1).map((value) => ({ value, label: count(value, one, many) }));
-
 export function Sentence(bench: Bench) {
   const { topic, producer, group } = bench;
   return (
@@ -66,10 +52,6 @@ function Subject({ bench, kind, name, id, all }: { bench: Bench; kind: string; n
 function OfTopic(bench: Bench & { topic: Topic }) {
   const { state, limits, topic, set, rebuild } = bench;
   const [target, now] = [`topic:${topic.id}`, topic.partitions.length];
-  const partitions = amounts(Math.max(1, now - 1), limits.partitions, "partition").map((choice) => ({
-    ...choice,
-    disabled: choice.value < now ? PARTITIONS_STAY : undefined,
-  }));
   const copies = amounts(1, limits.rf, "copy", "copies").map((choice) => ({
     ...choice,
     note: choice.value === topic.rf ? "the replication factor" : ANEW,
@@ -78,7 +60,7 @@ function OfTopic(bench: Bench & { topic: Topic }) {
   return (
     <>
       Topic <Subject bench={bench} kind="topic" name="Topic" id={topic.id} all={state.topics} /> has{" "}
-      <Setting name="Partitions" value={now} choices={partitions} onChange={set(target, "partitions")} /> in{" "}
+      <Setting name="Partitions" value={now} choices={partitionCounts(now, limits.partitions)} onChange={set(target, "partitions")} /> in{" "}
       <Setting name="Replication factor" value={topic.rf} choices={copies} onChange={(rf) => rebuild({ rf })} />, of which{" "}
       <Setting
         name="min.insync.replicas"
@@ -133,7 +115,6 @@ function OfProducer(bench: Bench & { producer: Producer }) {
 function OfGroup(bench: Bench & { group: Group }) {
   const { state, limits, group, set } = bench;
   const target = `group:${group.id}`;
-  const times = [2_000, 50_000, 200_000, 500_000, 1_000_000].map((value) => ({ value, label: duration(value) }));
   return (
     <p>
       Group <Subject bench={bench} kind="group" name="Group" id={group.id} all={state.groups} /> has{" "}
@@ -143,8 +124,9 @@ function OfGroup(bench: Bench & { group: Group }) {
         choices={amounts(0, limits.members, "consumer")}
         onChange={set(target, "members")}
       />
-      . Each needs <Setting name="Processing time" value={group.process_us ?? 0} choices={times} onChange={set(target, "process_us")} /> for
-      a record, and commits <Setting<string> name="Commit" value={group.commit ?? ""} choices={COMMITS} onChange={set(target, "commit")} />.
+      . Each needs{" "}
+      <Setting name="Processing time" value={group.process_us ?? 0} choices={PROCESSING_TIMES} onChange={set(target, "process_us")} /> for a
+      record, and commits <Setting<string> name="Commit" value={group.commit ?? ""} choices={COMMITS} onChange={set(target, "commit")} />.
     </p>
   );
 }

@@ -1,9 +1,9 @@
-import type { Event } from "../../contract";
-import { Sized } from "../../marks/drawing";
-import { fit, textWidth } from "../../marks/measure";
-import { Section } from "../../panel/facts";
-import { number } from "../../words/format";
-import { ofKind, type View } from "../../world/view";
+import type { Event } from "../contract";
+import { Sized } from "../marks/drawing";
+import { fit, textWidth } from "../marks/measure";
+import { Section } from "./facts";
+import { number } from "../words/format";
+import { ofKind, type View } from "../world/view";
 
 interface Series {
   name: string;

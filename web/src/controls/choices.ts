@@ -1,0 +1,33 @@
+// The values that several settings sentences offer.
+
+import { range } from "../marks/geometry";
+import { count, duration } from "../words/format";
+
+const MAX_LISTED = 12;
+
+export const PARTITIONS_STAY = "Partitions can be added, never removed: their records would have no place.";
+
+export const ACKS = [
+  { value: "all", label: "every in-sync copy", note: "acks=all" },
+  { value: "1", label: "the leader alone", note: "acks=1" },
+  { value: "0", label: "nobody", note: "acks=0" },
+];
+export const COMMITS = [
+  { value: "sync", label: "after processing", note: "a crash repeats records" },
+  { value: "before", label: "before processing", note: "a crash skips records" },
+  { value: "auto", label: "on a timer", note: "enable.auto.commit" },
+];
+
+export const amounts = (from: number, to: number, one: string, many?: string) =>
+  range(from, Math.min(to, MAX_LISTED) + 1).map((value) => ({ value, label: count(value, one, many) }));
+
+export const partitionCounts = (now: number, most = MAX_LISTED) =>
+  amounts(Math.max(1, now - 1), most, "partition").map((choice) => ({
+    ...choice,
+    disabled: choice.value < now ? PARTITIONS_STAY : undefined,
+  }));
+
+export const PROCESSING_TIMES = [2_000, 50_000, 200_000, 500_000, 1_000_000, 2_000_000].map((value) => ({ value, label: duration(value) }));
+
+/** Values of a config that ends in `.ms`. */
+export const milliseconds = (...values: number[]) => values.map((ms) => ({ value: String(ms), label: duration(ms * 1000) }));
