@@ -11,6 +11,8 @@ export interface Telling {
   ink: Id | null;
 }
 
+export const telling = (ink: Id | null, ...say: Say): Telling => ({ say, ink });
+
 /** From the least to the most important. Of incidents that come together, the most important is told. */
 const KINDS: (keyof Details)[] = [
   "isr.shrunk",
@@ -43,15 +45,14 @@ export function leadingIncident(events: Event[]): Event | undefined {
 }
 
 export function tellIncident(event: Event, state: State): Telling | null {
-  const tell = (ink: Id | null, ...say: Say) => ({ say, ink });
   switch (event.kind) {
     case "fault.injected":
-      return tell(event.d.target, `${fullName(event.d.target, state)} ${FAULT_VERBS[event.d.fault]}.`, consequence(event.d, state));
+      return telling(event.d.target, `${fullName(event.d.target, state)} ${FAULT_VERBS[event.d.fault]}.`, consequence(event.d, state));
     case "fault.cleared": {
       const { target } = event.d;
       if (target === "cluster")
-        return tell(null, "Everything is mended.", "Followers copy what they missed, and consumers join their groups again.");
-      return tell(
+        return telling(null, "Everything is mended.", "Followers copy what they missed, and consumers join their groups again.");
+      return telling(
         target,
         `${fullName(target, state)} is back.`,
         target.startsWith("broker:")
@@ -60,9 +61,9 @@ export function tellIncident(event: Event, state: State): Telling | null {
       );
     }
     case "command.refused":
-      return tell(null, "The cluster said no.", event.d.reason);
+      return telling(null, "The cluster said no.", event.d.reason);
     case "heartbeat.missed":
-      return tell(
+      return telling(
         event.d.from,
         `${fullName(event.d.from, state)} has been silent for ${duration(event.d.session_us)}.`,
         event.d.from.startsWith("broker:")
@@ -70,13 +71,13 @@ export function tellIncident(event: Event, state: State): Telling | null {
           : "Its session is over, so the coordinator takes it out of the group.",
       );
     case "ctrl.elected":
-      return tell(
+      return telling(
         `ctrl:${event.d.ctrl}`,
         `Controller ${event.d.ctrl} is the active one now.`,
         "It has the whole metadata log, and goes on from there.",
       );
     case "leader.elected":
-      return tell(
+      return telling(
         `rep:${event.d.part}@${event.d.to}`,
         `Broker ${event.d.to} leads ${partName(event.d.part)} now.`,
         event.d.clean
@@ -84,14 +85,14 @@ export function tellIncident(event: Event, state: State): Telling | null {
           : "It was out of sync. What it never copied is gone.",
       );
     case "part.offline":
-      return tell(
+      return telling(
         `part:${event.d.part}`,
         `${partName(event.d.part)} is offline.`,
         "No replica that is sure to have every record is left to lead it.",
       );
     case "isr.shrunk": {
       const needed = findPartition(state, event.d.part)?.topic.min_isr ?? 0;
-      return tell(
+      return telling(
         `rep:${event.d.part}@${event.d.broker}`,
         `Broker ${event.d.broker} is out of sync on ${partName(event.d.part)}.`,
         event.d.isr.length < needed
@@ -100,19 +101,19 @@ export function tellIncident(event: Event, state: State): Telling | null {
       );
     }
     case "isr.expanded":
-      return tell(
+      return telling(
         `rep:${event.d.part}@${event.d.broker}`,
         `Broker ${event.d.broker} is in sync again on ${partName(event.d.part)}.`,
         "It has caught up with the leader, and may be elected from now on.",
       );
     case "log.truncated":
-      return tell(
+      return telling(
         `rep:${event.d.part}@${event.d.broker}`,
         `Broker ${event.d.broker} drops ${count(event.d.from - event.d.to, "record")} of ${partName(event.d.part)}.`,
         "Only the leader’s log counts, and every follower must match it.",
       );
     case "loss.detected":
-      return tell(
+      return telling(
         null,
         `${partName(event.d.part)} has lost ${count(event.recs.length, "record")}.`,
         event.d.acked
@@ -120,13 +121,13 @@ export function tellIncident(event: Event, state: State): Telling | null {
           : "The producer asked for no answer, so it will never know.",
       );
     case "consumer.stalled":
-      return tell(
+      return telling(
         `cons:${event.d.group}/${event.d.member}`,
         `${event.d.member} has not polled for too long.`,
         `It leaves ${event.d.group}, although its heartbeats never stopped.`,
       );
     case "rebalance.started":
-      return tell(
+      return telling(
         `group:${event.d.group}`,
         `${capital(event.d.group)} is rebalancing.`,
         "Its partitions are shared out anew among the members.",
@@ -135,7 +136,7 @@ export function tellIncident(event: Event, state: State): Telling | null {
       const { group, moved } = event.d;
       const moves =
         moved.length > 3 ? `${moved.length} partitions changed hands` : list(moved.map(({ partition, to }) => `${to} took P${partition}`));
-      return tell(
+      return telling(
         `group:${group}`,
         `${capital(group)} has rebalanced.`,
         moves ? `${moves}. Reading resumes at the last commit.` : "No partition changed hands.",

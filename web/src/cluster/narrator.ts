@@ -1,7 +1,7 @@
 // The story of a cluster without a script. An incident comes first; else the record that is followed; else how things stand.
 
 import type { Event, Filter, State } from "../contract";
-import { capital, count, list, SECOND, spelled, type Say } from "../words/format";
+import { capital, count, list, SECOND, some, type Say } from "../words/format";
 import { partName } from "../words/names";
 import { lastOf, ofKind, type Director, type View } from "../world/view";
 import { INCIDENTS, leadingIncident, tellIncident, type Telling } from "./incidents";
@@ -73,7 +73,6 @@ function trouble(state: State): Say | null {
 }
 
 function overview(state: State, invitation: string): Say {
-  const some = (amount: number, noun: string) => `${spelled(amount)} ${noun}${amount === 1 ? "" : "s"}`;
   const [empty, crowded] = [state.groups.find(({ members }) => members.length === 0), state.groups.find(({ idle }) => idle > 0)];
   if (state.topics.length === 0) return ["No topics yet.", "Add one, and the brokers have something to keep."];
   if (state.producers.length === 0) return ["No producers yet.", "Add one, and records begin to flow."];

@@ -14,6 +14,8 @@ export const number = (value: number | null | undefined) => (value == null ? "â€
 export const count = (value: number, one: string, many = `${one}s`) => `${number(value)} ${value === 1 ? one : many}`;
 /** `three`: the narrator spells small numbers. */
 export const spelled = (value: number) => SMALL[value] ?? number(value);
+/** `one record`, `three records`. */
+export const some = (value: number, one: string, many = `${one}s`) => `${spelled(value)} ${value === 1 ? one : many}`;
 /** `48.214`. */
 export const seconds = (t_us: number) => (Math.floor(t_us / 1000) / 1000).toFixed(3);
 /** `48.214 s`. */

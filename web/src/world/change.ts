@@ -11,3 +11,6 @@ export async function change(player: Player, ...commands: Command[]): Outcome {
 /** What a word of a settings sentence does with its new value. */
 export const setter = (player: Player, target: Id, key: string) => (value: string | number | boolean | Keys) =>
   change(player, { type: "set", target, key, value });
+
+/** The first refusal of some moves. Moves that are asked for together are made in order, and playing does not come between them. */
+export const inTurn = async (...moves: Outcome[]): Outcome => (await Promise.all(moves)).find(Boolean) ?? null;

@@ -1,0 +1,70 @@
+import { freshMoves } from "../../closeups/member-facts";
+import { memberId } from "../../cluster/things";
+import type { Event, Group } from "../../contract";
+import { Buttons } from "../../controls/action";
+import { Facts, Section, type Fact } from "../../panel/facts";
+import { capital, count, duration } from "../../words/format";
+import { change } from "../../world/change";
+import type { Player } from "../../world/player";
+import { ofKind } from "../../world/view";
+import { protocolOf, PROTOCOLS } from "./protocols";
+
+/** Who reads each partition, and who did before the last rebalance. */
+export function Owners({ group, t_us, player }: { group: Group; t_us: number; player: Player }) {
+  const unowned = group.offsets.filter(({ owner }) => owner === null).length;
+  const rows = group.offsets.map(({ id, owner, lag }): Fact => {
+    const move = group.rebalance?.moved.find(({ partition }) => partition === id);
+    return {
+      name: `P${id}`,
+      note: owner === null ? "nobody" : move?.from ? `${owner}, was ${move.from}` : owner,
+      value: lag,
+      look: move && freshMoves(group, t_us).includes(move) ? "now" : undefined,
+    };
+  });
+  const leavers = group.members
+    .slice(-1)
+    .map((member) => ({ label: "Remove a consumer", run: () => change(player, { type: "remove", target: memberId(group, member) }) }));
+  return (
+    <Section title={`Who reads for ${group.id}?`}>
+      <p>
+        Generation <span data-testid="generation">{group.gen}</span>.{" "}
+        {unowned > 0 ? `${count(unowned, "partition has", "partitions have")} no owner.` : "Every partition has one owner."}
+      </p>
+      <Facts
+        rows={[
+          ...rows,
+          { name: "Records behind", value: group.lag, look: "sum", testId: "group-lag" },
+          { name: "Idle consumers", value: group.idle, testId: "idle" },
+          { name: "Records read again", value: group.duplicates, testId: "duplicates" },
+        ]}
+      />
+      <div class="row">
+        <Buttons actions={leavers} />
+      </div>
+    </Section>
+  );
+}
+
+/** The last rebalances side by side, so that protocols can be compared. */
+export function Costs({ group, past }: { group: Group; past: Event[] }) {
+  const finished = ofKind(past, "rebalance.finished").filter(({ d, t_us }) => d.group === group.id && t_us > 0);
+  const rows = finished
+    .slice(-4)
+    .reverse()
+    .map(({ seq, d }, index): Fact => {
+      const configured = ofKind(past, "group.configured").findLast((event) => event.d.spec.id === group.id && event.seq < seq);
+      const name = configured ? capital(PROTOCOLS[protocolOf(configured.d.spec.config)].label) : `Generation ${d.gen}`;
+      return {
+        name,
+        note: `${d.moved.length} moved`,
+        value: `${duration(d.paused_us)} paused`,
+        testId: index === 0 ? "paused" : undefined,
+      };
+    });
+  return (
+    <Section title="What rebalances cost">
+      <p>{rows.length > 0 ? "Newest first. The pauses of all partitions are added up." : "None so far. Add or remove a consumer."}</p>
+      {rows.length > 0 && <Facts rows={rows} />}
+    </Section>
+  );
+}

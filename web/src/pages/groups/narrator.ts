@@ -1,0 +1,172 @@
+// The story of groups. A rebalance comes first; else why lag grows; else the rule that the picture shows.
+
+import { isRebalancing, MOVES_SHOWN_US } from "../../closeups/member-facts";
+import { tellIncident, telling, type Telling } from "../../cluster/incidents";
+import { memberId } from "../../cluster/things";
+import type { EventOf, Group, State } from "../../contract";
+import { capital, duration, list, number, SECOND, some } from "../../words/format";
+import { lastOf, ofKind, type Director, type View } from "../../world/view";
+import { protocolOf, PROTOCOLS } from "./protocols";
+
+const NEWS = ["fault.injected", "command.refused", "consumer.stalled", "rebalance.finished"] as const;
+const MEMBERSHIP = ["member.joined", "member.left", "member.expired"] as const;
+
+export const DIRECTOR: Director = {
+  recall: [
+    { list: [{ kinds: [...NEWS, "command.given", "group.configured"] }], limit: 40 },
+    { list: [{ kinds: [...MEMBERSHIP, "part.created"] }], limit: 24 },
+    { list: [{ kinds: ["consumer.polled"] }], limit: 64 },
+    { list: [{ kinds: ["lag.sampled"] }], limit: 600 },
+  ],
+  list: [{ level: "notice" }, { kinds: ["consumer.positioned", "commit.stored"] }],
+  beats: () => [{ kinds: [...NEWS, "rebalance.started"] }, { kinds: ["group.state"], d: { state: "CompletingRebalance" } }],
+  hold: ({ event, state }) => (event.kind === "group.state" && !state.groups.some(isStandingStill) ? 0 : 2400),
+  speed: ({ state }) =>
+    state.groups.some((group) => isRebalancing(group) || group.offsets.some(({ position }) => position === null)) ? 2 : 1,
+};
+
+export function tell(view: View): Telling {
+  const { state } = view;
+  const first = (teller: (group: Group) => Telling | null) => state.groups.flatMap((group) => teller(group) ?? [])[0];
+  return (
+    first((group) => ofRebalancing(group, view)) ?? ofNews(view) ?? first((group) => ofLag(group, state)) ?? first(ofIdle) ?? ofRule(state)
+  );
+}
+
+const isStandingStill = ({ members, offsets }: Group) =>
+  members.some(({ state }) => state === "paused") && offsets.every(({ owner }) => owner === null);
+const partitions = (ids: number[]) => (ids.length > 3 ? some(ids.length, "partition") : list(ids.map((id) => `P${id}`)));
+
+function ofRebalancing(group: Group, { recalled }: View): Telling | null {
+  if (!isRebalancing(group)) return null;
+  const ink = `coordinator:${group.id}`;
+  if (isStandingStill(group))
+    return telling(
+      ink,
+      `Nobody in ${group.id} reads anything now.`,
+      "All have given up their partitions, and wait for the new assignment.",
+    );
+  if (group.delivered === 0)
+    return telling(ink, `The group ${group.id} is forming.`, "Its coordinator gathers the consumers, and each gets its partitions.");
+  const cause = ofKind(recalled, ...MEMBERSHIP, "part.created").findLast(
+    ({ d, t_us }) => t_us <= (group.rebalance?.began_us ?? 0) && ("part" in d || d.group === group.id),
+  );
+  const verbs = { "member.joined": "joins", "member.left": "has left", "member.expired": "timed out" };
+  const why = !cause
+    ? "Something changed"
+    : cause.kind === "part.created"
+      ? "The topic has grown"
+      : `${cause.d.member} ${verbs[cause.kind]}`;
+  return telling(ink, `${why}, so ${group.id} rebalances.`, PROTOCOLS[protocolOf(group.config)].rule);
+}
+
+/** Any later command ends the news: the person has turned to something else. */
+function ofNews(view: View): Telling | null {
+  const news = lastOf(view.recalled, ...NEWS, "command.given");
+  if (!news) return null;
+  const age_us = view.t_us - news.t_us;
+  if (news.kind !== "rebalance.finished") return age_us < 2 * SECOND ? tellIncident(news, view.state) : null;
+  const group = view.state.groups.find(({ id }) => id === news.d.group);
+  if (!group?.rebalance || group.members.length === 0 || age_us >= MOVES_SHOWN_US) return null;
+  return ofNewGroup(group, news) ?? ofTakeover(group, news, view) ?? ofIdle(group) ?? ofCost(group, news);
+}
+
+type Finished = EventOf<"rebalance.finished">;
+
+function ofNewGroup({ id, config, offsets }: Group, { d }: Finished): Telling | null {
+  if (d.moved.filter(({ from }) => from === null).length < offsets.length) return null;
+  return config["auto.offset.reset"] === "latest"
+    ? telling(
+        `group:${id}`,
+        `The new group ${id} starts at the log end.`,
+        "Without a commit, “latest” passes over all that was written before.",
+      )
+    : telling(
+        `group:${id}`,
+        `The new group ${id} starts at the first record.`,
+        "Reading removes nothing, so “earliest” gets all that the log keeps.",
+      );
+}
+
+function ofTakeover(group: Group, { d }: Finished, { recalled }: View): Telling | null {
+  const move = d.moved.find(({ from }) => group.members.some(({ id, state }) => id === from && (state === "dead" || state === "out")));
+  const offsets = move && group.offsets[move.partition];
+  if (!offsets) return null;
+  const repeated = ofKind(recalled, "consumer.polled")
+    .filter(({ d, t_us }) => d.group === group.id && d.part === `${group.topic}/${offsets.id}` && t_us >= (group.rebalance?.began_us ?? 0))
+    .reduce((sum, { d }) => sum + d.again, 0);
+  const due = Math.max(0, offsets.delivered_to - (offsets.position ?? offsets.committed ?? 0));
+  return telling(
+    `part:${group.topic}/${offsets.id}`,
+    `${move.from} is gone, so ${move.to} takes over P${offsets.id}.`,
+    `It starts at the last commit and repeats ${some(repeated + due, "record")}.`,
+  );
+}
+
+function ofCost({ id }: Group, { d: { moved, paused_us } }: Finished): Telling {
+  const fact =
+    moved.length > 0
+      ? `${capital(partitions(moved.map(({ partition }) => partition).sort((a, b) => a - b)))} changed hands.`
+      : "No partition changed hands.";
+  return telling(
+    `group:${id}`,
+    fact,
+    paused_us > 0 ? `The price: partitions had no reader for ${duration(paused_us)} in all.` : "Nobody had to stop reading.",
+  );
+}
+
+function ofLag(group: Group, state: State): Telling | null {
+  if (group.members.length === 0)
+    return telling(null, `No consumers, so the lag of ${group.id} grows.`, "The records wait in the log. Add a consumer.");
+  const ratePerPartition = state.producers.reduce((sum, { rate }) => sum + rate, 0) / group.offsets.length;
+  for (const member of group.members.filter(({ assigned }) => assigned.length > 0)) {
+    const lagGrows = (why: string, next: string) =>
+      telling(memberId(group, member), `Lag grows on ${partitions(member.assigned)}: ${member.id} ${why}.`, next);
+    const fault = member.faults.at(-1)?.fault;
+    if (fault === "slow")
+      return telling(
+        memberId(group, member),
+        `${member.id} is slow, and nobody can help it.`,
+        "Lag grows whenever records arrive faster than their one reader works.",
+      );
+    if (fault === "freeze") return lagGrows("no longer polls", "Its heartbeats go on, so it stays until max.poll.interval.ms is over.");
+    if (fault) return lagGrows("is silent", `The coordinator gives it ${duration(group.session_us)} before another may take over.`);
+    const [arriving, handled] = [ratePerPartition * member.assigned.length, SECOND / (group.process_us || 1)];
+    if (arriving > handled)
+      return lagGrows(
+        "cannot keep up",
+        `Each second it gets ${number(arriving)} and finishes ${number(handled)}. Add ${member.assigned.length > 1 ? "" : "partitions and "}consumers.`,
+      );
+  }
+  return group.members.every(({ state }) => state === "dead")
+    ? telling(null, `Every consumer of ${group.id} has stopped.`, "The records wait in the log, and lag grows.")
+    : null;
+}
+
+function ofIdle(group: Group): Telling | null {
+  const [idle, ...more] = group.members.filter(({ state }) => state === "idle");
+  if (!idle) return null;
+  const who = more.length > 0 ? `${capital(some(more.length + 1, "consumer"))} are` : `${idle.id} is`;
+  return telling(
+    memberId(group, idle),
+    `${who} idle: no partition is left.`,
+    "A partition has one reader in a group, so its records stay in order.",
+  );
+}
+
+function ofRule({ groups }: State): Telling {
+  const [group] = groups;
+  if (!group) return telling(null, "This run has no group.", "Its records wait in the log.");
+  if (groups.length > 1)
+    return telling(
+      null,
+      `${capital(some(groups.length, "group"))} read the same records.`,
+      "Each keeps its own offsets, and none waits for another.",
+    );
+  const readers = group.members.filter(({ assigned }) => assigned.length > 0);
+  const fact = `${capital(some(readers.length, "consumer reads", "consumers share"))} ${some(group.offsets.length, "partition")}.`;
+  const busy = readers.find(({ assigned }) => assigned.length > 1);
+  if (busy)
+    return telling(memberId(group, busy), fact, `Every partition needs a reader, so ${busy.id} holds ${partitions(busy.assigned)}.`);
+  return telling(`part:${group.topic}/0`, fact, "Each partition has one reader. Add a consumer, or stop one.");
+}

@@ -1,0 +1,71 @@
+import { focusGroup } from "../../closeups/focus";
+import { memberId } from "../../cluster/things";
+import type { Spec, State } from "../../contract";
+import { Scene } from "../../frame/scene";
+import { bind, faultMenu, faultsOf } from "../../panel/actions";
+import { LagOfGroups } from "../../panel/lag";
+import { SECOND } from "../../words/format";
+import type { Player } from "../../world/player";
+import { useScenePlayer } from "../../world/use-player";
+import { Costs, Owners } from "./assignment";
+import { DIRECTOR, tell } from "./narrator";
+import { Additions, Sentence } from "./sentence";
+import Stage from "./stage";
+
+const SPEC: Spec = {
+  v: 1,
+  name: "Groups",
+  stage: "groups",
+  seed: 1,
+  duration_us: 90 * SECOND,
+  cluster: { brokers: 3 },
+  topics: [{ id: "orders", partitions: 3, rf: 3 }],
+  // Records go round, so that lag tells of the consumers and not of the keys.
+  producers: [{ id: "Orders", topic: "orders", rate: 3, keys: { dist: "none" }, config: { partitioner: "round_robin" } }],
+  groups: [
+    {
+      id: "billing",
+      topic: "orders",
+      members: 3,
+      commit: "auto",
+      process_us: 200_000,
+      config: { "max.poll.records": "5", "max.poll.interval.ms": "20000" },
+    },
+  ],
+};
+
+export default function Page() {
+  const player = useScenePlayer({ v: 1, spec: SPEC, t_us: 12 * SECOND }, DIRECTOR);
+  const group = player.view.value && focusGroup(player.view.value.state, [player.picked.value ?? ""]);
+  return (
+    <Scene
+      player={player}
+      title="Groups"
+      story={(view) => tell(view).say}
+      stage={(view) => <Stage view={view} ink={tell(view).ink} />}
+      settings={() => group && <Sentence group={group} player={player} />}
+      controls={({ state }) => group && <Additions state={state} group={group} player={player} />}
+      faults={({ state }) => faults(state, player)}
+      panel={(view) => (
+        <>
+          {group && <Owners group={group} t_us={view.t_us} player={player} />}
+          {group && <Costs group={group} past={view.recalled} />}
+          <LagOfGroups view={view} length_us={player.length_us.value} />
+        </>
+      )}
+      hasLedger={false}
+    />
+  );
+}
+
+/** The faults of the picked consumer. Else those of the last one at work, and the mending of each that is broken. */
+function faults(state: State, player: Player) {
+  if (player.picked.value?.startsWith("cons:")) return faultMenu(state, player);
+  const group = focusGroup(state, [player.picked.value ?? ""]);
+  if (!group) return [];
+  const well = group.members.findLast(({ faults, assigned }) => faults.length === 0 && assigned.length > 0);
+  const mendings = group.members
+    .filter(({ faults }) => faults.length > 0)
+    .flatMap((member) => faultsOf(memberId(group, member), state).slice(0, 1));
+  return bind(player, [...(well ? faultsOf(memberId(group, well), state) : []), ...mendings]);
+}

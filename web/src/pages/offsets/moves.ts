@@ -1,0 +1,74 @@
+// What a person does in the consumer's place. The clock moves on by itself, until each move has had its effect.
+
+import type { Command, CommitMode, Details, Group, Partition } from "../../contract";
+import type { Action } from "../../controls/action";
+import { SECOND } from "../../words/format";
+import type { Outcome, Player } from "../../world/player";
+import { CONSUMER, PRODUCER, specWith } from "./spec";
+
+/** Enough for the slowest effect, which is joining the group. */
+const PATIENCE_US = 15 * SECOND;
+/** Between two moves: the time line shows them apart, and answers that are under way arrive. */
+const REST_US = SECOND / 4;
+const CRASH: Command = { type: "fault", fault: "crash", target: CONSUMER };
+const RESTART: Command = { type: "heal", target: CONSUMER };
+
+export async function make(player: Player, cmd: Command, effect: keyof Details): Outcome {
+  player.pause();
+  void player.advance(REST_US);
+  const refusal = await player.command(cmd);
+  const view = player.view.value;
+  if (refusal || !view) return refusal;
+  if (view.state.groups[0]?.commit !== "manual") player.play();
+  else if (!view.events.some(({ kind }) => kind === effect))
+    return player.advance(PATIENCE_US, [{ kinds: [effect, "command.refused", "commit.failed"] }]);
+  return null;
+}
+
+export function keys(player: Player, { commit, members, offsets: [offsets] }: Group, { hw }: Partition): Action[] {
+  const key = (label: string, cmd: Command, effect: keyof Details, disabled?: string): Action => ({
+    label,
+    disabled,
+    run: () => make(player, cmd, effect),
+  });
+  const life = members[0]?.state === "dead" ? key("Restart", RESTART, "consumer.positioned") : key("Crash", CRASH, "consumer.stopped");
+  if (commit !== "manual") return [key("Send 5", { type: "send", prod: PRODUCER, count: 5 }, "hw.advanced"), life];
+  const unless = (isSo: boolean, why: string) =>
+    offsets?.position == null ? "C1 is not reading. Restart it first." : isSo ? why : undefined;
+  return [
+    key("Send", { type: "send", prod: PRODUCER }, "hw.advanced"),
+    key(
+      "Poll",
+      { type: "poll", target: CONSUMER, count: 1 },
+      "consumer.polled",
+      unless(offsets?.position === hw, "Nothing is left to read. Send a record."),
+    ),
+    key("Process", { type: "process", target: CONSUMER, count: 1 }, "consumer.processed", unless(false, "")),
+    key(
+      "Commit",
+      { type: "commit", target: CONSUMER },
+      "commit.stored",
+      unless(offsets?.position === (offsets?.committed ?? 0), "The position has not moved. Poll first."),
+    ),
+    life,
+  ];
+}
+
+/** The same crash under each way to commit. Each begins a new run, and plays it. */
+export function crashes(player: Player): Action[] {
+  const commands = [
+    { at_us: 0.2 * SECOND, cmd: { type: "send", prod: PRODUCER, count: 8 } satisfies Command },
+    { at_us: 4.5 * SECOND, cmd: CRASH },
+    { at_us: 5.5 * SECOND, cmd: RESTART },
+  ];
+  const crash = (commit: CommitMode, label: string, outcome: string): Action => ({
+    label,
+    note: `a new run: ${outcome}`,
+    run: async () => (await player.restart({ spec: specWith(commit), commands })) ?? player.play(),
+  });
+  return [
+    crash("sync", "Crash before the commit", "records are read twice"),
+    crash("before", "Crash after an early commit", "records are never processed"),
+    crash("auto", "Crash between two auto-commits", "up to 5 s of work is repeated"),
+  ];
+}

@@ -1,0 +1,111 @@
+// The story of one consumer: its last step, and what a crash would make of it.
+
+import type { EventOf, Group, GroupOffset } from "../../contract";
+import { capital, number, SECOND, some, type Say } from "../../words/format";
+import { lastOf, type Director, type View } from "../../world/view";
+import { recall } from "./stage";
+
+const STEPS = [
+  "hw.advanced",
+  "consumer.polled",
+  "consumer.processed",
+  "commit.stored",
+  "commit.failed",
+  "consumer.stopped",
+  "consumer.positioned",
+] as const;
+const BEATS = [{ kinds: [...STEPS] }];
+
+export const DIRECTOR: Director = {
+  recall: [...recall, { list: BEATS, limit: 1 }],
+  list: [{ level: "notice" }, { kinds: ["log.appended", "consumer.", "commit.stored"] }],
+  beats: () => BEATS,
+  hold: ({ event }) => (event.kind === "consumer.stopped" ? 4000 : event.kind === "consumer.processed" ? 400 : 2200),
+};
+
+export function tell({ state, recalled, t_us }: View): Say {
+  const [group, step] = [state.groups[0], lastOf(recalled, ...STEPS)];
+  const offsets = group?.offsets[0];
+  if (!group || !offsets) return ["This run has no group.", "So nobody keeps an offset."];
+  if (!step || (state.ledger.sent === 0 && step.kind === "consumer.positioned"))
+    return [
+      "The log is empty, and C1 waits at offset 0.",
+      group.commit === "manual"
+        ? "Send a few records. Then poll, process and commit in its place."
+        : "Send a few records, and crash it while it works.",
+    ];
+  switch (step.kind) {
+    case "hw.advanced":
+      return [
+        `The log grows by ${span(step.d.from, step.d.to)}.`,
+        `Lag is ${number(offsets.lag)}: it grows with each record, and only a commit lowers it.`,
+      ];
+    case "consumer.polled":
+      return step.d.again > 0
+        ? [
+            `C1 reads ${span(step.d.offset, step.d.offset + step.d.again)} again.`,
+            "The broker does not remember what it delivered. Only offsets count.",
+          ]
+        : [
+            `C1 polls ${span(step.d.offset, step.d.next)}, so its position is ${number(step.d.next)}.`,
+            "Only C1 knows that. The commit has not moved, and neither has lag.",
+          ];
+    case "consumer.processed":
+      return (
+        (t_us - step.t_us > 2 * SECOND && ofEnd(group)) || [
+          `C1 has processed offset ${number(step.d.offset)}.`,
+          step.d.offset < (offsets.committed ?? 0)
+            ? "It was committed before the work was done."
+            : "It is not committed yet, so a crash now would repeat it.",
+        ]
+      );
+    case "commit.stored":
+      return (t_us - step.t_us > 2 * SECOND && ofEnd(group)) || ofCommit(step, offsets);
+    case "commit.failed":
+      return ["The commit has failed.", `The coordinator answered ${step.d.code}.`];
+    case "consumer.stopped":
+      return ofCrash(step, offsets);
+    case "consumer.positioned":
+      return ofStart(step, offsets);
+  }
+}
+
+const span = (from: number, to: number) => (to - from > 1 ? `offsets ${number(from)} to ${number(to - 1)}` : `offset ${number(from)}`);
+
+function ofCommit({ d }: EventOf<"commit.stored">, { last_processed }: GroupOffset): Say {
+  const isEarly = d.offset > (last_processed ?? -1) + 1;
+  return [
+    `C1 commits ${number(d.offset)}, the next offset to read.`,
+    isEarly
+      ? "It has not processed all before that. A crash now would skip records."
+      : "Whoever reads P0 after a crash will start exactly there.",
+  ];
+}
+
+function ofCrash({ d }: EventOf<"consumer.stopped">, { committed, delivered_to }: GroupOffset): Say {
+  const [fact, due] = ["C1 has stopped, and its position is gone.", delivered_to - (committed ?? 0)];
+  if (d.skipped > 0)
+    return [fact, `${capital(some(d.skipped, "record was", "records were"))} committed too early, and will never be processed.`];
+  return [
+    fact,
+    due > 0
+      ? `${capital(some(due, "record was", "records were"))} read but not committed, and will come again.`
+      : "All that it read is committed, so nothing will be repeated.",
+  ];
+}
+
+function ofStart({ d }: EventOf<"consumer.positioned">, { delivered_to }: GroupOffset): Say {
+  const offset = number(d.offset);
+  if (d.why === "seek") return [`C1 seeks to offset ${offset}.`, "Reading removes nothing, so a consumer may go anywhere in the log."];
+  if (d.why !== "committed")
+    return [`C1 starts over at offset ${offset}.`, "It finds no commit to go on from, so auto.offset.reset decides."];
+  return [
+    `C1 starts again at the committed offset, ${offset}.`,
+    delivered_to > d.offset ? `It will read ${span(d.offset, delivered_to)} a second time.` : "Everything before that counts as done.",
+  ];
+}
+
+function ofEnd({ lag, commit, duplicates, skipped }: Group): Say | null {
+  if (lag > 0 || commit === "manual") return null;
+  return ["C1 has caught up: lag is 0.", `It has read ${some(duplicates, "record")} twice, and skipped ${some(skipped, "record")}.`];
+}

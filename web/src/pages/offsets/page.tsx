@@ -1,0 +1,112 @@
+import type { Group, Partition } from "../../contract";
+import { Buttons } from "../../controls/action";
+import { COMMITS } from "../../controls/choices";
+import { Setting } from "../../controls/setting";
+import { Scene } from "../../frame/scene";
+import { range } from "../../marks/geometry";
+import { Facts, Section } from "../../panel/facts";
+import { number } from "../../words/format";
+import type { Player } from "../../world/player";
+import { useScenePlayer } from "../../world/use-player";
+import { crashes, keys, make } from "./moves";
+import { DIRECTOR, tell } from "./narrator";
+import { CONSUMER, GROUP, specWith } from "./spec";
+import Stage from "./stage";
+
+const MODES = [
+  { value: "manual", label: "when you say so", note: "you poll, process and commit" },
+  ...COMMITS,
+  { value: "transaction", label: "in a transaction", disabled: "Transactions are not built yet." },
+];
+
+export default function Page() {
+  const player = useScenePlayer({ v: 1, spec: specWith("manual") }, DIRECTOR, (player) => player.pause());
+  const state = player.view.value?.state;
+  const [group, partition] = [state?.groups[0], state?.topics[0]?.partitions[0]];
+  const read = group && partition && { group, partition };
+  return (
+    <Scene
+      player={player}
+      title="Offsets"
+      story={tell}
+      stage={(view) => <Stage view={view} ink={null} />}
+      settings={() => read && <Sentence {...read} player={player} />}
+      controls={() =>
+        read && (
+          <span class="scene-keys">
+            <Buttons actions={keys(player, group, partition)} />
+          </span>
+        )
+      }
+      faults={() => crashes(player)}
+      panel={() => read && <Account {...read} />}
+      hasLedger={false}
+    />
+  );
+}
+
+function Sentence({ group, partition: { start, hw }, player }: { group: Group; partition: Partition; player: Player }) {
+  const position = group.offsets[0]?.position;
+  const offsets = [...new Set([start, ...range(Math.max(start, hw - 9), hw + 1)])].map((value) => ({
+    value,
+    note: value === start ? "the log start" : value === hw ? "the log end" : undefined,
+  }));
+  return (
+    <p>
+      C1 commits{" "}
+      <Setting<string>
+        name="Commit mode"
+        value={group.commit ?? ""}
+        choices={MODES}
+        onChange={(value) => make(player, { type: "set", target: GROUP, key: "commit", value }, "consumer.positioned")}
+      />{" "}
+      (<code>{group.commit === "auto" ? "enable.auto.commit" : "commitSync()"}</code>).{" "}
+      {position != null && (
+        <>
+          Its next poll begins at offset{" "}
+          <Setting
+            name="Seek"
+            value={position}
+            choices={offsets}
+            onChange={(to) => make(player, { type: "seek", target: CONSUMER, to }, "consumer.positioned")}
+          />{" "}
+          (<code>seek()</code>).
+        </>
+      )}
+    </p>
+  );
+}
+
+function Account({ group, partition: { leo } }: { group: Group; partition: Partition }) {
+  const committed = group.offsets[0]?.committed ?? null;
+  return (
+    <>
+      <Section title="Lag is a subtraction">
+        <p>
+          {committed === null
+            ? "Until its first commit, a group counts from where it began."
+            : "The committed offset is the next one to read, not the last one read."}
+        </p>
+        <Facts
+          rows={[
+            { name: "Log end offset", value: leo },
+            { name: committed === null ? "Where billing began" : "Committed offset", value: `− ${number(committed ?? leo - group.lag)}` },
+            { name: "Lag", value: group.lag, look: "sum" },
+          ]}
+        />
+      </Section>
+      <Section title="What the program got">
+        <Facts
+          rows={[
+            { name: "Read", value: group.delivered },
+            { name: "Processed", value: group.processed, testId: "processed" },
+            { name: "Read again", value: group.duplicates, testId: "duplicates" },
+            { name: "Committed, never processed", value: group.skipped, look: group.skipped > 0 ? "bad" : undefined, testId: "lost" },
+          ]}
+        />
+        {group.duplicates > 0 && <p>This is “at least once”. Make processing idempotent, and a repeat does no harm.</p>}
+        {group.skipped > 0 && <p>This is “at most once”. The log still has the records: seek back to get them.</p>}
+      </Section>
+    </>
+  );
+}

@@ -1,0 +1,21 @@
+import type { CommitMode, Spec } from "../../contract";
+import { SECOND } from "../../words/format";
+
+export const CONSUMER = "cons:billing/C1";
+export const GROUP = "group:billing";
+export const PRODUCER = "Orders";
+
+export const specWith = (commit: CommitMode): Spec => ({
+  v: 1,
+  name: "Offsets",
+  stage: "offsets",
+  seed: 1,
+  duration_us: 30 * SECOND,
+  cluster: { brokers: 1 },
+  topics: [{ id: "orders", partitions: 1, rf: 1 }],
+  producers: [{ id: PRODUCER, topic: "orders", keys: { dist: "counter", prefix: "order-", from: 1000 } }],
+  // A static member takes its own place again, so a restart need not wait for the old session to end.
+  groups: [
+    { id: "billing", topic: "orders", members: 1, commit, is_static: true, process_us: SECOND, config: { "max.poll.records": "3" } },
+  ],
+});

@@ -1,0 +1,236 @@
+// The producer's batches, and the leaders that they go to.
+
+import { brokerTrouble, partitionsOf, type TopicPartition } from "../../cluster/things";
+import type { Broker, Event, Producer } from "../../contract";
+import { Drawing, Pick } from "../../marks/drawing";
+import { Flights, type Flight } from "../../marks/flights";
+import { clamp, curve, line } from "../../marks/geometry";
+import { fit } from "../../marks/measure";
+import { Plate, Ring } from "../../marks/shapes";
+import { Strip } from "../../marks/strip";
+import { count, duration, number } from "../../words/format";
+import { faultCaption, partitionOf } from "../../words/names";
+import type { View } from "../../world/view";
+import type { Trip } from "./trip";
+
+interface PipelineProps {
+  view: View;
+  trip: Trip;
+  producer: Producer;
+  width: number;
+}
+
+const HEAD = 60;
+const BATCH_X = 30;
+const BATCH_WIDTH = 150;
+
+type Laid = ReturnType<typeof lay>;
+
+/** Batches stand left of the brokers; in a small drawing, above them. */
+function lay(props: PipelineProps) {
+  const {
+    view: { state },
+    producer,
+    width,
+  } = props;
+  const logs = partitionsOf(state).filter(({ topic }) => topic.id === producer.topic);
+  const isSmall = width < 800;
+  const brokerPitch = isSmall ? 60 : 80;
+  const batchPitch = isSmall ? 44 : Math.max(40, (state.brokers.length * brokerPitch) / logs.length);
+  const batchY = (partition: number) => Math.round((isSmall ? 48 : HEAD - 6) + (partition + 0.5) * batchPitch);
+  const [left, top] = isSmall ? [0, batchY(logs.length) - 8] : [Math.round(width * 0.4), 0];
+  const brokerY = (id: number) => top + HEAD - 6 + (state.brokers.findIndex((broker) => broker.id === id) + 0.5) * brokerPitch;
+  const first = left + (isSmall ? 88 : 112);
+  const column = Math.floor((width - first) / logs.length);
+  const pitch = column < 100 ? 14 : 22;
+  const thread = (partition: number, broker: number) =>
+    isSmall
+      ? `M-4 ${batchY(partition)}q-8 0-8 8V${brokerY(broker) - 8}q0 8 12 8`
+      : curve({ x: BATCH_X + BATCH_WIDTH + 124, y: batchY(partition) }, { x: left, y: brokerY(broker) });
+  return {
+    ...{ ...props, logs, isSmall, left, top, column, pitch, batchY, brokerY, thread },
+    slots: clamp(Math.floor((column - 10) / pitch), 1, 12),
+    plateHeight: brokerPitch - 12,
+    height: Math.max(top + HEAD + state.brokers.length * brokerPitch - 12, batchY(logs.length - 1) + 26),
+    columnX: (partition: number) => first + partition * column,
+  };
+}
+
+export function Pipeline(props: PipelineProps) {
+  const laid = lay(props);
+  const { view, trip, logs, width, height, isSmall, thread } = laid;
+  return (
+    <Drawing width={width} height={height} label="The producer’s batches and the leaders of the partitions">
+      {!isSmall && logs.map(({ partition: { id, leader } }) => leader !== null && <path class="thread" d={thread(id, leader)} />)}
+      <Sender {...laid} />
+      {logs.map((log) => (
+        <OpenBatch {...laid} {...log} />
+      ))}
+      {view.state.brokers.map((broker) => (
+        <BrokerPlate {...laid} broker={broker} />
+      ))}
+      {logs.map((log) => (
+        <Column {...laid} {...log} />
+      ))}
+      {trip.isOpen && trip.request && <path class="told" d={thread(partitionOf(trip.request.d.part), trip.request.d.to)} />}
+      <Flights view={view} route={(event) => route(laid, event)} />
+    </Drawing>
+  );
+}
+
+function Sender({ producer, trip: { isOpen, request, acked }, view }: Laid) {
+  const trouble = faultCaption(producer.faults) ?? producer.error;
+  const answer = acked && (acked.d.base_offset === null ? "asked for no answer" : `heard “written” after ${duration(acked.d.latency_us)}`);
+  const words =
+    trouble ?? (isOpen && request ? `waiting for ${duration(view.t_us - request.t_us)}` : (answer ?? "fills one batch for each partition"));
+  return (
+    <Pick id={`prod:${producer.id}`} label={`Producer ${producer.id}, ${words}`} box={{ x: -8, y: -4, width: 240, height: 46 }}>
+      <text class="name" y={15}>
+        {fit(producer.id, 220, "name")}
+      </text>
+      <text class={trouble ? "bad" : isOpen ? "now" : undefined} y={33}>
+        {fit(words, 230)}
+      </text>
+    </Pick>
+  );
+}
+
+/** The newest batch of a partition. The bracket is `batch.size` long, and the ring drains in `linger.ms`. */
+function OpenBatch({ part, partition: { id }, producer, trip, view, batchY, width }: Laid & TopicPartition) {
+  const batches = producer.batches.filter((batch) => batch.part === part);
+  const [batch, y] = [batches.at(-1), batchY(id)];
+  const [size, linger_us] = [Number(producer.config["batch.size"]), Number(producer.config["linger.ms"]) * 1000];
+  const length = Math.min(BATCH_WIDTH, width - 160);
+  const [wordsX, age_us] = [BATCH_X + length + 10, view.t_us - (batch?.opened_us ?? 0)];
+  const isLingering = batch?.to === null && age_us < linger_us;
+  const fill = batch && fit([`${number(batch.bytes)} of ${number(size)} bytes`, count(batch.bytes, "byte")], 110);
+  const time = isLingering
+    ? `${duration(linger_us - age_us)} left`
+    : batch?.to === null
+      ? "ready to go"
+      : `${count(batches.length, "batch", "batches")} sent`;
+  const pitch = batch ? Math.max(3, (length - 8) * Math.min(1, batch.bytes / size)) / batch.recs.length : 0;
+  return (
+    <g role="img" aria-label={`Batch for P${id}: ${batch ? `${count(batch.recs.length, "record")}, ${fill}, ${time}` : "empty"}`}>
+      <text class={trip.log?.part === part ? "label strong now" : "label strong"} y={y + 5}>
+        P{id}
+      </text>
+      <path class="bracket" d={`M${BATCH_X + 5.5} ${y - 14.5}h-5v29h5m${length - 11} 0h5v-29h-5`} />
+      {batch?.recs.map((rec, index) => (
+        <rect
+          class={rec === trip.rec ? "told-fill" : "record"}
+          x={BATCH_X + 4 + index * pitch}
+          y={y - 11}
+          width={Math.max(1, pitch - 1)}
+          height={22}
+        />
+      ))}
+      <text x={wordsX} y={y + (batch ? -4 : 4)}>
+        {fill ?? "no open batch"}
+      </text>
+      {isLingering && <Ring x={wordsX + 6} y={y + 9} left={1 - age_us / linger_us} />}
+      {batch && (
+        <text x={wordsX + (isLingering ? 18 : 0)} y={y + 13}>
+          {time}
+        </text>
+      )}
+    </g>
+  );
+}
+
+function BrokerPlate({ broker, left, width, plateHeight, brokerY, isSmall }: Laid & { broker: Broker }) {
+  const [x, y, trouble] = [left + (isSmall ? 12 : 20), brokerY(broker.id), brokerTrouble(broker)];
+  const box = { x: left, y: y - plateHeight / 2, width: width - left, height: plateHeight };
+  return (
+    <>
+      <Plate {...box} isGone={!broker.is_running} />
+      <Pick id={`broker:${broker.id}`} label={`Broker ${broker.id}${trouble ? `, ${trouble}` : ""}`} box={box}>
+        <text class="name" x={x} y={y + (trouble ? -3 : 5)}>
+          Broker {broker.id}
+        </text>
+        <text class="bad" x={x} y={y + 14}>
+          {trouble}
+        </text>
+      </Pick>
+    </>
+  );
+}
+
+/** A partition's leader. Records with the told key are underlined; of the followers, only the told record's copy is drawn. */
+function Column(laid: Laid & TopicPartition) {
+  const { part, partition, trip, top, column, pitch, slots, columnX, brokerY } = laid;
+  const { id, leo, hw, replicas } = partition;
+  const [x, first, leader] = [columnX(id), Math.max(0, leo - slots), replicas.find((replica) => replica.id === partition.leader)];
+  const cells = leader?.tail.filter(({ offset }) => offset >= first) ?? [];
+  const ink = cells.filter(({ rec }) => rec === trip.rec).map(({ offset }) => offset);
+  const sameKey = cells.filter(({ key, rec }) => key !== null && key === trip.sent?.d.key && rec !== trip.rec);
+  const caption = (value: number, ...names: string[]) =>
+    fit([...names.map((name) => `${name} ${number(value)}`), number(value)], column - 4);
+  return (
+    <>
+      <Pick
+        id={`part:${part}`}
+        label={`P${id}, ${leader ? `led by Broker ${leader.id}` : "offline"}, log end ${leo}, high watermark ${hw}`}
+        box={{ x: x - 8, y: top - 4, width: column, height: HEAD }}
+      >
+        <text class={trip.log?.part === part ? "label strong now" : "label strong"} x={x} y={top + 15}>
+          P{id}
+        </text>
+        <text x={x} y={top + 33} data-testid={`leo-${id}`}>
+          {caption(leo, "log end", "LEO")}
+        </text>
+        <text class={leader ? undefined : "bad"} x={x} y={top + 49}>
+          {leader ? caption(hw, "high watermark", "HW") : fit("offline", column)}
+        </text>
+      </Pick>
+      {leader && (
+        <>
+          {ink.slice(-1).map((offset) => (
+            <Copies {...laid} x={x + (offset - first) * pitch} leader={leader.id} />
+          ))}
+          <Strip x={x} y={brokerY(leader.id)} pitch={pitch} height={26} first={first} end={leo} hw={hw} ink={ink} isLeader />
+          {leo === 0 && (
+            <text x={x + 12} y={brokerY(leader.id) + 4}>
+              {fit(["leader, no records", "leader", ""], column - 16)}
+            </text>
+          )}
+          <path
+            class="told"
+            d={sameKey.map(({ offset }) => `M${x + (offset - first) * pitch} ${brokerY(leader.id) + 17}h${pitch - 2}`).join("")}
+          />
+        </>
+      )}
+    </>
+  );
+}
+
+function Copies({ partition, trip, x, leader, pitch, column, columnX, brokerY }: Laid & TopicPartition & { x: number; leader: number }) {
+  const [middle, before] = [x + pitch / 2 - 1, x - columnX(partition.id)];
+  const isLeft = before > column / 2;
+  const copies = partition.isr
+    .filter((id) => id !== leader)
+    .map((id) => {
+      const [y, hasIt] = [brokerY(id), trip.holders.has(id)];
+      return (
+        <>
+          <path
+            class={hasIt ? "told" : "told-next"}
+            d={line({ x: middle, y: y + Math.sign(leader - id) * 9 }, { x: middle, y: brokerY(leader) })}
+          />
+          <rect class={hasIt ? "told-fill" : "told-open"} x={x} y={y - 9} width={pitch - 2} height={18} rx={2.5} />
+          <text class={isLeft ? "end" : undefined} x={isLeft ? x - 6 : x + pitch + 4} y={y + 4}>
+            {fit(["follower", ""], (isLeft ? before : column - before - pitch) - 8)}
+          </text>
+        </>
+      );
+    });
+  return <>{copies}</>;
+}
+
+function route({ trip, thread }: Laid, event: Event): Flight | null {
+  const isTold = event.recs.includes(trip.rec);
+  if (event.kind === "producer.request")
+    return { path: thread(partitionOf(event.d.part), event.d.to), look: isTold ? "told" : "record", count: event.recs.length };
+  if (event.kind !== "producer.acked" || !isTold || event.d.base_offset === null) return null;
+  return { path: thread(partitionOf(event.d.part), event.d.from), look: "answer" };
+}

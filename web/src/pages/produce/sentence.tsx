@@ -1,0 +1,86 @@
+import type { Signal } from "@preact/signals";
+import type { Producer, Topic } from "../../contract";
+import { useRefusal } from "../../controls/action";
+import { milliseconds, partitionCounts } from "../../controls/choices";
+import { Setting } from "../../controls/setting";
+import { count } from "../../words/format";
+import { setter } from "../../world/change";
+import type { Outcome, Player } from "../../world/player";
+
+/** The record that Send sends. An empty key is no key; without a partition, the partitioner chooses. */
+export interface Draft {
+  key: string;
+  value: string;
+  partition?: number;
+}
+
+const MAX_LETTERS = 40;
+const SERIALIZERS = [
+  { value: "text", label: "plain text", note: "UTF-8, and nobody checks it" },
+  { value: "schema", label: "a registered schema", disabled: "The schema registry is not built yet." },
+];
+const PARTITIONERS = [
+  { value: "murmur2", note: "Java and franz-go; sticky without a key" },
+  { value: "crc32", label: "CRC32", note: "librdkafka and the clients built on it" },
+  { value: "round_robin", label: "round-robin", note: "each partition in turn, whatever the key" },
+];
+const SIZES = [256, 512, 16_384].map((size) => ({ value: String(size), label: count(size, "byte") }));
+const RETRIES = [
+  { value: "true", label: "stored once", note: "the leader knows it by its sequence number" },
+  { value: "false", label: "stored again", note: "the leader takes it for a new batch" },
+];
+
+export function RecordFields({ draft, send }: { draft: Signal<Draft>; send(): Outcome }) {
+  const [attempt, refusal] = useRefusal();
+  const field = (name: "key" | "value") => (
+    <input
+      class="field"
+      aria-label={name}
+      placeholder={`no ${name}`}
+      maxLength={MAX_LETTERS}
+      autocapitalize="off"
+      spellcheck={false}
+      enterkeyhint="send"
+      value={draft.value[name]}
+      onInput={({ currentTarget }) => (draft.value = { ...draft.value, [name]: currentTarget.value })}
+      onKeyDown={({ key, isComposing }) => key === "Enter" && !isComposing && attempt(send)}
+    />
+  );
+  return (
+    <p class="produce-record">
+      The next record has the key {field("key")} and the value {field("value")} in{" "}
+      <Setting name="Serializer" value="text" choices={SERIALIZERS} onChange={() => null} />. Empty the key to send without one.{refusal}
+    </p>
+  );
+}
+
+export function Sentence({ player, producer, topic, draft }: { player: Player; producer: Producer; topic: Topic; draft: Signal<Draft> }) {
+  const config = (name: string) => ({ name, value: producer.config[name] ?? "", onChange: setter(player, `prod:${producer.id}`, name) });
+  const [partitioner, partitions] = [config("partitioner"), topic.partitions.length];
+  const named = topic.partitions.map(({ id }) => ({ value: id, label: `the program: P${id}` }));
+  const choose = (choice: string | number) => {
+    draft.value = { ...draft.value, partition: typeof choice === "number" ? choice : undefined };
+    return typeof choice === "string" && partitioner.onChange(choice);
+  };
+  return (
+    <p>
+      One of{" "}
+      <Setting
+        name="Partitions"
+        value={partitions}
+        choices={partitionCounts(partitions, 6)}
+        onChange={setter(player, `topic:${topic.id}`, "partitions")}
+      />{" "}
+      is chosen by{" "}
+      <Setting<string | number>
+        name="Partitioner"
+        value={draft.value.partition ?? partitioner.value}
+        choices={[...PARTITIONERS, ...named]}
+        onChange={choose}
+      />
+      . A batch leaves after <Setting {...config("linger.ms")} choices={milliseconds(0, 5, 20, 500, 2_000)} /> (<code>linger.ms</code>) or
+      at <Setting {...config("batch.size")} choices={SIZES} /> (<code>batch.size</code>). If it is sent twice, it is{" "}
+      <Setting {...config("enable.idempotence")} choices={RETRIES} /> (<code>enable.idempotence</code>).
+    </p>
+  );
+}

@@ -1,0 +1,51 @@
+import { brokerOf } from "../../closeups/replica-facts";
+import { partitionsOf } from "../../cluster/things";
+import type { Command, Id, State } from "../../contract";
+import type { Action } from "../../controls/action";
+import { faultMenu } from "../../panel/actions";
+import { SECOND } from "../../words/format";
+import { inTurn } from "../../world/change";
+import type { Outcome, Player } from "../../world/player";
+
+/** Longer than the way of an answer from the leader to the producer. */
+const ANSWER_US = 20_000;
+
+/** The experiments of this scene, then the faults that every scene has. */
+export function faults(state: State, player: Player): Action[] {
+  const [partition, producer, common] = [partitionsOf(state)[0]?.partition, state.producers[0], faultMenu(state, player)];
+  const isWell = (id: number | null) => brokerOf(state, id)?.faults.length === 0;
+  if (!partition || !producer || player.picked.value || !isWell(partition.leader)) return common;
+  const followers = partition.replicas.filter(({ id }) => id !== partition.leader && isWell(id)).map(({ id }) => `broker:${id}`);
+  const last = followers.at(-1);
+  const experiments: (Action | false)[] = [
+    {
+      label: "Stop the leader before it is copied",
+      note: "it alone has three new records: try each acks",
+      run: () => stopUncopied(player, `broker:${partition.leader}`, producer.id),
+    },
+    last !== undefined && {
+      label: "Keep a follower from copying",
+      note: "the high watermark waits until it leaves the ISR",
+      run: () => player.command(cutOff(last)),
+    },
+    followers.length === 2 && {
+      label: "Stop both followers",
+      note: "min.insync.replicas decides whether writes go on",
+      run: () => player.command(...followers.map(crash)),
+    },
+  ];
+  return [...experiments.filter((action) => action !== false), ...common];
+}
+
+const crash = (target: Id): Command => ({ type: "fault", fault: "crash", target });
+const cutOff = (target: Id): Command => ({ type: "fault", fault: "cut", target, from: "brokers" });
+
+/** Followers copy within milliseconds, and no hand hits that gap. So the leader is cut off from them just before it stops. */
+function stopUncopied(player: Player, leader: Id, prod: string): Outcome {
+  return inTurn(
+    player.command(cutOff(leader), { type: "send", prod, count: 3 }),
+    player.advance(SECOND, [{ kinds: ["log.appended"] }]),
+    player.advance(ANSWER_US),
+    player.command(crash(leader)),
+  );
+}

@@ -1,0 +1,75 @@
+import { partitionsOf } from "../../cluster/things";
+import type { Spec, State } from "../../contract";
+import { ACKS } from "../../controls/choices";
+import { Setting } from "../../controls/setting";
+import { Scene } from "../../frame/scene";
+import { range } from "../../marks/geometry";
+import { SECOND } from "../../words/format";
+import { setter } from "../../world/change";
+import type { Player } from "../../world/player";
+import { useScenePlayer } from "../../world/use-player";
+import { faults } from "./faults";
+import { DIRECTOR, tell } from "./narrator";
+import Stage from "./stage";
+import { Succession } from "./succession";
+
+const SPEC: Spec = {
+  v: 1,
+  name: "Replication",
+  stage: "replication",
+  seed: 1,
+  // Kafka's defaults are 30 s and 2 min. Nobody would watch that long for a follower to drop out, or for a producer to give up.
+  cluster: { brokers: 3, config: { "replica.lag.time.max.ms": "10000" } },
+  topics: [{ id: "orders", partitions: 1, rf: 3, config: { "min.insync.replicas": "2" } }],
+  producers: [
+    {
+      id: "Orders",
+      topic: "orders",
+      rate: 1,
+      keys: { dist: "counter", prefix: "order-", from: 1000 },
+      config: { "delivery.timeout.ms": "20000" },
+    },
+  ],
+  groups: [{ id: "billing", topic: "orders", members: 1, commit: "auto" }],
+};
+
+const ELECTIONS = [
+  { value: "false", label: "stays offline", note: "it waits for a copy that has everything" },
+  { value: "true", label: "takes any copy as leader", note: "what that copy lacks is lost" },
+];
+
+export default function Page() {
+  const player = useScenePlayer({ v: 1, spec: SPEC, t_us: 9 * SECOND }, DIRECTOR);
+  return (
+    <Scene
+      player={player}
+      title="Replication"
+      story={(view) => tell(view).say}
+      stage={(view) => <Stage view={view} ink={tell(view).ink} />}
+      settings={({ state }) => <Sentence state={state} player={player} />}
+      faults={({ state }) => faults(state, player)}
+      panel={({ state }) => <Succession state={state} player={player} />}
+    />
+  );
+}
+
+function Sentence({ state, player }: { state: State; player: Player }) {
+  const [topic, producer] = [partitionsOf(state)[0]?.topic, state.producers[0]];
+  if (!topic || !producer) return null;
+  const ofTopic = (name: string) => ({ name, onChange: setter(player, `topic:${topic.id}`, name) });
+  const [acks = "", unclean] = [producer.config.acks, "unclean.leader.election.enable"];
+  return (
+    <>
+      <p>
+        The producer waits for <Setting name="acks" value={acks} choices={ACKS} onChange={setter(player, `prod:${producer.id}`, "acks")} />{" "}
+        (<code>acks={acks}</code>). At least{" "}
+        <Setting {...ofTopic("min.insync.replicas")} value={String(topic.min_isr)} choices={range(1, topic.rf + 1).map(String)} /> must be
+        in sync (<code>min.insync.replicas</code>).
+      </p>
+      <p>
+        With no safe copy left, P0 <Setting {...ofTopic(unclean)} value={topic.config[unclean] ?? "false"} choices={ELECTIONS} /> (
+        <code>{unclean}</code>).
+      </p>
+    </>
+  );
+}
