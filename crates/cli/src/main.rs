@@ -1,7 +1,7 @@
 //! The command `ottla`.
 
 mod allocator;
-mod console;
+mod explorer;
 mod join;
 mod logging;
 mod nodes;
@@ -9,6 +9,7 @@ mod settings;
 mod signals;
 mod sim;
 mod start;
+mod stdin;
 mod temporary;
 
 use std::process::ExitCode;
@@ -27,7 +28,7 @@ struct Cli {
 enum Command {
     /// Start a node.
     Start(start::StartArgs),
-    /// Simulate lives of a node under faults, and check what clients saw.
+    /// Simulate clusters: play the explorer's scenarios, or random faults, and check what clients saw.
     Sim(sim::SimArgs),
 }
 

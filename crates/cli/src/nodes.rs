@@ -15,6 +15,7 @@ use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use ottla_console::Console;
 use ottla_server::config::NodeConfig;
 use ottla_server::{NodeError, Prepared, Running, cores, workers};
 use tokio::runtime::Runtime;
@@ -22,8 +23,9 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tracing::{Instrument as _, Span};
 
-use crate::console;
+use crate::explorer;
 use crate::signals::Signals;
+use crate::stdin::read_lines;
 
 /// How long the last jobs of a node may take.
 const LAST_JOBS_LIMIT: Duration = Duration::from_secs(5);
@@ -33,6 +35,7 @@ struct Member {
     id: i32,
     /// With the ports that it had first.
     config: NodeConfig,
+    console: Console,
     life: Option<Life>,
     failed: Failures,
 }
@@ -104,12 +107,13 @@ impl FromStr for Order {
 pub(crate) async fn live(
     mut signals: Signals,
     configs: Vec<NodeConfig>,
+    console: &Console,
     ready_file: Option<&PathBuf>,
     began: Instant,
 ) -> anyhow::Result<()> {
     let (failed, mut failures) = mpsc::unbounded_channel();
     let mut members = tokio::select! {
-        members = begin(configs, &failed) => members?,
+        members = begin(configs, console, &failed) => members?,
         signal = signals.next() => {
             tracing::info!("{signal} before the nodes began");
             return Ok(());
@@ -121,8 +125,8 @@ pub(crate) async fn live(
         _ = signals.next() => true,
     };
     if !is_early {
-        tell(&members, ready_file, began)?;
-        console::read_lines(told);
+        tell(&members, console, ready_file, began)?;
+        read_lines(told);
         loop {
             tokio::select! {
                 signal = signals.next() => {
@@ -156,7 +160,7 @@ pub(crate) async fn live(
 }
 
 /// Binds all ports, and then starts all nodes: each has to know where the others listen.
-async fn begin(configs: Vec<NodeConfig>, failed: &Failures) -> anyhow::Result<Vec<Member>> {
+async fn begin(configs: Vec<NodeConfig>, console: &Console, failed: &Failures) -> anyhow::Result<Vec<Member>> {
     let mut prepared = Vec::new();
     for config in configs {
         let threads = Threads::start()?;
@@ -168,8 +172,9 @@ async fn begin(configs: Vec<NodeConfig>, failed: &Failures) -> anyhow::Result<Ve
     for (threads, mut node) in prepared {
         node.set_voters(voters.clone());
         let config = node.config().clone();
-        let node = on(&threads, node.begin().instrument(span_of(&config))).await?;
-        let mut member = Member { id: config.node_id.get(), config, life: None, failed: failed.clone() };
+        let node = on(&threads, node.begin(console.routes()).instrument(span_of(&config))).await?;
+        let mut member =
+            Member { id: config.node_id.get(), config, console: console.clone(), life: None, failed: failed.clone() };
         member.live(threads, node);
         members.push(member);
     }
@@ -196,7 +201,7 @@ async fn all_ready(members: &mut [Member]) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn tell(members: &[Member], ready_file: Option<&PathBuf>, began: Instant) -> anyhow::Result<()> {
+fn tell(members: &[Member], console: &Console, ready_file: Option<&PathBuf>, began: Instant) -> anyhow::Result<()> {
     let nodes: Vec<&Running> = members.iter().filter_map(|member| Some(&member.life.as_ref()?.node)).collect();
     let addresses: Vec<_> = nodes.iter().map(|node| node.addresses()).collect();
     if let (Some(path), Some((first, others))) = (ready_file, addresses.split_first()) {
@@ -212,6 +217,9 @@ fn tell(members: &[Member], ready_file: Option<&PathBuf>, began: Instant) -> any
         "{} nodes serve",
         nodes.len()
     );
+    if let Some(first) = addresses.first() {
+        explorer::announce(console, first);
+    }
     if stdin().is_terminal() {
         tracing::info!("to see how the others go on, type: stop 2, or kill 2; then start 2");
     }
@@ -261,7 +269,8 @@ impl Member {
     /// Begins to start it. That it serves is told later: for that it may need others, which are started by another line.
     async fn start(&mut self) -> anyhow::Result<()> {
         let threads = Threads::start()?;
-        let node = on(&threads, Running::begin(self.config.clone()).instrument(span_of(&self.config))).await?;
+        let begin = Running::begin(self.config.clone(), self.console.routes());
+        let node = on(&threads, begin.instrument(span_of(&self.config))).await?;
         let (id, served) = (self.id, node.served());
         tokio::spawn(async move {
             if served.await {

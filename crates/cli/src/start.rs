@@ -8,12 +8,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use clap::Args;
+use ottla_console::Console;
 use ottla_server::config::{NodeConfig, Sources, host_with_port};
 use ottla_server::{Addresses, ListenError, ListensOn, NodeError, Running, cores, workers};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime::Runtime;
 
 use crate::allocator::refuse_unasked_huge_pages;
+use crate::explorer::{self, ExplorerArgs};
 use crate::logging::{self, LogFormat};
 use crate::signals::Signals;
 use crate::temporary::TemporaryFolder;
@@ -46,7 +48,7 @@ pub(crate) struct StartArgs {
     /// The port for Kafka clients; 0 picks a free one [default: 9092].
     #[arg(long, value_name = "N")]
     pub(crate) port: Option<u16>,
-    /// The port for HTTP (metrics and health); 0 picks a free one [default: 9080].
+    /// The port for HTTP (the explorer, metrics and health); 0 picks a free one [default: 9080].
     #[arg(long, value_name = "N")]
     pub(crate) http_port: Option<u16>,
     /// Be a controller that other nodes reach at this port, so that they can join; with --join, one that votes with the others.
@@ -64,6 +66,8 @@ pub(crate) struct StartArgs {
     /// One setting, with Apache Kafka's name; may be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) settings: Vec<String>,
+    #[command(flatten)]
+    explorer: ExplorerArgs,
     /// Write a JSON file with the addresses and the process id once the node serves.
     #[arg(long, value_name = "FILE")]
     ready_file: Option<PathBuf>,
@@ -146,7 +150,7 @@ fn run_cluster(
             return ExitCode::from(EXIT_SETTINGS);
         }
     };
-    match runtime.block_on(nodes::live(signals, configs, args.ready_file.as_ref(), began)) {
+    match runtime.block_on(nodes::live(signals, configs, &args.explorer.console(), args.ready_file.as_ref(), began)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             let hint = error.downcast_ref().and_then(other_port);
@@ -213,8 +217,9 @@ async fn live(
     config: NodeConfig,
     began: Instant,
 ) -> anyhow::Result<ExitCode> {
+    let console = args.explorer.console();
     let mut node = tokio::select! {
-        node = begin_node(args, sources, config) => node?,
+        node = begin_node(args, sources, config, &console) => node?,
         signal = signals.next() => {
             tracing::info!("{signal} before the node began");
             return Ok(ExitCode::SUCCESS);
@@ -246,6 +251,7 @@ async fn live(
     if let Some(node) = address_to_join(addresses) {
         tracing::info!("other nodes can join: ottla start --join {node}");
     }
+    explorer::announce(&console, addresses);
     let signal = match early {
         Some(signal) => signal,
         None => tokio::select! {
@@ -275,9 +281,14 @@ async fn live(
     }
 }
 
-async fn begin_node(args: &StartArgs, sources: Sources, config: NodeConfig) -> anyhow::Result<Running> {
+async fn begin_node(
+    args: &StartArgs,
+    sources: Sources,
+    config: NodeConfig,
+    console: &Console,
+) -> anyhow::Result<Running> {
     let config = if args.join.is_empty() { config } else { join::complete(sources, &config).await? };
-    Ok(Running::begin(config).await?)
+    Ok(Running::begin(config, console.routes()).await?)
 }
 
 /// Where other nodes learn of the cluster; `None` if they cannot join. A broker knows the ids that are taken, a controller does not.

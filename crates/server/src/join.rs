@@ -8,10 +8,7 @@ use std::time::Duration;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::{
-    ApiKey, DescribeClusterRequest, DescribeClusterResponse, DescribeQuorumRequest, ResponseBody,
-    describe_quorum_request,
-};
+use ottla_protocol::messages::{ApiKey, DescribeClusterRequest, DescribeClusterResponse, ResponseBody};
 pub use ottla_storage::FolderOwner;
 use ottla_storage::{RealDisk, StartError};
 use tokio::time::{Instant, sleep, timeout};
@@ -162,16 +159,8 @@ async fn ask_broker(connection: &mut Connection) -> Result<Cluster, AskError> {
         Err(AskError::Peer(PeerError::NotEncodable(_))) => (describe_cluster(connection, BROKERS, false).await?, false),
         answer => (answer?, true),
     };
-    let partition = describe_quorum_request::PartitionData::default();
-    let topic = describe_quorum_request::TopicData {
-        topic_name: "__cluster_metadata".to_owned(),
-        partitions: vec![partition],
-        ..Default::default()
-    };
-    let request = DescribeQuorumRequest { topics: vec![topic], ..Default::default() };
-    let quorum = match connection.ask(&request.into()).await {
-        Ok(ResponseBody::DescribeQuorum(quorum)) => quorum,
-        Ok(_) => return Err(PeerError::Misplaced.into()),
+    let quorum = match connection.describe_quorum().await {
+        Ok(quorum) => quorum,
         Err(PeerError::NotServed(_)) => return Err(AskError::ControllersUnknown),
         Err(error) => return Err(error.into()),
     };

@@ -18,4 +18,4 @@ pub mod workers;
 
 pub use listen::ListenError;
 pub use node::{NodeError, Prepared, Running, cores};
-pub use ready::{Addresses, ListensOn};
+pub use ready::{Addresses, ListensOn, local_address};

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Router;
+use ottla_engine::Input;
 use ottla_engine::config::NodeConfig;
-use ottla_engine::group::lag::GroupReport;
-use ottla_engine::node::{Node, NodeSetup, ReplicationReport};
+use ottla_engine::node::{Node, NodeSetup};
 use ottla_engine::peer::Endpoint;
-use ottla_engine::{Effects, Input, Mono, Now, Observer};
 use ottla_protocol::api::ListenerType;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::log::StorageFault;
@@ -17,8 +17,8 @@ use ottla_storage::{Disk, JournalPlan, LogManager, ManagerSetup, RealDisk, Start
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-use crate::driver::{Clock, Driver, Machine, NodeState};
-use crate::http::{self, Pages};
+use crate::driver::{Clock, Driver, NodeState};
+use crate::http::{self, NodeView, Pages};
 use crate::join::{JoinError, PATIENCE, find_cluster, folder_owner};
 use crate::listen::{self, ListenError};
 use crate::listeners::{self, Bound, Sockets};
@@ -79,34 +79,6 @@ pub enum NodeError {
     StopTimedOut(Duration),
 }
 
-impl Machine for Node {
-    fn step_all(
-        &mut self,
-        now: Now,
-        inputs: &mut dyn Iterator<Item = Input>,
-        effects: &mut Effects,
-        observer: &mut dyn Observer,
-    ) {
-        Self::step_all(self, now, inputs, effects, observer);
-    }
-
-    fn next_deadline(&self) -> Option<Mono> {
-        Self::next_deadline(self)
-    }
-
-    fn replication(&self) -> ReplicationReport {
-        Self::replication(self)
-    }
-
-    fn groups(&self) -> Vec<GroupReport> {
-        Self::groups(self)
-    }
-
-    fn group(&mut self, id: &str, now: Now, observer: &mut dyn Observer) -> Option<GroupReport> {
-        Self::group(self, id, now, observer)
-    }
-}
-
 /// A node that has its ports, and has not begun.
 #[derive(Debug)]
 pub struct Prepared {
@@ -154,11 +126,11 @@ impl Prepared {
         self.config.quorum.voters = voters;
     }
 
-    /// Begins to start the node.
+    /// Begins to start the node. If it has an HTTP port, that also serves what `routes` returns.
     ///
     /// # Errors
     /// [`NodeError`].
-    pub async fn begin(self) -> Result<Running, NodeError> {
+    pub async fn begin(self, routes: impl FnOnce(NodeView) -> Router) -> Result<Running, NodeError> {
         let Self { mut config, clock, bound, http } = self;
         let Bound { addresses: listeners, brokers, controllers } = bound;
         if config.cluster_id.is_empty() && folder_owner(&config)?.is_none() {
@@ -185,7 +157,7 @@ impl Prepared {
         let is_alone = config.is_controller && !config.listeners.iter().any(|listener| listener.is_controller);
         let stop_limit = if is_alone { STOP_LIMIT } else { STOP_LIMIT + SHUTDOWN_LIMIT };
         let counters = Arc::new(Counters::default());
-        let setup = NodeSetup { config, incarnation_id: random::id(), seed: random::id().as_u128() };
+        let setup = NodeSetup { config: config.clone(), incarnation_id: random::id(), seed: random::id().as_u128() };
         let driver = Driver::new(
             Box::new(Node::new(setup)),
             Box::new(EventObserver::new(Arc::clone(&counters))),
@@ -198,8 +170,8 @@ impl Prepared {
         let state = driver.state();
         let net = Net::new(Arc::clone(&driver), clock, limits);
         if let Some(bound) = http {
-            let about = format!("node {} of cluster {}", addresses.node_id, addresses.cluster_id);
-            http::serve(bound.sockets, Pages::new(Arc::clone(&driver), Arc::clone(&net), counters, &about));
+            let more = routes(NodeView { config, addresses: addresses.clone(), driver: Arc::clone(&driver) });
+            http::serve(bound.sockets, Pages::new(Arc::clone(&driver), Arc::clone(&net), counters), more);
         }
         tokio::spawn(serve_when_ready(Arc::clone(&net), state.clone(), brokers));
         driver.step([Input::Start(found)]);
@@ -222,12 +194,12 @@ pub struct Running {
 
 impl Running {
     /// Begins to start a node, which serves once it is [ready](Self::ready). Binds the ports first, so that a port in use is reported before the logs are
-    /// recovered. A broker with new folders then waits for a controller that tells the cluster's id.
+    /// recovered. A broker with new folders then waits for a controller that tells the cluster's id. For `routes`, see [`Prepared::begin`].
     ///
     /// # Errors
     /// [`NodeError`].
-    pub async fn begin(config: NodeConfig) -> Result<Self, NodeError> {
-        Prepared::bind(config).await?.begin().await
+    pub async fn begin(config: NodeConfig, routes: impl FnOnce(NodeView) -> Router) -> Result<Self, NodeError> {
+        Prepared::bind(config).await?.begin(routes).await
     }
 
     /// Returns when the node serves.

@@ -59,14 +59,14 @@ impl Addresses {
     }
 
     fn to_json(&self) -> Value {
-        let on_this_machine = |addresses: &[SocketAddr]| addresses.first().map(|address| local(*address));
+        let on_this_machine = |addresses: &[SocketAddr]| addresses.first().map(|address| local_address(*address));
         let listeners: serde_json::Map<String, Value> = self
             .listeners
             .iter()
             .map(|listener| (listener.name.to_string(), json!(on_this_machine(&listener.addresses))))
             .collect();
         json!({
-            "kafka": self.kafka().map(local),
+            "kafka": self.kafka().map(local_address),
             "listeners": listeners,
             "http": on_this_machine(&self.http),
             "pid": std::process::id(),
@@ -102,11 +102,12 @@ fn write(json: &Value, path: &Path) -> io::Result<()> {
 }
 
 /// The address for clients on this machine: the loopback address, if the node listens on every address.
-fn local(address: SocketAddr) -> String {
+#[must_use]
+pub fn local_address(address: SocketAddr) -> SocketAddr {
     let loopback = match address.ip() {
         IpAddr::V4(_) => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
     };
     let ip = if address.ip().is_unspecified() { loopback } else { address.ip() };
-    SocketAddr::new(ip, address.port()).to_string()
+    SocketAddr::new(ip, address.port())
 }

@@ -11,6 +11,7 @@ use ottla_protocol::messages::{
 };
 
 use super::client::{Client, batch};
+use super::explorer::Socket;
 use super::process::{Folder, Node, spawn, spawn_at};
 
 /// Brokers that are gone are missed soon.
@@ -18,12 +19,12 @@ const SHORT_SESSION: [&str; 4] =
     ["--set", "broker.session.timeout.ms=3000", "--set", "broker.heartbeat.interval.ms=200"];
 
 /// The node that founds a cluster, which others can join.
-fn found(folder: &Folder) -> Node {
+pub(crate) fn found(folder: &Folder) -> Node {
     Node::start_on(&folder.join("1"), &[&["--controller-port", "0"], &SHORT_SESSION[..]].concat())
 }
 
 /// Another node, which joins by the address that the first one tells its operator.
-fn join(first: &Node, folder: &Folder, id: &str) -> Node {
+pub(crate) fn join(first: &Node, folder: &Folder, id: &str) -> Node {
     join_as(&[], first, folder, id)
 }
 
@@ -36,7 +37,7 @@ fn join_as(role: &[&str], first: &Node, folder: &Folder, id: &str) -> Node {
 }
 
 /// Creates a topic of one partition, with replicas on these nodes. The first one leads.
-fn create_topic(client: &mut Client, name: &str, broker_ids: &[i32]) {
+pub(crate) fn create_topic(client: &mut Client, name: &str, broker_ids: &[i32]) {
     let assignment = CreatableReplicaAssignment { broker_ids: broker_ids.to_vec(), ..Default::default() };
     let topic = CreatableTopic {
         name: name.to_owned(),
@@ -51,7 +52,7 @@ fn create_topic(client: &mut Client, name: &str, broker_ids: &[i32]) {
 }
 
 /// Waits until so many replicas of a topic's partition are in sync, as this node knows.
-fn wait_for_isr(client: &mut Client, topic: &str, count: usize) {
+pub(crate) fn wait_for_isr(client: &mut Client, topic: &str, count: usize) {
     loop {
         let ResponseBody::Metadata(answer) = client.metadata().unwrap() else { panic!("another answer") };
         // A node may hear of a new topic a moment after its creation was answered.
@@ -206,6 +207,8 @@ fn one_process_runs_a_cluster_whose_nodes_are_killed_and_started_by_a_line() {
         }
         // The only one in sync could not be replaced.
         wait_for_isr(&mut clients[0], "orders", 3);
+        // An open world must not keep the node's folders locked.
+        let _world = Socket::open(told["http"].as_str().unwrap().split(',').nth(1).unwrap().parse().unwrap());
         writeln!(orders, "kill 2").unwrap();
         assert!(lines.find("node 2 is gone").is_some());
         // One of the others leads within a moment. A write that was refused meanwhile may be there all the same, as Kafka has it.

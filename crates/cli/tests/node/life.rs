@@ -22,7 +22,6 @@ fn what_was_written_before_a_stop_is_there_after_the_next_start() {
     assert!(node.page("/healthz").0.contains("200"));
     let (status, body) = node.page("/readyz");
     assert!(status.contains("200") && body == "ready\n", "{status} {body}");
-    assert!(node.page("/").1.contains("metrics"));
     let metrics = node.metrics();
     assert_eq!(metrics["ottla_records_appended_total"], 3.0);
     assert_eq!(metrics["ottla_produce_ack_seconds_count"], 2.0);

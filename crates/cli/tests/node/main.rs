@@ -4,11 +4,14 @@
 mod client;
 mod cluster;
 mod crash;
+mod explorer;
 mod groups;
 mod hostile;
 mod life;
 mod listeners;
+mod live;
 mod members;
 mod pages;
 mod process;
 mod signals;
+mod stories;

@@ -10,7 +10,8 @@ use super::properties::{self, SyntaxError};
 /// Variables of the environment with this prefix are settings: `OTTLA_LOG_RETENTION_MS` is `log.retention.ms`.
 pub const ENVIRONMENT_PREFIX: &str = "OTTLA_";
 /// Variables with the prefix that are not settings of a node, but of the command.
-const NOT_SETTINGS: [&str; 3] = ["OTTLA_BOOTSTRAP", "OTTLA_LOG", "OTTLA_LOG_FORMAT"];
+const NOT_SETTINGS: [&str; 5] =
+    ["OTTLA_BOOTSTRAP", "OTTLA_LOG", "OTTLA_LOG_FORMAT", "OTTLA_NO_EXPLORER", "OTTLA_WEB_DIR"];
 
 /// Where a value was given.
 #[derive(Debug, Clone, PartialEq, Eq)]

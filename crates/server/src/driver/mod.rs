@@ -35,6 +35,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use ottla_engine::effect::Answer;
 use ottla_engine::group::lag::GroupReport;
 use ottla_engine::input::{ConnectionId, Request, RequestId};
+use ottla_engine::metadata::Image;
 use ottla_engine::node::ReplicationReport;
 use ottla_engine::{Effect, Effects, Input, Observer};
 use ottla_protocol::log::{DiskJob, DiskReport, LogId};
@@ -222,6 +223,11 @@ impl Driver {
     pub fn backlog(self: &Arc<Self>) -> (usize, usize) {
         let lanes: Vec<Arc<Lane>> = self.inspect(|core| core.lanes.values().cloned().collect());
         (lanes.iter().map(|lane| lane.waiting()).sum(), self.flusher.busy())
+    }
+
+    /// Calls `read` with the cluster's metadata, while the core is locked.
+    pub(crate) fn with_image<T>(self: &Arc<Self>, read: impl FnOnce(&Image) -> T) -> T {
+        self.inspect(|core| read(core.machine.image().unwrap_or(&Image::default())))
     }
 
     /// How the node's partitions are replicated.

@@ -1,16 +1,18 @@
-//! The node over HTTP: metrics, health, and a page that says what there is.
+//! The node over HTTP: metrics, health, consumer groups, and the routes that the program around it adds.
 
 mod exposition;
 mod groups;
 mod metrics;
+mod view;
 
 use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{Html, IntoResponse, Response};
+use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::serve::ListenerExt as _;
 use tokio::net::TcpListener;
 
 use crate::driver::{Driver, NodeState};
@@ -19,35 +21,37 @@ use crate::observe::Counters;
 
 pub use exposition::Format;
 pub use metrics::Metrics;
+pub use view::NodeView;
 
 /// What the pages show.
 #[derive(Debug, Clone)]
 pub struct Pages {
     driver: Arc<Driver>,
     metrics: Arc<Metrics>,
-    about: Arc<str>,
 }
 
 impl Pages {
-    /// The pages of one node. `about` names it on the first page.
+    /// The pages of one node.
     #[must_use]
-    pub fn new(driver: Arc<Driver>, net: Arc<Net>, counters: Arc<Counters>, about: &str) -> Self {
+    pub fn new(driver: Arc<Driver>, net: Arc<Net>, counters: Arc<Counters>) -> Self {
         let metrics = Arc::new(Metrics::new(counters, net, Arc::clone(&driver)));
-        Self { driver, metrics, about: Arc::from(about) }
+        Self { driver, metrics }
     }
 }
 
-/// Serves the pages for as long as the process lives, so that a stopping node can be watched too.
-pub fn serve(sockets: Vec<TcpListener>, pages: Pages) {
+/// Serves the pages and `more` for as long as the process lives, so that a stopping node can be watched too.
+pub fn serve(sockets: Vec<TcpListener>, pages: Pages, more: Router) {
     let router = Router::new()
-        .route("/", get(index))
         .route("/metrics", get(metrics_page))
         .route("/api/v1/groups", get(groups::list))
         .route("/api/v1/groups/{id}", get(groups::one))
         .route("/healthz", get(healthz))
         .route("/readyz", get(readyz))
-        .with_state(pages);
+        .with_state(pages)
+        .merge(more);
     for socket in sockets {
+        // Small answers must not wait for the acknowledgement of earlier ones. Without the option they only come later.
+        let socket = socket.tap_io(|stream| drop(stream.set_nodelay(true)));
         let server = axum::serve(socket, router.clone());
         tokio::spawn(async move {
             if let Err(error) = server.await {
@@ -55,20 +59,6 @@ pub fn serve(sockets: Vec<TcpListener>, pages: Pages) {
             }
         });
     }
-}
-
-async fn index(State(pages): State<Pages>) -> Html<String> {
-    let about = escape(&pages.about);
-    let state = escape(&describe(&pages.driver.state().borrow()));
-    Html(format!(
-        "<!doctype html><html lang=en><meta charset=utf-8><title>Ottla</title>\
-         <style>body{{font:16px/1.5 system-ui;max-width:40rem;margin:3rem auto;padding:0 1rem}}</style>\
-         <h1>Ottla</h1><p>{about}: {state}.</p><ul>\
-         <li><a href=metrics>metrics</a>: for Prometheus</li>\
-         <li><a href=api/v1/groups>api/v1/groups</a>: consumer groups, how far behind each is, and why</li>\
-         <li><a href=healthz>healthz</a>: the process works</li>\
-         <li><a href=readyz>readyz</a>: the node serves its partitions</li></ul></html>"
-    ))
 }
 
 async fn metrics_page(State(pages): State<Pages>, headers: HeaderMap) -> Response {
@@ -106,8 +96,4 @@ fn describe(state: &NodeState) -> String {
         NodeState::Failed(reason) => format!("failed: {reason}"),
         NodeState::IdTaken => "failed: another node has its id".to_owned(),
     }
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;")
 }

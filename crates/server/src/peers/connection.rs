@@ -9,7 +9,10 @@ use bytes::Bytes;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
-use ottla_protocol::messages::{ApiKey, ApiVersionsRequest, RequestBody, ResponseBody};
+use ottla_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
+use ottla_protocol::messages::{
+    ApiKey, ApiVersionsRequest, DescribeQuorumRequest, DescribeQuorumResponse, RequestBody, ResponseBody,
+};
 use ottla_protocol::wire::{DecodeError, EncodeError};
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
@@ -24,7 +27,8 @@ const API_VERSIONS_VERSION: i16 = 3;
 
 /// Why another node gave no answer.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum PeerError {
+#[non_exhaustive]
+pub enum PeerError {
     /// There is no connection to be had.
     #[error("cannot connect: {0}")]
     Unreachable(io::Error),
@@ -65,7 +69,7 @@ impl PeerError {
 
 /// One connection to another node.
 #[derive(Debug)]
-pub(crate) struct Connection {
+pub struct Connection {
     stream: TcpStream,
     reader: FrameReader,
     client_id: Arc<str>,
@@ -79,7 +83,7 @@ impl Connection {
     ///
     /// # Errors
     /// [`PeerError`].
-    pub(crate) async fn open(to: &Endpoint, client_id: Arc<str>) -> Result<Self, PeerError> {
+    pub async fn open(to: &Endpoint, client_id: Arc<str>) -> Result<Self, PeerError> {
         let stream = TcpStream::connect((to.host.as_str(), to.port)).await.map_err(PeerError::Unreachable)?;
         stream.set_nodelay(true)?;
         // One answer at a time is read, and its size is limited.
@@ -95,12 +99,26 @@ impl Connection {
     ///
     /// # Errors
     /// [`PeerError`].
-    pub(crate) async fn ask(&mut self, body: &RequestBody) -> Result<ResponseBody, PeerError> {
+    pub async fn ask(&mut self, body: &RequestBody) -> Result<ResponseBody, PeerError> {
         let api = body.api_key();
         let served = self.served.get(&api.code()).ok_or(PeerError::NotServed(api))?;
         let version = highest_common(&api.stable_versions(), served).ok_or(PeerError::NotServed(api))?;
         let answer = self.exchange(version, body).await?;
         self.decode(api, version, answer)
+    }
+
+    /// Asks who votes in the metadata quorum, and who leads it.
+    ///
+    /// # Errors
+    /// As for [`Self::ask`].
+    pub async fn describe_quorum(&mut self) -> Result<DescribeQuorumResponse, PeerError> {
+        let partitions = vec![PartitionData::default()];
+        let topic = TopicData { topic_name: "__cluster_metadata".to_owned(), partitions, ..Default::default() };
+        let request = DescribeQuorumRequest { topics: vec![topic], ..Default::default() };
+        let ResponseBody::DescribeQuorum(answer) = self.ask(&request.into()).await? else {
+            return Err(PeerError::Misplaced);
+        };
+        Ok(answer)
     }
 
     /// Whether the node serves the API, at any version.

@@ -35,7 +35,7 @@ use tracing::{Instrument as _, Span};
 use channel::Channel;
 use queue::Waiting;
 
-pub(crate) use connection::{Connection, PeerError};
+pub use connection::{Connection, PeerError};
 pub(crate) use queue::Queue;
 
 /// The channels to all other nodes.

@@ -1,75 +1,16 @@
-//! `ottla sim`: the fault simulator.
+//! The fault simulator: worlds with random faults, each fixed by a seed. Each command returns whether it found no anomaly.
 
 use std::io::{self, Write as _};
-use std::process::ExitCode;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context as _, Result};
-use clap::{Args, Subcommand};
 use ottla_sim::{Plan, Report, World};
-
-/// Simulated lives of a node: the real core and storage under a virtual clock, on a disk that loses, tears and forgets.
-#[derive(Debug, Args)]
-pub(crate) struct SimArgs {
-    #[command(subcommand)]
-    command: SimCommand,
-}
-
-#[derive(Debug, Subcommand)]
-enum SimCommand {
-    /// Run the world of one seed; the same seed gives the same history, byte for byte.
-    Run {
-        /// Which world.
-        #[arg(long)]
-        seed: u64,
-        /// Run a cluster of three nodes, with so many replicas of each partition.
-        #[arg(long)]
-        replicas: Option<i16>,
-        /// Print every event of every node, one JSON object a line.
-        #[arg(long)]
-        events: bool,
-        /// Print every operation of the clients.
-        #[arg(long)]
-        history: bool,
-    },
-    /// Run the worlds of many seeds and tell those in which something happened that must not.
-    Sweep {
-        /// How many.
-        #[arg(long, default_value_t = 300)]
-        seeds: u64,
-        /// The first seed.
-        #[arg(long, default_value_t = 0)]
-        from: u64,
-        /// Run clusters of three nodes, with so many replicas of each partition.
-        #[arg(long)]
-        replicas: Option<i16>,
-        /// How many at once; as many as there are cores, unless said.
-        #[arg(long)]
-        jobs: Option<usize>,
-    },
-}
-
-/// Exit code 0: nothing was found; 1: an anomaly, which is printed with its seed.
-pub(crate) fn run(args: &SimArgs) -> ExitCode {
-    let clean = match &args.command {
-        SimCommand::Run { seed, replicas, events, history } => one(*seed, *replicas, *events, *history),
-        SimCommand::Sweep { seeds, from, replicas, jobs } => sweep(*from, *seeds, *replicas, *jobs),
-    };
-    match clean {
-        Ok(true) => ExitCode::SUCCESS,
-        Ok(false) => ExitCode::FAILURE,
-        Err(error) => {
-            let _ = writeln!(io::stderr(), "ottla sim: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
-}
 
 fn plan(seed: u64, replicas: Option<i16>) -> Plan {
     replicas.map_or_else(|| Plan::of(seed), |replicas| Plan::of_cluster(seed, replicas))
 }
 
-fn one(seed: u64, replicas: Option<i16>, events: bool, history: bool) -> Result<bool> {
+pub(super) fn one(seed: u64, replicas: Option<i16>, events: bool, history: bool) -> Result<bool> {
     let plan = Plan { keeps_events: events, ..plan(seed, replicas) };
     let report = World::new(seed, plan).run();
     let mut out = io::BufWriter::new(io::stdout().lock());
@@ -102,7 +43,7 @@ fn print_report(out: &mut impl io::Write, seed: u64, report: &Report) -> Result<
     Ok(())
 }
 
-fn sweep(from: u64, seeds: u64, replicas: Option<i16>, jobs: Option<usize>) -> Result<bool> {
+pub(super) fn sweep(from: u64, seeds: u64, replicas: Option<i16>, jobs: Option<usize>) -> Result<bool> {
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let jobs = jobs.unwrap_or(cores).max(1);
     let next = AtomicU64::new(from);

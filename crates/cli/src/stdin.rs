@@ -18,7 +18,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Sends each line, until there are no more.
 pub(crate) fn read_lines(to: UnboundedSender<String>) {
     // Without the thread the nodes run all the same.
-    let _ = thread::Builder::new().name("ottla-console".to_owned()).spawn(move || while read_line(&to) {});
+    let _ = thread::Builder::new().name("ottla-stdin".to_owned()).spawn(move || while read_line(&to) {});
 }
 
 /// Returns whether there may be more.

@@ -1,0 +1,174 @@
+//! The explorer's page and worlds, as a browser gets them, and as an attacker does not.
+
+use std::fs;
+use std::io::Write as _;
+use std::net::{SocketAddr, TcpStream};
+
+use serde_json::{Value, json};
+use tungstenite::{ClientRequestBuilder, Error, HandshakeError, Message, WebSocket};
+
+use super::client::{Client, batch};
+use super::process::{Folder, Node, PATIENCE, page_at};
+
+/// The page's end of a world.
+pub(crate) struct Socket(WebSocket<TcpStream>);
+
+impl Socket {
+    /// Returns once the world has answered.
+    pub(crate) fn open(http: SocketAddr) -> Self {
+        let mut socket = Self::open_with(http, &[]).unwrap();
+        socket.assert_answers();
+        socket
+    }
+
+    /// The error is the HTTP status.
+    fn open_with(http: SocketAddr, headers: &[(&str, &str)]) -> Result<Self, u16> {
+        let request = ClientRequestBuilder::new(format!("ws://{http}/api/v1/sim").parse().unwrap());
+        let request = headers.iter().fold(request, |request, (name, value)| request.with_header(*name, *value));
+        let stream = TcpStream::connect(http).unwrap();
+        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        match tungstenite::client(request, stream) {
+            Ok((socket, _)) => Ok(Self(socket)),
+            Err(HandshakeError::Failure(Error::Http(response))) => Err(response.status().as_u16()),
+            Err(error) => panic!("{error}"),
+        }
+    }
+
+    pub(crate) fn ask(&mut self, request: impl ToString) -> Value {
+        self.0.send(Message::text(request.to_string())).unwrap();
+        serde_json::from_str(self.0.read().unwrap().to_text().unwrap()).unwrap()
+    }
+
+    fn assert_answers(&mut self) {
+        let reply = self.ask(json!({ "id": 7, "op": "catalogue" }));
+        assert_eq!((&reply["re"], &reply["ok"]), (&json!(7), &json!(true)), "{reply}");
+    }
+
+    fn close_code(&mut self) -> u16 {
+        let Message::Close(Some(frame)) = self.0.read().unwrap() else { panic!("the socket is still open") };
+        assert!(!frame.reason.is_empty());
+        frame.code.into()
+    }
+}
+
+/// A node with a tiny bundle, beside which lies a secret.
+fn with_bundle(folder: &Folder) -> Node {
+    fs::create_dir_all(folder.join("dist/assets")).unwrap();
+    for (name, content) in [
+        ("secret", "secret"),
+        ("dist/.secret", "secret"),
+        ("dist/index.html", r#"<base href="/">"#),
+        ("dist/assets/a.js", "plain"),
+        ("dist/assets/a.js.gz", "gzip"),
+        ("dist/assets/a.js.br", "br"),
+    ] {
+        fs::write(folder.join(name), content).unwrap();
+    }
+    Node::start_on(&folder.join("data"), &["--web-dir", &folder.join("dist")])
+}
+
+#[test]
+fn every_route_gets_the_page_with_a_base_that_leads_to_the_root() {
+    let folder = Folder::new("routes");
+    let node = with_bundle(&folder);
+    assert!(node.lines.find(&format!("http://{}/explore", node.http)).is_some());
+    for (path, base) in [
+        ("/", "./"),
+        ("/explore", "./"),
+        ("/learn/", "../"),
+        ("/explore/groups?a=b/c", "../"),
+        ("/explore/run/kafka-101", "../../"),
+    ] {
+        let (head, body) = page_at(node.http, path, "");
+        assert_eq!(body, format!(r#"<base href="{base}">"#), "{path}");
+        for header in ["content-security-policy: default-src 'self';", "nosniff", "cache-control: no-cache"] {
+            assert!(head.contains(header), "{head}");
+        }
+    }
+}
+
+#[test]
+fn a_file_comes_in_the_best_encoding_that_is_accepted() {
+    let folder = Folder::new("encodings");
+    let node = with_bundle(&folder);
+    for (accepted, expected) in [("identity", None), ("gzip, br", Some("br")), ("br;q=0, GZIP; q=0.5", Some("gzip"))] {
+        let (head, body) = page_at(node.http, "/assets/a.js", &format!("Accept-Encoding: {accepted}\r\n"));
+        assert_eq!(body, expected.unwrap_or("plain"));
+        assert_eq!(head.lines().find_map(|line| line.strip_prefix("content-encoding: ")), expected);
+        assert!(head.contains("content-type: text/javascript") && head.contains("immutable"), "{head}");
+    }
+}
+
+#[test]
+fn no_path_leads_out_of_the_bundle() {
+    let folder = Folder::new("paths");
+    let node = with_bundle(&folder);
+    let absolute = format!("/{}", folder.join("secret"));
+    for path in [
+        "/../secret",
+        "/assets/../../secret",
+        "/%2e%2e/secret",
+        &absolute,
+        "/.secret",
+        "/assets",
+        "/explore/a.js",
+        "/api/v1/other",
+    ] {
+        assert!(node.page(path).0.contains("404"), "{path}");
+    }
+}
+
+#[test]
+fn the_explorer_can_be_switched_off() {
+    let node = Node::start(&["--ephemeral", "--no-explorer"]);
+    assert!(node.page("/").1.contains("switched off"));
+    assert!(node.page("/explore").0.contains("404") && node.page("/api/v1/state").0.contains("404"));
+    assert_eq!(Socket::open_with(node.http, &[]).err(), Some(404));
+    assert!(node.page("/metrics").0.contains("200"));
+}
+
+#[test]
+fn only_the_own_page_opens_a_world() {
+    let node = Node::start(&["--ephemeral"]);
+    let refusal = |headers: &[(&str, &str)]| Socket::open_with(node.http, headers).err();
+    let own = format!("http://{}", node.http);
+    assert_eq!(refusal(&[("Origin", &own)]), None);
+    assert_eq!(refusal(&[("Origin", "https://proxy.example"), ("X-Forwarded-Host", "proxy.example")]), None);
+    for other in ["https://evil.example", "null", "http://127.0.0.1:1", &format!("{own}.evil.example")] {
+        assert_eq!(refusal(&[("Origin", other)]), Some(403), "{other}");
+    }
+}
+
+#[test]
+fn the_seventeenth_world_takes_the_place_of_the_least_recently_used() {
+    let node = Node::start(&["--ephemeral"]);
+    let mut sockets: Vec<Socket> = (0..16).map(|_| Socket::open(node.http)).collect();
+    sockets[0].assert_answers();
+    sockets.push(Socket::open(node.http));
+    assert_eq!(sockets.remove(1).close_code(), 4000);
+    sockets.iter_mut().for_each(Socket::assert_answers);
+    assert_eq!(node.stop().code(), Some(0), "open worlds do not hold up a stop");
+}
+
+#[test]
+fn hostile_messages_are_refused_and_the_broker_goes_on() {
+    let node = Node::start(&["--ephemeral"]);
+    let mut socket = Socket::open(node.http);
+    let spec = json!({ "v": 1, "name": "huge", "cluster": { "brokers": 1_000_000 }, "topics": [] });
+    let huge = json!({ "id": 1, "op": "init", "run": { "v": 1, "spec": spec } }).to_string();
+    for request in ["", "null", &huge[..40], &huge, &"[".repeat(100_000), r#"{"id":1,"op":"go","t_us":-1}"#] {
+        let reply = socket.ask(request);
+        assert!(reply["ok"] == false && reply["err"]["msg"].is_string(), "{reply}");
+    }
+    socket.0.send(Message::binary(vec![0])).unwrap();
+    assert_eq!(socket.close_code(), 1003);
+
+    let mut socket = Socket::open(node.http);
+    let head_of_a_huge_frame = [&[0x81, 0xff][..], &(2_u64 << 20).to_be_bytes(), &[0; 4]].concat();
+    socket.0.get_mut().write_all(&head_of_a_huge_frame).unwrap();
+    assert_eq!(socket.close_code(), 1009);
+
+    let mut client = Client::connect(node.kafka);
+    client.create_topic("orders", &[]);
+    assert_eq!(client.produce("orders", batch(&["a"])).unwrap(), Ok(0));
+}

@@ -1,0 +1,127 @@
+//! `api/v1/state`: the whole cluster, as any of its nodes tells it.
+
+use std::time::{Duration, Instant};
+
+use ottla_protocol::messages::create_topics_request::CreatableTopic;
+use ottla_protocol::messages::{CreateTopicsRequest, ResponseBody};
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use super::client::{Client, batch};
+use super::cluster::{create_topic, found, join, wait_for_isr};
+use super::members::{CONSUMER_HEARTBEAT_VERSION, Loner, consumer_heartbeat, find_coordinator};
+use super::process::{Folder, Node, PATIENCE};
+
+/// Waits until the node's answer has all that `expected` has.
+#[track_caller]
+fn wait_for(node: &Node, expected: &Value) -> Value {
+    let began = Instant::now();
+    loop {
+        let found = serde_json::from_str(&node.page("/api/v1/state").1).unwrap();
+        if includes(&found, expected) {
+            return found;
+        }
+        assert!(began.elapsed() < PATIENCE, "expected {expected}\nfound {found}");
+        std::thread::sleep(Duration::from_millis(100));
+    }
+}
+
+/// Equality, but objects may have further fields.
+fn includes(found: &Value, expected: &Value) -> bool {
+    match (found, expected) {
+        (Value::Object(found), Value::Object(fields)) => {
+            fields.iter().all(|(name, field)| found.get(name).is_some_and(|found| includes(found, field)))
+        }
+        (Value::Array(found), Value::Array(items)) => {
+            found.len() == items.len() && found.iter().zip(items).all(|(found, item)| includes(found, item))
+        }
+        _ => found == expected,
+    }
+}
+
+fn metric(answer: &Value, id: &str) -> Option<f64> {
+    answer["state"]["metrics"].as_array()?.iter().find(|metric| metric["id"] == id)?["value"].as_f64()
+}
+
+#[test]
+fn one_node_tells_of_its_topics_and_of_groups_of_both_protocols() {
+    let node = Node::start(&["--ephemeral", "--set", "group.initial.rebalance.delay.ms=0"]);
+    let mut client = Client::connect(node.kafka);
+    client.create_topic("target", &[("retention.ms", "-1")]);
+    assert_eq!(client.produce("target", batch(&["a", "b", "c"])).unwrap(), Ok(0));
+    // Its assignment is garbage, as a hostile member's may be.
+    Loner::join(node.kafka, "classic").commit(1);
+    find_coordinator(&mut client, "new");
+    client.ask(CONSUMER_HEARTBEAT_VERSION, &consumer_heartbeat("new", "m", 0).into()).unwrap();
+    let partition = json!({ "leader": 1, "isr": [1], "start": 0, "hw": 3, "leo": 3, "rate": 0.0 });
+    let state = json!({
+        "src": "live",
+        "controller": { "active": 1, "voters": [{ "id": 1 }] },
+        "brokers": [{ "id": 1, "is_running": true, "is_fenced": false }],
+        "topics": [{ "id": "target", "rf": 1, "config": { "retention.ms": "-1" }, "partitions": [partition] }],
+        "groups": [
+            { "id": "classic", "topic": "target", "lag": 2, "offsets": [{ "committed": 1, "owner": null }] },
+            { "id": "new", "members": [{ "id": "m", "assigned": [0] }], "offsets": [{ "committed": null, "owner": "m" }] },
+        ],
+    });
+    wait_for(&node, &json!({ "v": 1, "cluster": { "node": 1 }, "state": state }));
+}
+
+#[test]
+fn a_node_tells_of_what_others_lead_and_does_not_hang_on_a_frozen_one() {
+    let folder = Folder::new("live");
+    let first = found(&folder);
+    let mut client = Client::connect(first.kafka);
+    // While it is alone, so that it coordinates the group.
+    find_coordinator(&mut client, "billing");
+    let second = join(&first, &folder, "2");
+    create_topic(&mut client, "copied", &[1, 2]);
+    create_topic(&mut client, "target", &[2]);
+    let mut client = Client::connect(second.kafka);
+    wait_for_isr(&mut client, "target", 1);
+    while client.produce("target", batch(&["a", "b", "c"])).unwrap().is_err() {}
+    Loner::join(first.kafka, "billing").commit(1);
+    let healthy = json!({
+        "controller": { "active": 1 },
+        "topics": [{ "rf": 2 }, { "partitions": [{ "leader": 2, "leo": 3 }] }],
+        "groups": [{ "coordinator": 1, "lag": 2 }],
+    });
+    for node in [&first, &second] {
+        wait_for(node, &json!({ "state": healthy }));
+    }
+
+    second.signal(Signal::STOP);
+    let offline = json!({ "leader": null, "leo": 3, "rate": null, "replicas": [{ "leo": null }] });
+    let broken = json!({
+        "brokers": [{ "is_running": true }, { "is_running": false, "is_fenced": true }],
+        "topics": [{ "partitions": [{ "leader": 1, "isr": [1] }] }, { "partitions": [offline] }],
+    });
+    let answer = wait_for(&first, &json!({ "state": broken }));
+    assert_eq!(metric(&answer, "OfflinePartitionsCount"), Some(1.0));
+    assert!(metric(&answer, "UnderReplicatedPartitions") >= Some(1.0));
+
+    second.signal(Signal::CONT);
+    wait_for(&second, &json!({ "state": healthy }));
+    first.kill();
+    let headless = json!({
+        "controller": { "active": null, "voters": [{ "id": 1 }] },
+        "groups": [{ "state": "Unknown", "lag": 2 }],
+    });
+    wait_for(&second, &json!({ "state": headless }));
+}
+
+#[test]
+fn what_is_too_much_to_show_is_counted() {
+    let node = Node::start(&["--ephemeral"]);
+    let topic = |index| CreatableTopic {
+        name: format!("t{index:03}"),
+        num_partitions: if index < 200 { 1 } else { 2 },
+        replication_factor: 1,
+        ..Default::default()
+    };
+    let request =
+        CreateTopicsRequest { topics: (0..203).map(topic).collect(), timeout_ms: 60_000, ..Default::default() };
+    assert!(matches!(Client::connect(node.kafka).ask(5, &request.into()), Ok(ResponseBody::CreateTopics(_))));
+    let answer = wait_for(&node, &json!({ "omitted": { "topics": 3, "partitions": 6, "groups": 0 } }));
+    assert_eq!(answer["state"]["topics"].as_array().unwrap().len(), 200);
+}

@@ -1,0 +1,134 @@
+//! What the node knows of its cluster without asking: a bounded copy of its image.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_engine::config::{ConfigMap, Layers, NodeConfig};
+use ottla_engine::metadata::{Broker, ConfigResource, Image, Partition, Topic};
+use ottla_protocol::group::coordinator_partition;
+use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
+use ottla_server::http::NodeView;
+
+const MAX_TOPICS: usize = 200;
+const MAX_PARTITIONS: usize = 2_000;
+/// The node is locked for so many topics at a time.
+const TOPICS_AT_ONCE: usize = 100;
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, "__transaction_state", "__share_group_state"];
+
+#[derive(Debug, Default)]
+pub(super) struct Metadata {
+    pub(super) brokers: BTreeMap<NodeId, Broker>,
+    /// The quorum's epoch at the last record.
+    pub(super) epoch: i32,
+    /// The first topics by name, without internal ones.
+    pub(super) topics: Vec<ShownTopic>,
+    pub(super) omitted_topics: usize,
+    pub(super) omitted_partitions: usize,
+    pub(super) health: Health,
+    offsets_topic: Option<Arc<Topic>>,
+    shown_partitions: usize,
+}
+
+#[derive(Debug)]
+pub(super) struct ShownTopic {
+    pub(super) topic: Arc<Topic>,
+    pub(super) min_isr: u32,
+    /// What is set on the topic itself.
+    pub(super) config: ConfigMap,
+    shown_partitions: usize,
+}
+
+/// Counts of partitions. As in Kafka's metrics, they cover all topics, internal ones too.
+#[derive(Debug, Default)]
+pub(super) struct Health {
+    pub(super) offline: usize,
+    pub(super) under_replicated: usize,
+    pub(super) under_min_isr: usize,
+}
+
+impl Metadata {
+    pub(super) async fn read(node: &NodeView) -> Self {
+        let mut metadata = node.with_image(|image| Self {
+            brokers: image.brokers.clone(),
+            epoch: image.epoch,
+            offsets_topic: image.topics.by_name(OFFSETS_TOPIC).cloned(),
+            ..Self::default()
+        });
+        let mut next = Some(Arc::from(""));
+        while let Some(from) = next {
+            let topics;
+            (topics, next) = node.with_image(|image| topics_from(&from, image, &node.config));
+            topics.into_iter().for_each(|topic| metadata.add(topic));
+            tokio::task::yield_now().await;
+        }
+        metadata
+    }
+
+    /// The id of a topic that is shown.
+    pub(super) fn topic_id(&self, name: &str) -> Option<TopicId> {
+        let index = self.topics.binary_search_by_key(&name, |shown| &shown.topic.name).ok()?;
+        Some(self.topics[index].topic.id)
+    }
+
+    /// A group's partition of `__consumer_offsets`, and the broker that leads it.
+    pub(super) fn coordinator(&self, group: &str) -> Option<(PartitionId, Option<NodeId>)> {
+        let topic = self.offsets_topic.as_ref()?;
+        let count = i32::try_from(topic.partitions.len()).ok().filter(|count| *count > 0)?;
+        let partition = coordinator_partition(group, count);
+        Some((partition, topic.partition(partition)?.leader))
+    }
+
+    fn add(&mut self, mut shown: ShownTopic) {
+        let Topic { name, partitions, .. } = &*shown.topic;
+        partitions.iter().for_each(|partition| self.health.count(partition, shown.min_isr));
+        if INTERNAL_TOPICS.contains(&&**name) {
+            return;
+        }
+        let room = if self.topics.len() < MAX_TOPICS { MAX_PARTITIONS - self.shown_partitions } else { 0 };
+        shown.shown_partitions = partitions.len().min(room);
+        self.shown_partitions += shown.shown_partitions;
+        self.omitted_partitions += partitions.len() - shown.shown_partitions;
+        if room == 0 {
+            self.omitted_topics += 1;
+        } else {
+            self.topics.push(shown);
+        }
+    }
+}
+
+/// Some topics from this name on, and the name of the next one.
+fn topics_from(from: &str, image: &Image, node: &NodeConfig) -> (Vec<ShownTopic>, Option<Arc<str>>) {
+    let layers = Layers {
+        broker: image.configs.get(&ConfigResource::broker(node.node_id)),
+        cluster: image.configs.get(&ConfigResource::cluster()),
+        properties: &node.properties,
+    };
+    let copy = |topic: &Arc<Topic>| {
+        let config = image.configs.get(&ConfigResource::topic(&topic.name)).clone();
+        let min_isr = layers.election_config(&config).min_insync_replicas;
+        ShownTopic { topic: Arc::clone(topic), min_isr, config, shown_partitions: 0 }
+    };
+    let mut rest = image.topics.iter_from(from);
+    let topics = rest.by_ref().take(TOPICS_AT_ONCE).map(copy).collect();
+    (topics, rest.next().map(|topic| Arc::clone(&topic.name)))
+}
+
+impl ShownTopic {
+    /// Those that are shown.
+    pub(super) fn partitions(&self) -> impl Iterator<Item = (PartitionId, &Partition)> {
+        self.topic.iter().take(self.shown_partitions)
+    }
+}
+
+impl Health {
+    fn count(&mut self, partition: &Partition, min_isr: u32) {
+        let Partition { leader, isr, replicas, adding, .. } = partition;
+        if leader.is_none() {
+            self.offline += 1;
+        } else {
+            self.under_replicated += usize::from(isr.len() + adding.len() < replicas.len());
+            self.under_min_isr += usize::from(isr.len() < replicas.len().min(min_isr as usize));
+        }
+    }
+}

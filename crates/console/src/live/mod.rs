@@ -1,0 +1,76 @@
+//! `api/v1/state`: the real cluster, in the shape of a world's state.
+//!
+//! Brokers, topics and leaders come from the node's own image. Offsets, groups and the quorum are asked for with ordinary Kafka requests, of
+//! this node as of any other, so one node and many take the same path.
+
+mod groups;
+mod metadata;
+mod offsets;
+mod state;
+mod survey;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::extract::State;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use ottla_explorer::contract::Metric;
+use ottla_server::http::NodeView;
+use tokio::sync::Mutex;
+
+use state::Answer;
+use survey::Survey;
+
+/// Just under the page's interval of a second, so that each of its polls gets news.
+const MAX_AGE: Duration = Duration::from_millis(900);
+
+/// The live state of one node.
+#[derive(Debug)]
+pub(crate) struct Live {
+    node: NodeView,
+    began: Instant,
+    last: Mutex<Last>,
+}
+
+/// The last answer, and what the next one is compared with.
+#[derive(Debug, Default)]
+struct Last {
+    json: Bytes,
+    /// Requests that arrive before this get the same answer.
+    good_until: Option<Instant>,
+    survey: Survey,
+    metrics: Vec<Metric>,
+}
+
+/// `GET api/v1/state`.
+pub(crate) async fn serve(State(live): State<Arc<Live>>) -> Response {
+    // In a task, since a client that hangs up must not cancel a survey: it could have the brokers asked at any rate.
+    match tokio::spawn(async move { live.answer().await }).await {
+        Ok(json) => {
+            ([(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-store")], json).into_response()
+        }
+        Err(_) => (StatusCode::SERVICE_UNAVAILABLE, "The node stops.\n").into_response(),
+    }
+}
+
+impl Live {
+    pub(crate) fn new(node: NodeView) -> Arc<Self> {
+        Arc::new(Self { node, began: Instant::now(), last: Mutex::default() })
+    }
+
+    async fn answer(&self) -> Bytes {
+        let arrived = Instant::now();
+        let mut last = self.last.lock().await;
+        if last.good_until.is_none_or(|until| arrived > until) {
+            let survey = Survey::take(&self.node, std::mem::take(&mut last.survey)).await;
+            let answer = Answer::new(&self.node, &survey, self.began.elapsed(), &last.metrics);
+            let json = serde_json::to_vec(&answer).expect("the contract's maps have strings as keys").into();
+            // Whoever has waited for a slow survey takes its result too.
+            let good_until = Some(Instant::now().max(arrived + MAX_AGE));
+            *last = Last { json, good_until, metrics: answer.state.metrics, survey };
+        }
+        last.json.clone()
+    }
+}

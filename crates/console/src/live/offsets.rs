@@ -1,0 +1,118 @@
+//! The ends of partitions, asked of their leaders by ListOffsets.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use ottla_protocol::ids::{NodeId, TopicId};
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use ottla_protocol::messages::{ListOffsetsRequest, ResponseBody};
+use ottla_server::peers::{Connection, PeerError};
+
+use super::metadata::{Metadata, ShownTopic};
+
+/// The replica id to which the latest offset is the high watermark.
+const CONSUMER: i32 = -1;
+/// The replica id to which it is the log end offset.
+const DEBUGGER: i32 = -2;
+const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+/// An average over a longer time says nothing about the present.
+const MAX_RATE_WINDOW: Duration = Duration::from_secs(15);
+
+/// By topic and partition.
+pub(super) type PerPartition<T> = BTreeMap<(TopicId, i32), T>;
+
+/// What a leader has said of its log.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Offsets {
+    pub(super) log_start: i64,
+    pub(super) high_watermark: i64,
+    pub(super) log_end: i64,
+    /// Records a second, since the survey before.
+    pub(super) rate: Option<f64>,
+    /// The leader has said so in this survey, not in an earlier one.
+    pub(super) is_current: bool,
+    told_at: Instant,
+}
+
+impl Offsets {
+    /// The best knowledge of a partition, from its leader's answer and from what was known before.
+    pub(super) fn merge(answer: Option<Self>, earlier: Option<Self>) -> Option<Self> {
+        match answer {
+            Some(answer) => Some(Self { rate: earlier.and_then(|earlier| answer.rate_since(&earlier)), ..answer }),
+            None => earlier.map(|earlier| Self { rate: None, is_current: false, ..earlier }),
+        }
+    }
+
+    fn rate_since(&self, earlier: &Self) -> Option<f64> {
+        let window = self.told_at.duration_since(earlier.told_at);
+        let records = self.log_end - earlier.log_end;
+        (records >= 0 && !window.is_zero() && window <= MAX_RATE_WINDOW).then(|| records as f64 / window.as_secs_f64())
+    }
+}
+
+/// The offsets of the partitions that a broker leads.
+pub(super) async fn ask(
+    connection: &mut Connection,
+    broker: NodeId,
+    metadata: &Metadata,
+) -> Result<PerPartition<Offsets>, PeerError> {
+    // Offsets grow meanwhile. In this order none passes the next.
+    let starts = list(connection, request(broker, metadata, CONSUMER, EARLIEST), metadata).await?;
+    let watermarks = list(connection, request(broker, metadata, CONSUMER, LATEST), metadata).await?;
+    let ends = list(connection, request(broker, metadata, DEBUGGER, LATEST), metadata).await?;
+    let told_at = Instant::now();
+    let complete = ends.into_iter().filter_map(|(partition, log_end)| {
+        let (log_start, high_watermark) = (*starts.get(&partition)?, *watermarks.get(&partition)?);
+        Some((partition, Offsets { log_start, high_watermark, log_end, rate: None, is_current: true, told_at }))
+    });
+    Ok(complete.collect())
+}
+
+fn request(broker: NodeId, metadata: &Metadata, replica_id: i32, timestamp: i64) -> ListOffsetsRequest {
+    let topic = |shown: &ShownTopic| {
+        let led = shown.partitions().filter(|(_, partition)| partition.leader == Some(broker));
+        let partitions =
+            led.map(|(id, _)| ListOffsetsPartition { partition_index: id.get(), timestamp, ..Default::default() });
+        ListOffsetsTopic { name: shown.topic.name.to_string(), partitions: partitions.collect(), ..Default::default() }
+    };
+    let topics = metadata.topics.iter().map(topic).filter(|topic| !topic.partitions.is_empty()).collect();
+    ListOffsetsRequest { replica_id, topics, ..Default::default() }
+}
+
+async fn list(
+    connection: &mut Connection,
+    request: ListOffsetsRequest,
+    metadata: &Metadata,
+) -> Result<PerPartition<i64>, PeerError> {
+    let ResponseBody::ListOffsets(answer) = connection.ask(&request.into()).await? else {
+        return Err(PeerError::Misplaced);
+    };
+    let mut offsets = PerPartition::new();
+    for topic in answer.topics {
+        let Some(id) = metadata.topic_id(&topic.name) else { continue };
+        let known = topic.partitions.iter().filter(|partition| partition.error_code == 0 && partition.offset >= 0);
+        offsets.extend(known.map(|partition| ((id, partition.partition_index), partition.offset)));
+    }
+    Ok(offsets)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_needs_two_recent_answers_of_a_log_that_was_not_cut() {
+        let began = Instant::now();
+        let at = |seconds, log_end| {
+            let told_at = began + Duration::from_secs(seconds);
+            Some(Offsets { log_start: 0, high_watermark: 0, log_end, rate: Some(1.0), is_current: true, told_at })
+        };
+        let rate = |answer, earlier| Offsets::merge(answer, earlier).unwrap().rate;
+        assert_eq!(rate(at(2, 30), at(0, 10)), Some(10.0));
+        assert_eq!(rate(at(2, 30), None), None);
+        assert_eq!(rate(None, at(0, 10)), None);
+        assert_eq!(rate(at(2, 5), at(0, 10)), None);
+        assert_eq!(rate(at(60, 30), at(0, 10)), None);
+    }
+}

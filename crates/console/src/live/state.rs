@@ -1,0 +1,238 @@
+//! A survey in the words of the contract.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ottla_engine::config::{NodeConfig, host_with_port};
+use ottla_engine::metadata as image;
+use ottla_explorer::contract::{
+    Broker, Controller, Group, GroupOffset, Member, MemberState, Metric, Partition, Replica, Source, State, Topic,
+    VERSION, Voter,
+};
+use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
+use ottla_server::http::NodeView;
+use ottla_server::{Addresses, local_address};
+use serde::Serialize;
+
+use super::groups;
+use super::metadata::ShownTopic;
+use super::offsets::Offsets;
+use super::survey::Survey;
+
+/// So many offsets and members are shown, over all groups.
+const MAX_GROUP_ROWS: usize = 20_000;
+
+/// The body of `api/v1/state`: `Live` in `contract.ts`.
+#[derive(Debug, Serialize)]
+pub(super) struct Answer {
+    v: u32,
+    /// Since the node has started.
+    t_us: u64,
+    cluster: Cluster,
+    pub(super) state: State,
+    omitted: Omitted,
+}
+
+#[derive(Debug, Serialize)]
+struct Cluster {
+    id: String,
+    version: &'static str,
+    node: i32,
+    /// For a client's `bootstrap.servers`; empty if this node is no broker.
+    bootstrap: String,
+}
+
+#[derive(Debug, Serialize)]
+struct Omitted {
+    topics: usize,
+    partitions: usize,
+    groups: usize,
+}
+
+impl Answer {
+    pub(super) fn new(node: &NodeView, survey: &Survey, uptime: Duration, earlier: &[Metric]) -> Self {
+        let Survey { metadata, quorum, .. } = survey;
+        let t_us = u64::try_from(uptime.as_micros()).unwrap_or(u64::MAX);
+        let (groups, omitted_groups) = groups(survey);
+        let voters = quorum.voters.iter().map(|&id| Voter { id, ..Voter::default() }).collect();
+        let state = State {
+            src: Source::Live,
+            controller: Controller { active: quorum.leader, epoch: metadata.epoch, voters },
+            brokers: brokers(survey, &node.config),
+            topics: metadata.topics.iter().map(|shown| topic(shown, survey, &node.config)).collect(),
+            groups,
+            metrics: metrics(survey, t_us, earlier),
+            ..State::default()
+        };
+        let cluster = Cluster {
+            id: node.addresses.cluster_id.clone(),
+            version: env!("CARGO_PKG_VERSION"),
+            node: node.addresses.node_id,
+            bootstrap: bootstrap(&node.addresses).unwrap_or_default(),
+        };
+        let omitted = Omitted {
+            topics: metadata.omitted_topics,
+            partitions: metadata.omitted_partitions,
+            groups: omitted_groups,
+        };
+        Self { v: VERSION, t_us, cluster, state, omitted }
+    }
+}
+
+fn bootstrap(addresses: &Addresses) -> Option<String> {
+    match &addresses.for_clients().next()?.advertised {
+        Some((host, port)) => Some(host_with_port(host, *port)),
+        None => Some(local_address(addresses.kafka()?).to_string()),
+    }
+}
+
+fn brokers(survey: &Survey, node: &NodeConfig) -> Vec<Broker> {
+    let brokers = survey.metadata.brokers.iter().map(|(id, broker)| Broker {
+        id: id.get(),
+        rack: broker.rack.as_deref().map(Into::into),
+        is_running: survey.reachable.contains(id),
+        is_fenced: broker.is_fenced,
+        session_us: micros(node.lifecycle.session_timeout_ms),
+        ..Broker::default()
+    });
+    brokers.collect()
+}
+
+fn topic(shown: &ShownTopic, survey: &Survey, node: &NodeConfig) -> Topic {
+    let offsets = |id: PartitionId| survey.offsets.get(&(shown.topic.id, id.get()));
+    Topic {
+        id: shown.topic.name.clone(),
+        rf: shown.topic.partitions.first().map_or(0, |first| first.replicas.len().saturating_sub(first.adding.len())),
+        min_isr: shown.min_isr as usize,
+        lag_max_us: micros(node.replication.lag_time_max_ms),
+        config: shown.config.clone(),
+        partitions: shown.partitions().map(|(id, known)| partition(id, known, offsets(id))).collect(),
+    }
+}
+
+fn partition(id: PartitionId, known: &image::Partition, offsets: Option<&Offsets>) -> Partition {
+    let ids = |brokers: &[NodeId]| brokers.iter().map(|broker| broker.get()).collect();
+    let (start, hw, leo) = offsets.map(|it| (it.log_start, it.high_watermark, it.log_end)).unwrap_or_default();
+    let told_by = known.leader.filter(|_| offsets.is_some_and(|offsets| offsets.is_current));
+    let replica = |&broker: &NodeId| Replica {
+        id: broker.get(),
+        start,
+        leo: (told_by == Some(broker)).then_some(leo),
+        ..Replica::default()
+    };
+    Partition {
+        id: id.get(),
+        leader: known.leader.map(NodeId::get),
+        epoch: known.leader_epoch.get(),
+        isr: ids(&known.isr),
+        elr: ids(&known.eligible_leader_replicas),
+        start,
+        hw,
+        leo,
+        replicas: known.replicas.iter().map(replica).collect(),
+        rate: offsets.and_then(|offsets| offsets.rate),
+        ..Partition::default()
+    }
+}
+
+/// Each group once for each of its topics, and how many groups are left out.
+fn groups(survey: &Survey) -> (Vec<Group>, usize) {
+    let (mut shown, mut omitted, mut room) = (Vec::new(), survey.groups.omitted, MAX_GROUP_ROWS);
+    for (id, told) in &survey.groups.by_id {
+        let topics: Vec<_> = survey.metadata.topics.iter().filter(|shown| told.reads(shown.topic.id)).collect();
+        let rows: usize = topics.iter().map(|shown| shown.partitions().count() + told.members.len()).sum();
+        if (1..=room).contains(&rows) {
+            room -= rows;
+            shown.extend(topics.into_iter().map(|topic| group(id, told, topic, survey)));
+        } else {
+            // Without rows it reads nothing, or only topics that are left out.
+            omitted += usize::from(rows > 0 || survey.metadata.omitted_topics > 0);
+        }
+    }
+    (shown, omitted)
+}
+
+fn group(id: &str, told: &groups::Group, topic: &ShownTopic, survey: &Survey) -> Group {
+    let members = members(told, topic.topic.id);
+    let offsets = group_offsets(told, &members, topic, survey);
+    let coordinator = survey.metadata.coordinator(id);
+    let settings = match told.epoch {
+        Some(_) => [("group.protocol", "consumer"), ("group.remote.assignor", &told.assignor)],
+        None => [("group.protocol", "classic"), ("partition.assignment.strategy", &told.assignor)],
+    };
+    let known = settings.into_iter().filter(|(_, value)| !value.is_empty());
+    Group {
+        id: id.into(),
+        topic: topic.topic.name.clone(),
+        state: told.state.clone(),
+        generation: told.epoch.unwrap_or(-1),
+        is_static: told.members.iter().any(|member| member.is_static),
+        config: known.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
+        coordinator: coordinator.and_then(|(_, broker)| broker).map(NodeId::get),
+        offsets_partition: coordinator.map_or(-1, |(partition, _)| partition.get()),
+        lag: offsets.iter().map(|offset| offset.lag).fold(0, i64::saturating_add),
+        idle: members.iter().filter(|member| member.state == MemberState::Idle).count(),
+        members,
+        offsets,
+        ..Group::default()
+    }
+}
+
+/// Those that read this topic. During a classic rebalance nobody's topics are told, so everybody may.
+fn members(group: &groups::Group, topic: TopicId) -> Vec<Member> {
+    let readers = group.members.iter().filter(|member| member.topics.is_empty() || member.topics.contains_key(&topic));
+    let members = readers.map(|member| {
+        let assigned = member.topics.get(&topic).cloned().unwrap_or_default();
+        let state = match &*group.state {
+            _ if !assigned.is_empty() => MemberState::Active,
+            "Stable" | "Unknown" => MemberState::Idle,
+            _ => MemberState::Joining,
+        };
+        Member { id: member.id.as_str().into(), state, assigned, ..Member::default() }
+    });
+    members.collect()
+}
+
+fn group_offsets(group: &groups::Group, members: &[Member], topic: &ShownTopic, survey: &Survey) -> Vec<GroupOffset> {
+    let owners: BTreeMap<_, _> =
+        members.iter().flat_map(|member| member.assigned.iter().map(move |id| (*id, member))).collect();
+    let offsets = topic.partitions().map(|(id, _)| {
+        let key = (topic.topic.id, id.get());
+        let committed = group.committed.get(&key).copied();
+        // The commit may be newer than the log end offset.
+        let lag =
+            survey.offsets.get(&key).zip(committed).map_or(0, |(log, committed)| (log.log_end - committed).max(0));
+        let owner = owners.get(&id.get()).map(|member| member.id.clone());
+        GroupOffset {
+            id: id.get(),
+            owner,
+            committed,
+            delivered_to: committed.unwrap_or(0),
+            lag,
+            ..GroupOffset::default()
+        }
+    });
+    offsets.collect()
+}
+
+/// Not [`State::gauges`], which would miss the partitions that are not shown.
+fn metrics(survey: &Survey, t_us: u64, earlier: &[Metric]) -> Vec<Metric> {
+    let health = &survey.metadata.health;
+    let gauges = [
+        ("UnderReplicatedPartitions", health.under_replicated),
+        ("UnderMinIsrPartitionCount", health.under_min_isr),
+        ("OfflinePartitionsCount", health.offline),
+        ("FencedBrokerCount", survey.metadata.brokers.values().filter(|broker| broker.is_fenced).count()),
+        ("ActiveControllerCount", usize::from(survey.quorum.leader.is_some())),
+    ];
+    let metrics = gauges.map(|(id, value)| match earlier.iter().find(|metric| metric.id == id) {
+        None => Metric { id, value, from: value, moved_us: None },
+        Some(earlier) if earlier.value == value => *earlier,
+        Some(earlier) => Metric { id, value, from: earlier.value, moved_us: Some(t_us) },
+    });
+    metrics.into()
+}
+
+fn micros(ms: i64) -> u64 {
+    ms.unsigned_abs().saturating_mul(1000)
+}

@@ -1,0 +1,131 @@
+//! The thread of one world.
+//!
+//! A failed assertion aborts the process, which is right for the broker. A world runs the same engine on input from anybody, and must not
+//! end the broker. So the panic hook never returns on a world's thread: it tells the page, and parks the thread for good. The thread keeps
+//! its memory and its permit, so the bound on worlds holds however many of them fail.
+
+use std::cell::Cell;
+use std::sync::{Arc, Once};
+use std::time::Instant;
+use std::{io, panic, thread};
+
+use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+
+use super::throttle::Throttle;
+
+/// As much as a main thread has, on which `ottla sim` runs the same worlds.
+const STACK_BYTES: usize = 8 << 20;
+
+/// A world has panicked, with this message.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Panicked(pub(super) String);
+
+type ReplyTo = oneshot::Sender<Result<String, Panicked>>;
+
+thread_local! {
+    static IS_WORLD: Cell<bool> = const { Cell::new(false) };
+    /// Who waits for the request that this thread works on.
+    static REPLY_TO: Cell<Option<ReplyTo>> = const { Cell::new(None) };
+}
+
+/// Once this is dropped, the thread finishes its request and ends.
+#[derive(Debug)]
+pub(super) struct WorldThread {
+    requests: mpsc::Sender<(String, ReplyTo)>,
+}
+
+impl WorldThread {
+    /// Starts a thread that owns a `W`, and has `handle` answer requests with it.
+    pub(super) fn spawn<W: Default + 'static>(
+        handle: fn(&mut W, &str) -> String,
+        permit: OwnedSemaphorePermit,
+        throttle: Arc<Throttle>,
+    ) -> io::Result<Self> {
+        static HOOK: Once = Once::new();
+        HOOK.call_once(park_worlds_that_panic);
+        let (requests, mut inbox) = mpsc::channel::<(String, ReplyTo)>(1);
+        thread::Builder::new().name("ottla-world".to_owned()).stack_size(STACK_BYTES).spawn(move || {
+            let _permit = permit;
+            IS_WORLD.set(true);
+            lower_priority();
+            let mut world = W::default();
+            while let Some((request, reply_to)) = inbox.blocking_recv() {
+                let began = Instant::now();
+                REPLY_TO.set(Some(reply_to));
+                reply(Ok(handle(&mut world, &request)));
+                thread::sleep(throttle.charge(began.elapsed(), Instant::now()));
+            }
+        })?;
+        Ok(Self { requests })
+    }
+
+    /// Waits for the reply to one request. After an error the world answers no more.
+    pub(super) async fn ask(&self, request: String) -> Result<String, Panicked> {
+        let (reply_to, reply) = oneshot::channel();
+        // A request that cannot be sent drops `reply_to`, which the next line sees.
+        let _ = self.requests.send((request, reply_to)).await;
+        reply.await.unwrap_or_else(|_| Err(Panicked("its thread has ended".to_owned())))
+    }
+}
+
+fn reply(reply: Result<String, Panicked>) {
+    if let Some(reply_to) = REPLY_TO.take() {
+        // The page may have gone meanwhile.
+        let _ = reply_to.send(reply);
+    }
+}
+
+fn park_worlds_that_panic() {
+    let usual = panic::take_hook();
+    panic::set_hook(Box::new(move |info| {
+        if !IS_WORLD.get() {
+            return usual(info);
+        }
+        let message = info.to_string().replace('\n', " ");
+        tracing::warn!(
+            panic = message,
+            "a simulated world has failed; the node is not affected. Please report this with the run's link"
+        );
+        reply(Err(Panicked(message)));
+        loop {
+            thread::park();
+        }
+    }));
+}
+
+/// Gives the thread a third of the weight of a broker's thread. Only Linux has a nice value for each thread.
+fn lower_priority() {
+    #[cfg(target_os = "linux")]
+    if let Err(error) = rustix::process::nice(5) {
+        tracing::debug!(%error, "cannot lower the priority of a simulated world");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::Semaphore;
+
+    use super::*;
+
+    fn add(sum: &mut u32, request: &str) -> String {
+        *sum += request.parse::<u32>().expect("a number");
+        sum.to_string()
+    }
+
+    #[tokio::test]
+    async fn a_panic_ends_one_world_and_costs_its_permit() {
+        let permits = Arc::new(Semaphore::new(2));
+        let throttle = Arc::new(Throttle::new(1.0, 2, Instant::now()));
+        let permit = || Arc::clone(&permits).try_acquire_owned().unwrap();
+        let [failing, sound] = [(); 2].map(|()| WorldThread::spawn(add, permit(), Arc::clone(&throttle)).unwrap());
+        assert_eq!(sound.ask("1".to_owned()).await.unwrap(), "1");
+        let Panicked(message) = failing.ask("one".to_owned()).await.unwrap_err();
+        assert!(message.contains("a number") && message.contains("thread.rs"), "{message}");
+        assert_eq!(sound.ask("2".to_owned()).await.unwrap(), "3");
+
+        drop((failing, sound));
+        let _of_sound = permits.acquire().await.unwrap();
+        assert_eq!(permits.available_permits(), 0);
+        assert!(thread::spawn(|| add(&mut 0, "one")).join().is_err(), "other threads panic as before");
+    }
+}
