@@ -6,7 +6,7 @@ export function failover({ partition: id, leader }: { partition: number; leader:
   const [broker, part] = [`broker:${leader}`, `orders/${id}`];
   const whoLeads = ({ partition }: Moment) => `rep:${part}@${partition(id).leader}`;
   return [
-    { ink: whoLeads, say: `Broker ${leader} leads. Each ring fills when the controller hears that broker’s heartbeat.` },
+    { until: { kinds: ["heartbeat.received"], d: { from: broker } }, ink: whoLeads, say: `Broker ${leader} leads. Each ring fills when the controller hears that broker’s heartbeat.` },
     {
       do: [fault("crash", broker)],
       until: 100_000,

@@ -93,18 +93,20 @@ const storm = (strategy: string): Script => ({
     { until: 2_000_000, say: "Three consumers keep up with four partitions. Then a deployment replaces one." },
     {
       do: [fault("crash", "cons:billing/C3"), { type: "add", what: "member", group: "billing" }],
-      until: 1_000_000,
+      until: 3_500_000,
       say: "C3 is killed without leaving, and C4 joins. The rebalance waits for all members, also for C3.",
     },
     {
-      until: 6_000_000,
-      say: ({ billing }) =>
-        `${billing?.members.filter(({ state }) => state === "paused").length} healthy consumers stand still meanwhile. The lag is ${billing?.lag}.`,
+      until: 3_000_000,
+      say: ({ billing }, before) => {
+const processed = (billing?.processed ?? 0) - (before.billing?.processed ?? 0);
+return processed === 0 ? `The healthy consumers stand still meanwhile. The lag has grown to ${billing?.lag}.` : `The healthy consumers work on: ${count(processed, "record")} so far. Only their commits must wait.`;
+},
     },
     {
       until: settledWith(3),
       say: ({ billing }) =>
-        `C3’s session ends, and the group settles. Its partitions were paused for ${duration(billing?.rebalance?.paused_us ?? 0)} in all.`,
+        `C3’s session ends, and the group settles. The pauses of its partitions add up to ${duration(billing?.rebalance?.paused_us ?? 0)}.`,
     },
   ],
 });

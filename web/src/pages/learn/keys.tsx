@@ -15,7 +15,7 @@ const script = (partitions: string): Script => ({
   beats: [
     { do: ["cy", "dee", "ida", "lea", "gus"].map((key) => sendKey(key)), until: allWritten },
     order("ann", 1, (partition) => `Ann orders. The hash of her key points to ${partition}.`),
-    order("bob", 1, (partition) => `Bob’s key has another hash. His order goes to ${partition}.`),
+    order("bob", 1, (partition) => `Bob orders. By the hash of his key, it goes to ${partition}.`),
     order("ann", 1, (partition) => `Ann orders again. The sum is the same, so it goes to ${partition}, behind her first.`),
     order("acme", 5, (partition) => `One big customer sends five orders. ${partition} gets them all, however idle the others are.`),
   ],

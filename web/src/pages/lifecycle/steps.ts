@@ -1,4 +1,5 @@
 import type { Command, Details, Event, EventOf, Filter, Spec } from "../../contract";
+import { actLink, ACTS } from "../../guide/acts";
 import { count, duration, number, type Say, SECOND } from "../../words/format";
 import { partitionOf, partName } from "../../words/names";
 import type { View } from "../../world/view";
@@ -58,7 +59,7 @@ export const STEPS = [
     setting: ["max.block.ms", "How long send() may wait for the topic’s metadata, or for memory."],
     metric: ["buffer-available-bytes", "At 0, send() blocks."],
     failure: "Most errors come later, in the callback. A program that ignores it loses records without knowing.",
-    proof: { label: "Watch a write being refused", href: "explore/run/min-insync" },
+    proof: { label: "Watch a write being refused", href: actLink(ACTS.writeRefused) },
   }),
   step({
     name: "Serialize",
@@ -83,7 +84,7 @@ export const STEPS = [
     setting: ["partitioner.class", "Unset, Java hashes the key with murmur2. Other clients may need to be told."],
     metric: ["LogEndOffset", "Compare how fast it grows in each partition."],
     failure: "One busy key overloads its partition. Adding partitions sends keys elsewhere.",
-    proof: { label: "Watch a hot partition", href: "explore/run/hot-partition" },
+    proof: { label: "Watch a hot partition", href: actLink(ACTS.hotKey) },
   }),
   step({
     name: "Batch",
@@ -145,7 +146,7 @@ export const STEPS = [
     setting: ["max.poll.interval.ms", "How long the work between two polls may take."],
     metric: ["time-between-poll-max", "Keep it well below that limit."],
     failure: "The work hangs. The consumer leaves its group, and another one gets the same record.",
-    proof: { label: "Watch a stuck consumer", href: "explore/run/slow-consumer" },
+    proof: { label: "Watch a stuck consumer", href: actLink(ACTS.stuck) },
   }),
   step({
     name: "Commit",
@@ -158,7 +159,7 @@ export const STEPS = [
     setting: ["enable.auto.commit=false", "The program commits after its work, into __consumer_offsets."],
     metric: ["commit-latency-avg", "How long the coordinator takes to store and replicate a commit."],
     failure: "The consumer dies between work and commit. Its successor processes the record again.",
-    proof: { label: "Watch a consumer crash", href: "explore/run/consumer-crash" },
+    proof: { label: "Watch records being read twice", href: actLink(ACTS.readTwice) },
   }),
 ] as const;
 

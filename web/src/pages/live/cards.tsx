@@ -85,7 +85,7 @@ export const CARDS = [
   {
     slug: "scaling-consumers",
     name: "Scaling consumers",
-    teaser: "More readers than partitions. Who has work?",
+    teaser: "Too many readers. Who has work?",
     picture: [56, 88, 120, 152, 184].map((y, id) =>
       id < 3 ? (
         <>

@@ -60,7 +60,7 @@ function Builder() {
   }));
   return (
     <section>
-      Or simulate one with{" "}
+      Or simulate a cluster with{" "}
       <span class="amount">
         <Setting<number> name="Brokers" value={brokers} choices={range(1, 6)} onChange={setBrokers} />{" "}
         {brokers === 1 ? "broker" : "brokers"},
