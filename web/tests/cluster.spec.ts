@@ -1,0 +1,129 @@
+import { expectTidy } from "./harness/looks";
+import { advance, choose, clock, moment, open, press, section, settled, story, thing } from "./harness/scene";
+import { expect, test } from "./harness/test";
+
+test("the first cluster has all its parts, and arrows reach each of them", async ({ page }) => {
+  await open(page, "explore/cluster?t=2");
+  const names = [
+    ...["Producer Orders, acks=all, idempotent", "Producer Payments, key=userId", "Producer Web, linger.ms=20"],
+    ...[1, 2, 3].flatMap((n) => [
+      `Broker ${n}, alive`,
+      `P${n - 1} of orders`,
+      `P${n - 1} on Broker ${n}, leader`,
+      `billing C${n} reads P${n - 1}`,
+    ]),
+    ...["analytics C1 reads P0 and P1", "analytics C2 reads P2", "Controller, hears all 3 brokers", "Coordinator, hears 5 consumers"],
+    ...["Schema registry", "Stream processor", "Connect", "Transactions"],
+  ];
+  for (const name of names) await expect(thing(page, name)).toBeVisible();
+  const reached = await page.locator('.drawing [tabindex="0"]').evaluate((first) => {
+    const seen = new Set([first]);
+    for (const from of seen) {
+      for (const key of ["ArrowLeft", "ArrowRight", "ArrowUp", "ArrowDown"]) {
+        from.focus();
+        from.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true }));
+        seen.add(document.activeElement as SVGElement);
+      }
+    }
+    return seen.size;
+  });
+  await expect(thing(page, /./)).toHaveCount(reached);
+
+  await thing(page, "Transactions").click();
+  await expect(section(page, "Picked")).toContainText("not built yet");
+  await page.getByRole("button", { name: "Copy link" }).focus();
+  await press(page, "Escape");
+  await expect(page.getByText("Pick anything in the picture.")).toBeVisible();
+  await expect(thing(page, "Transactions")).toBeFocused();
+});
+
+test("Space plays and pauses, except in a text field", async ({ page }) => {
+  await page.clock.install();
+  await open(page, "explore/cluster?t=1");
+  await press(page, "Space");
+  await expect(clock(page)).not.toHaveText("1.000 s");
+  await press(page, "Space");
+  const paused = await clock(page).innerText();
+  await press(page, "/");
+  await page.getByLabel("Find events").pressSequentially("a b");
+  await expect(page.getByLabel("Find events")).toHaveValue("a b");
+  await page.clock.runFor(5000);
+  await expect(clock(page)).toHaveText(paused);
+});
+
+test("steps follow one record, and steps back show the same again", async ({ page }) => {
+  await open(page, "explore/cluster?t=8");
+  const seen = [];
+  for (const words of [
+    /Orders sends order \d+ to Broker/,
+    /stores order \d+ at offset/,
+    /on two of three brokers/,
+    /on all three brokers/,
+  ]) {
+    seen.unshift(await moment(page));
+    await press(page, ".");
+    await expect(story(page)).toHaveText(words);
+    await expectTidy(page);
+  }
+  for (const before of seen) {
+    await press(page, ",");
+    expect(await moment(page)).toEqual(before);
+  }
+});
+
+test("a moment is the same each time the scrubber comes to it, until the seed changes", async ({ page }) => {
+  await open(page, "explore/cluster?t=0");
+  const line = (await page.getByRole("slider").boundingBox())!;
+  const dragTo = async (seconds: number) => {
+    await page.mouse.move(line.x + (line.width * seconds) / 60, line.y + 36, { steps: 3 });
+    await expect(clock(page)).toHaveText(`${seconds}.000 s`);
+    await settled(page);
+    return moment(page);
+  };
+  await page.mouse.move(line.x + 1, line.y + 36);
+  await page.mouse.down();
+  const first = await dragTo(5);
+  expect((await dragTo(9)).digest).not.toBe(first.digest);
+  expect(await dragTo(5)).toEqual(first);
+  await page.mouse.up();
+
+  await press(page, "s", "7", "Enter");
+  expect((await moment(page)).events).not.toBe(first.events);
+  await press(page, "Backspace", "1", "Enter");
+  expect(await moment(page)).toEqual(first);
+});
+
+test("a stopped leader is replaced, and Why? leads back to the fault", async ({ page }) => {
+  await open(page, "explore/cluster?t=2");
+  await choose(page, "Break something", "Stop Broker 2");
+  await expect(story(page)).toContainText("Broker 2 has stopped");
+  await advance(page, 10);
+  await expect(thing(page, "P1 on Broker 3, leader")).toBeVisible();
+  await expect(section(page, "What would have told you")).toContainText(/UnderReplicatedPartitions\s*0\sto\s3/);
+  await expect(page.getByTestId("ledger-lost-acked")).toHaveText("0");
+  await expectTidy(page);
+
+  await choose(page, /^Show/, "changes");
+  const happened = section(page, "What happened");
+  await happened.getByRole("listitem").filter({ hasText: "Broker 3 leads P1" }).getByText("Why?").click();
+  await expect(happened.getByText(/^because .*(heartbeat|silent)/)).toBeVisible();
+  await happened.getByText(/^because you .*Broker 2/).click();
+  await expect(clock(page)).toHaveText("2.000 s");
+  await expect(happened.getByText("Broker 3 leads P1")).toBeVisible();
+});
+
+test("text mode has the leaders, in-sync sets, offsets and lag of the picture", async ({ page }) => {
+  await open(page, "explore/cluster?t=2");
+  await choose(page, "Break something", "Stop Broker 2");
+  await advance(page, 12);
+  const said = async (name: string) => (await thing(page, name).getAttribute("aria-label"))!.split(", ")[1]!;
+  const roles = await Promise.all([1, 2, 3].map((broker) => Promise.all([0, 1, 2].map((p) => said(`P${p} on Broker ${broker}`)))));
+  const [records, lag] = [parseInt(await said("P0 of orders")), await said("Group analytics")];
+  await press(page, "t");
+  await expect(page.locator(".stage svg")).toHaveCount(0);
+  const cells = (name: string) => page.getByRole("table", { name: "Topic orders" }).getByRole("row", { name }).getByRole("cell");
+  for (const [index, row] of roles.entries()) await expect(cells(`Broker ${index + 1}`)).toContainText(row);
+  await expect(cells("Broker 1").first()).toHaveText(`leader, log end ${records}`);
+  await expect(cells("In sync")).toHaveText(["1, 3", "1, 3", "1, 3"]);
+  await expect(page.locator("caption", { hasText: "analytics" })).toContainText(lag);
+});

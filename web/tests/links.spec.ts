@@ -1,0 +1,119 @@
+import { CLUSTER_SPEC } from "../src/cluster/spec";
+import { expectTidy } from "./harness/looks";
+import { advance, choose, clock, fragment, moment, open, press, section, settled, story, thing } from "./harness/scene";
+import { expect, test } from "./harness/test";
+
+test("a link and a run file bring back the moment", async ({ page, browser }) => {
+  await open(page, "explore/cluster?t=0");
+  await press(page, ".", ".");
+  await choose(page, "Break something", "Stop Broker 2");
+  await advance(page, 2);
+  await thing(page, "P1 on Broker 2").click();
+  await press(page, "l");
+  await expect(page.getByRole("status")).toContainText("The link to this moment");
+  const shared = await moment(page);
+
+  const other = await browser.newPage();
+  await open(other, page.url());
+  await expect.poll(() => moment(other)).toEqual(shared);
+  await expect(section(other, "Picked").getByRole("heading")).toHaveText("P1 on Broker 2");
+  await other.close();
+
+  const [download] = await Promise.all([page.waitForEvent("download"), page.getByText("Save run").click()]);
+  await open(page, "explore/cluster?t=0");
+  await page.getByLabel("Run file").setInputFiles(await download.path());
+  await expect.poll(() => moment(page)).toEqual(shared);
+});
+
+test("a world that was put away comes back with the same digest", async ({ page }) => {
+  await open(page, "explore/cluster?t=1");
+  await choose(page, "Break something", "Stop Broker 2");
+  await advance(page, 1);
+  const before = await moment(page);
+  // The node puts its oldest world away first. So once one of these goes, the page's has gone.
+  await page.evaluate(async () => {
+    const sockets: WebSocket[] = [];
+    while (sockets.every((socket) => socket.readyState === WebSocket.OPEN)) {
+      const socket = new WebSocket(new URL("api/v1/sim", document.baseURI));
+      sockets.push(socket);
+      socket.onopen = () => socket.send(JSON.stringify({ id: 1, op: "catalogue" }));
+      await new Promise((done) => (socket.onmessage = socket.onclose = done));
+    }
+    sockets.forEach((socket) => socket.close());
+  });
+  await press(page, ".");
+  await expect(page.getByRole("status")).toHaveText("This run was resting. Here it is again, at 2.000 s.");
+  await press(page, ",");
+  expect(await moment(page)).toEqual(before);
+});
+
+test("a lost connection keeps the picture, and Try again goes on", async ({ page }) => {
+  let cut = async () => {};
+  await page.routeWebSocket(/sim$/, (socket) => {
+    socket.connectToServer();
+    cut = () => socket.close();
+  });
+  await open(page, "explore/cluster?t=1");
+  const before = await moment(page);
+  await cut();
+  await press(page, ".");
+  await expect(page.getByRole("alert")).toContainText("The node does not answer.");
+  expect(await moment(page)).toEqual(before);
+  await page.getByText("Try again").click();
+  await expect(page.getByRole("alert")).toHaveCount(0);
+  await advance(page, 1);
+  await expect(clock(page)).toHaveText("2.000 s");
+});
+
+test("links that lie, are cut or ask for too much are refused with a sentence", async ({ page }) => {
+  const links: [string, RegExp][] = [
+    ["cluster?t=1&digest=0123456789abcdef", /does not replay to the digest/],
+    ["cluster?t=soon", /“t” must be a number/],
+    ["cluster?t=99999999", /A run lasts at most/],
+    [`sandbox?t=1${fragment({ spec: CLUSTER_SPEC }).slice(0, -20)}`, /cut or damaged/],
+    [`sandbox?t=2${fragment({ spec: { ...CLUSTER_SPEC, name: "x".repeat(20_000_000) } })}`, /larger than 256 KB/],
+    [`sandbox?t=3${fragment({ spec: { ...CLUSTER_SPEC, cluster: { brokers: 1_000_000 } } })}`, /brokers/],
+    ["run/nothing", /scenario/],
+  ];
+  for (const [link, sentence] of links) {
+    await open(page, `explore/${link}`);
+    await expect(story(page)).toHaveText("This run could not be opened.");
+    await expect(page.getByRole("alert")).toContainText(sentence);
+  }
+});
+
+test("a bad run file is refused, and the run goes on", async ({ page }) => {
+  await open(page, "explore/cluster?t=1");
+  const before = await moment(page);
+  const lie = JSON.stringify({ v: 1, spec: CLUSTER_SPEC, seed: 9, t_us: 5, digest: before.digest });
+  for (const [text, sentence] of [
+    [lie.slice(0, 50), "not JSON"],
+    ["null", "not a run"],
+    [" ".repeat(300_000), "larger than"],
+    [lie, "does not replay"],
+  ] as const) {
+    await page.getByLabel("Run file").setInputFiles({ name: "run.json", mimeType: "application/json", buffer: Buffer.from(text) });
+    await expect(page.getByRole("alert")).toContainText(sentence);
+  }
+  await press(page, ".", ",");
+  expect(await moment(page)).toEqual(before);
+});
+
+test("markup in a key stays text, and the page runs no inline script", async ({ page, browser }) => {
+  const key = "<img src=x onerror=a()>";
+  await open(
+    page,
+    `explore/sandbox?t=1${fragment({ commands: [{ at_us: 1_000_000, cmd: { type: "send", prod: "Orders", key, value: "sent by hand" } }] })}`,
+  );
+  await press(page, ".", ".");
+  await expect(story(page)).toContainText(key);
+  await expect(page.locator("img")).toHaveCount(0);
+  await expectTidy(page);
+  await settled(page);
+
+  const victim = await browser.newPage();
+  await victim.goto("explore/key");
+  await victim.evaluate(() => document.head.append(Object.assign(document.createElement("script"), { text: "window.name = 'taken'" })));
+  expect(await victim.evaluate(() => window.name)).toBe("");
+  await victim.close();
+});

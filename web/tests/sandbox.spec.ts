@@ -1,0 +1,72 @@
+import type { Spec } from "../src/contract";
+import { expectTidy } from "./harness/looks";
+import { advance, choose, fragment, open, story, thing } from "./harness/scene";
+import { expect, test } from "./harness/test";
+
+test("the sentence changes partitions, copies, acks and consumers", async ({ page }) => {
+  await open(page, "explore/sandbox?t=1");
+  await choose(page, /^Partitions/, "4 partitions");
+  await expect(thing(page, "P3 of orders")).toBeVisible();
+  await choose(page, /^Consumers/, "5 consumers");
+  await choose(page, /^Replication factor/, "2 copies");
+  await expect(thing(page, /^P\d on Broker/)).toHaveCount(8);
+  await expect(thing(page, /^billing C\d, idle/)).toHaveCount(1);
+  await expect(story(page)).toContainText("one idle consumer");
+  await choose(page, /^acks/, "the leader alone");
+  await expect(thing(page, "Producer Orders, acks=1")).toBeVisible();
+  for (const [what, name] of [
+    ["broker", "Broker 4"],
+    ["producer", "Producer Payments"],
+    ["group", "Group analytics"],
+    ["topic", "Topic payments"],
+  ] as const) {
+    await choose(page, "Add or remove", `Add a ${what}`);
+    await expect(thing(page, name)).toBeVisible();
+  }
+  await choose(page, "Break something", "Stop Broker 2");
+  await advance(page, 1);
+  await expect(thing(page, "Broker 2, stopped")).toBeVisible();
+  await expectTidy(page);
+});
+
+test("what Kafka cannot do is refused with the reason", async ({ page }) => {
+  await open(page, "explore/sandbox?t=0");
+  for (const [word, reason] of [
+    [/^Partitions/, /2 partitions Partitions can be added, never removed/],
+    [/^Destination/, /a consumer Producers write to topics only/],
+    [/^Replication factor/, /4 copies Each copy needs a broker/],
+  ]) {
+    await page.getByRole("button", { name: word }).click();
+    await expect(page.getByRole("menuitemradio", { name: reason })).toBeDisabled();
+    await page.keyboard.press("Escape");
+  }
+  await choose(page, /^acks/, "nobody");
+  await page.getByText("More settings").click();
+  await choose(page, /^enable.idempotence/, "true");
+  await expect(page.getByRole("alert")).toContainText("acks");
+});
+
+test("the largest cluster stays tidy", async ({ page }) => {
+  const long = "a-rather-long-name";
+  const spec: Spec = {
+    v: 1,
+    name: "Large",
+    cluster: { brokers: 7, controllers: 3 },
+    topics: [
+      { id: "orders", partitions: 12, rf: 3 },
+      { id: long, partitions: 2, rf: 5 },
+    ],
+    producers: ["Orders", "Web", "Mobile", long].map((id) => ({ id, topic: "orders", rate: 5 })),
+    groups: [
+      { id: "billing", topic: "orders", members: 12 },
+      { id: "audit", topic: "orders", members: 1 },
+      { id: long, topic: long, members: 3 },
+    ],
+  };
+  await open(page, `explore/sandbox?t=1${fragment({ spec })}`);
+  await expect(thing(page, /^P\d+ on Broker/)).toHaveCount(46);
+  for (const width of [1920, 1440, 1024, 390]) {
+    await page.setViewportSize({ width, height: 900 });
+    await expectTidy(page);
+  }
+});

@@ -1,0 +1,109 @@
+import { expectAccessible, expectTidy } from "./harness/looks";
+import { startProxy } from "./harness/proxy";
+import { choose, clock, open, press, settled, story, thing } from "./harness/scene";
+import { expect, test } from "./harness/test";
+
+test("under a proxy's prefix every page works, and asks nobody else", async ({ page, node }) => {
+  const proxy = await startProxy(node.url, "/tools/ottla/");
+  const failed: string[] = [];
+  page.on("response", (response) => response.status() >= 400 && failed.push(response.url()));
+  await page.goto(proxy.url);
+  for (const name of [
+    "Cluster",
+    "Producing",
+    "Groups",
+    "Offsets",
+    "Replication",
+    "One record",
+    "Sandbox",
+    "Guide",
+    "Key",
+    "Live cluster",
+  ]) {
+    const link = page.getByRole("banner").getByRole("link", { name, exact: true });
+    await link.click();
+    await expect(link).toHaveAttribute("aria-current", "page");
+    await expect(page.locator('[aria-busy="true"]')).toHaveCount(0);
+    await expect(page.getByRole("alert")).toHaveCount(0);
+    await expect(story(page)).not.toContainText("no page");
+    const links = await page
+      .locator("a[href]")
+      .evaluateAll((all) => all.map((link) => new URL(link.getAttribute("href")!, document.baseURI).href));
+    expect(links.filter((href) => !href.startsWith(proxy.url))).toEqual([]);
+  }
+  await choose(page, "Scenarios", "Kafka 101");
+  await expect(page).toHaveTitle(/Kafka 101/);
+  await press(page, "]", "l");
+  await expect(page).toHaveURL(/\/tools\/ottla\/explore\/run\/kafka-101\?.*digest=/);
+  const digest = await page.getByTestId("digest").innerText();
+  await page.reload();
+  await expect(page.getByTestId("digest")).toHaveText(digest);
+  expect([...proxy.strays, ...failed]).toEqual([]);
+  proxy.stop();
+});
+
+test("the first visit is small, and loads no code for worlds", async ({ page }) => {
+  const scripts: Promise<string>[] = [];
+  page.on("response", (response) => response.url().endsWith(".js") && scripts.push(response.text()));
+  await page.goto("./");
+  await expect(thing(page, /^Broker \d/)).toBeVisible();
+  const sizes = await page.evaluate(() => performance.getEntries().map((entry) => (entry as PerformanceResourceTiming).transferSize ?? 0));
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(120_000);
+  expect((await Promise.all(scripts)).some((script) => script.includes("api/v1/sim"))).toBe(false);
+});
+
+test("the theme follows the system until it is chosen", async ({ page }) => {
+  await page.emulateMedia({ colorScheme: "dark" });
+  await page.goto("explore/key");
+  await expect(page.locator("body")).toHaveCSS("background-color", "rgb(20, 22, 26)");
+  await page.getByRole("button", { name: "Light" }).click();
+  await page.reload();
+  await expect(page.getByRole("button", { name: "Dark" })).toBeVisible();
+  await expect(page.locator("body")).toHaveCSS("background-color", "rgb(250, 251, 252)");
+});
+
+for (const scene of ["cluster", "sandbox"]) {
+  test(`the ${scene} is accessible in both themes, and tidy at every width`, async ({ page }) => {
+    await open(page, `explore/${scene}?t=3&sel=rep:orders/1@2`);
+    await choose(page, "Break something", "Stop Broker 2");
+    await expectAccessible(page);
+    await page.emulateMedia({ colorScheme: "dark" });
+    await expect(page.getByRole("button", { name: "Light" })).toBeVisible();
+    await expectAccessible(page);
+    for (const width of [1260, 1024, 960, 768, 390, 320]) {
+      await page.setViewportSize({ width, height: 844 });
+      await expectTidy(page);
+    }
+  });
+}
+
+test("with reduced motion nothing travels, and values still change", async ({ page }) => {
+  await page.addInitScript(() => {
+    const animate = Element.prototype.animate;
+    Element.prototype.animate = function (frames, timing) {
+      if (Object.keys(frames ?? {}).some((property) => property !== "opacity")) document.body.dataset.moved = "yes";
+      return animate.call(this, frames, timing);
+    };
+  });
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  await open(page, "explore/cluster?t=1");
+  const written = async () => Number(await page.getByTestId("ledger-acked").innerText());
+  const before = await written();
+  await press(page, "+", "Space");
+  await expect.poll(written).toBeGreaterThan(before + 5);
+  await expect(page.locator("body")).not.toHaveAttribute("data-moved");
+  await page.getByLabel("Nothing flies").uncheck();
+  await expect(page.locator("body")).toHaveAttribute("data-moved");
+});
+
+test("a phone plays a scenario, with time in sight", async ({ page }) => {
+  await page.setViewportSize({ width: 390, height: 844 });
+  await open(page, "explore/run/kafka-101?t=0");
+  await expect(clock(page)).toBeInViewport();
+  await choose(page, /^Pace/, "×100");
+  await page.getByRole("button", { name: "Play" }).click();
+  await expect(page.getByText("Kafka 101, the end.")).toBeVisible();
+  await settled(page);
+  await expect(clock(page)).toBeInViewport();
+  await expectTidy(page);
+});
