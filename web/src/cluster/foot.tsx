@@ -105,7 +105,7 @@ export function Foot({ plan, state, ink, foot: { deciders, unbuilt } }: Layer & 
               {name}
             </text>
             <text class={isBroken ? "bad" : ""} x={x + 14} y={y + 23}>
-              {fit(caption, DECIDER_WIDTH - 20)}
+              {fit([caption, caption.replace(/ \w+$/, "")], DECIDER_WIDTH - 20)}
             </text>
           </Pick>
         );

@@ -25,7 +25,7 @@ export function RecordInk({ plan, journey }: Layer) {
       {arrival && (
         <g class="lands">
           <Token x={arrival.box.x} y={arrival.y} />
-          <Name plan={plan} x={arrival.box.x + 20} y={arrival.box.y + arrival.box.height + 14} name={plan.isStacked ? "" : journey.name} />
+          <Name plan={plan} x={arrival.box.x + 20} y={gapAt(plan, arrival)} name={plan.isStacked ? "" : journey.name} />
         </g>
       )}
       {plan.columns.map((column) => (
@@ -39,6 +39,11 @@ export function RecordInk({ plan, journey }: Layer) {
 }
 
 const Token = ({ x, y }: { x: number; y: number }) => <rect class="told-fill" x={x - 7.5} y={y - 7.5} width={15} height={15} rx={2.5} />;
+
+/** The middle of the gap above or below a row. */
+function gapAt({ rows, rowGap }: Plan, row: Row, isAbove = rows.length > 1 && row === rows.at(-1)): number {
+  return isAbove ? row.box.y - rowGap / 2 : row.box.y + row.box.height + rowGap / 2;
+}
 
 /** The record's key, in a gap between rows, on the side of `x` that has room. */
 function Name({ plan: { matrix, rowGap }, x, y, name }: { plan: Plan; x: number; y: number; name: string }) {
@@ -61,13 +66,13 @@ function Copies({ plan, column, journey }: { plan: Plan; column: Column; journey
   const x = cellX(plan, column, cell.offset);
   const holders = plan.rows.filter(({ broker }) => cellOn(broker.id));
   const awaited = plan.rows.filter((row) => partition.isr.includes(row.broker.id) && !holders.includes(row));
-  const gapBeside = ({ box }: Row, isAbove: boolean) => (isAbove ? box.y - plan.rowGap / 2 : box.y + box.height + plan.rowGap / 2);
   const next = awaited.at(-1);
-  const y = next ? gapBeside(next, next.y > leader.y) : gapBeside(leader, leader === plan.rows.at(-1) && plan.rows.length > 1);
+  const y = next ? gapAt(plan, next, next.y > leader.y) : gapAt(plan, leader);
   return (
     <>
-      <path class="told-next" d={joining(plan, column, x, [leader, ...awaited])} />
-      <path class="told" d={joining(plan, column, x, holders)} />
+      {joining(plan, column, x, [...holders, ...awaited]).map(({ path, upper, lower }) => (
+        <path class={awaited.includes(upper.y < leader.y ? upper : lower) ? "told-next" : "told"} d={path} />
+      ))}
       {awaited.map((row) => (
         <path
           class="told-open"
@@ -80,20 +85,21 @@ function Copies({ plan, column, journey }: { plan: Plan; column: Column; journey
   );
 }
 
-/** An upright line from the first of some rows to the last. It leaves out strips, and captions that are in its way. */
-function joining(plan: Plan, column: Column, x: number, some: Row[]): string {
+/** The pieces of an upright line from the first of some rows to the last. They leave out strips, and captions in their way. */
+function joining(plan: Plan, column: Column, x: number, some: Row[]) {
   const ys = some.map(({ y }) => y);
-  const stops = plan.rows.flatMap(({ broker, y }) => {
+  const stops = plan.rows.flatMap((row) => {
+    const { broker, y } = row;
     const replica = column.partition.replicas.find(({ id }) => id === broker.id);
     if (!replica || y < Math.min(...ys) || y > Math.max(...ys)) return [];
     const half = (broker.id === column.partition.leader ? LEADER_HEIGHT : FOLLOWER_HEIGHT) / 2;
     const isOnCaption = x < column.x + textWidth(replicaCaption(plan, column, replica)) + 3;
-    return [{ top: y - half, bottom: y + (isOnCaption ? 37 : half) }];
+    return [{ row, top: y - half, bottom: y + (isOnCaption ? 37 : half) }];
   });
-  return stops
-    .slice(1)
-    .map(({ top }, index) => `M${x} ${stops[index]?.bottom}V${top}`)
-    .join("");
+  return stops.flatMap(({ row, bottom }, index) => {
+    const next = stops[index + 1];
+    return next ? { path: `M${x} ${bottom}V${next.top}`, upper: row, lower: next.row } : [];
+  });
 }
 
 export function flightOf(event: Event, { plan, journey }: Layer): Flight | null {

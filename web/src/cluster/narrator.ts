@@ -27,6 +27,7 @@ export function clusterDirector(hero?: string): Director {
       if (incident) return incident.seq === view.seq ? HOLD_MS.incident : 0;
       return lastOf(view.told, ...JOURNEY_KINDS)?.seq === view.seq ? HOLD_MS.record : 0;
     },
+    list: [{ level: "notice" }, { kinds: [...JOURNEY_KINDS] }],
     speed: (view) => (currentIncident(view) ? 2 : 1),
   };
 }

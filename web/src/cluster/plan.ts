@@ -3,6 +3,7 @@
 
 import type { Broker, Group, Member, Producer, State } from "../contract";
 import { clamp, curve, type Box, type Point } from "../marks/geometry";
+import { textWidth } from "../marks/measure";
 import { partitionsOf, type TopicPartition } from "./things";
 
 export type Omission = "producers" | "groups" | "deciders" | "unbuilt";
@@ -50,6 +51,7 @@ export interface Plan {
 }
 
 const STACKED_BELOW = 800;
+const RINGS_FROM = 480;
 const PRODUCER_WIDTH = 136;
 const GROUP_WIDTH = 148;
 const NARROWEST_COLUMN = 43;
@@ -75,7 +77,7 @@ export function plan(state: State, room: number, hide: Omission[], isLow: boolea
   };
   const rows = state.brokers.map((broker, index) => {
     const y = top + index * (rowHeight + rowGap);
-    return { broker, box: { ...matrix, y, height: rowHeight }, y: y + Math.min(rowHeight / 2, rowHeight - 39) };
+    return { broker, box: { ...matrix, y, height: rowHeight }, y: y + clamp(rowHeight - 43, 21, rowHeight / 2) };
   });
   const columns = logs.map((log, index) => {
     const end = Math.max(log.partition.leo, ...log.partition.replicas.map(({ leo }) => leo ?? 0));
@@ -91,7 +93,7 @@ export function plan(state: State, room: number, hide: Omission[], isLow: boolea
     width,
     matrix,
     headWidth,
-    ringX: headWidth > 100 ? left + 24 : null,
+    ringX: room >= RINGS_FROM ? left + 24 : null,
     rowGap,
     columnWidth,
     cells,
@@ -107,7 +109,7 @@ function margins(room: number, columns: number, hasProducers: boolean, hasGroups
   const isCrowded = room - 500 < columns * 110;
   const left = hasProducers ? PRODUCER_WIDTH + (isCrowded ? 48 : 88) : 0;
   const right = hasGroups ? GROUP_WIDTH + (isCrowded ? 44 : 68) : 0;
-  const headWidth = room < 480 ? 88 : isCrowded ? 116 : 128;
+  const headWidth = textWidth("Broker 0", "name") + (room < RINGS_FROM ? 22 : isCrowded ? 48 : 56);
   const isStacked = room < STACKED_BELOW || left + headWidth + columns * NARROWEST_COLUMN + 4 + right > room;
   return isStacked ? { isStacked, headWidth, left: 0, right: 0 } : { isStacked, headWidth, left, right };
 }

@@ -21,6 +21,6 @@ export const CLUSTER_SPEC: Spec = {
   ],
   groups: [
     { id: "billing", topic: "orders", members: 3, commit: "sync" },
-    { id: "analytics", topic: "orders", members: 2, commit: "auto" },
+    { id: "analytics", topic: "orders", members: 2, commit: "sync" },
   ],
 };

@@ -1,5 +1,10 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 
+/** A button that was clicked keeps the focus, but whoever then presses Space means play. */
+let isFocusByPointer = false;
+addEventListener("pointerdown", () => (isFocusByPointer = true));
+addEventListener("keydown", ({ key }) => void (isFocusByPointer &&= key !== "Tab"));
+
 /** Keys of the whole page, by `KeyboardEvent.key`, letters in lower case. Fields, menus and dialogs keep theirs, and a button its Space. */
 export function useKeys(keys: Record<string, () => unknown>) {
   const latest = useRef(keys);
@@ -8,7 +13,7 @@ export function useKeys(keys: Record<string, () => unknown>) {
     const onKeyDown = (event: KeyboardEvent) => {
       const action = latest.current[event.key] ?? latest.current[event.key.toLowerCase()];
       const isChord = (event.ctrlKey || event.metaKey || event.altKey) && !event.getModifierState("AltGraph");
-      const owners = `input, textarea, select${event.key === " " ? ", button, summary" : ""}`;
+      const owners = `input, textarea, select${event.key === " " && !isFocusByPointer ? ", button, summary" : ""}`;
       if (!action || isChord || event.defaultPrevented || (event.target as Element).closest(owners)) return;
       if (document.querySelector(":popover-open, dialog[open]")) return;
       event.preventDefault();

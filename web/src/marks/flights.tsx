@@ -17,6 +17,8 @@ export interface Flight {
 export const FLIGHT_MS = 600;
 const ANSWER_MS = 900;
 const MAX_IN_PENCIL = 24;
+/** After a long step only its last events fly. */
+const RECENT_US = 400_000;
 const MAX_IN_BATCH = 4;
 
 /** Lets something fly for each event that was just passed and has a route. Draw it last. */
@@ -25,7 +27,8 @@ export function Flights({ view, route }: { view: Pick<View, "events" | "isJump">
   useLayoutEffect(() => {
     const layer = ref.current;
     if (!layer || view.isJump) return layer?.replaceChildren();
-    for (const event of view.events) {
+    const since_us = (view.events.at(-1)?.t_us ?? 0) - RECENT_US;
+    for (const event of view.events.filter(({ t_us }) => t_us >= since_us)) {
       const flight = route(event);
       if (flight) launch(layer, flight);
     }

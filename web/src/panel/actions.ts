@@ -79,8 +79,8 @@ function brokerFaults(broker: Broker, state: State): Offer[] {
         : "its copies fall behind";
   return [
     fault("crash", id, `Stop ${name}`, loss),
-    fault("slow", id, `Slow ${name} down`, "writes with acks=all wait for it"),
-    fault("freeze", id, `Freeze ${name}`, "once mended, it still thinks that nothing changed"),
+    fault("slow", id, "Slow it down", "writes with acks=all wait for it"),
+    fault("freeze", id, `Freeze ${name}`, "it wakes up and still thinks it leads"),
     fault("cut", id, `Cut ${name} off from the other brokers`, "copies fall behind on both sides", "brokers"),
     fault("kill", id, `Kill the process of ${name}`, "its sockets close, so the controller knows at once"),
     fault("stop", id, `Shut ${name} down`, "it hands its partitions over first"),

@@ -1,7 +1,14 @@
+import type { ComponentType } from "preact";
 import type { Filter } from "../../contract";
+import type { StageProps } from "../../frame/scene";
 import { clamp } from "../../marks/geometry";
 import { SECOND } from "../../words/format";
 import type { Director, View } from "../../world/view";
+
+/** The stages of the scenes, with the past that each needs. A spec names one of them. */
+export const STAGES = import.meta.glob<{ default: ComponentType<StageProps> } & Pick<Director, "recall">>("../*/stage.tsx", {
+  eager: true,
+});
 
 export const LAG_SAMPLES = { list: [{ kinds: ["lag.sampled"] }], limit: 2000 };
 const ACTS: Filter[] = [{ kinds: ["story."] }];
@@ -16,7 +23,7 @@ export const DIRECTOR: Director = {
   speed: ({ t_us, state }) => clamp((t_us - (state.story?.t_us ?? 0)) / (2 * SECOND), 1, 8),
   steps: () => ACTS,
   pausesAt: ({ event }) => event.kind === "story.ended",
-  recall: [LAG_SAMPLES],
+  recall: [LAG_SAMPLES, ...Object.values(STAGES).flatMap(({ recall }) => recall ?? [])],
   follow: ({ state }) => (state.story?.ink?.startsWith("rec:") ? Number(state.story.ink.slice(4)) : null),
   list: [{ level: "notice" }],
 };

@@ -1,29 +1,26 @@
-import type { ComponentType } from "preact";
 import { useState } from "preact/hooks";
 import { Buttons } from "../../controls/action";
 import { useKeys } from "../../controls/keys";
 import { Setting } from "../../controls/setting";
-import { Scene, type StageProps } from "../../frame/scene";
+import { Scene } from "../../frame/scene";
 import type { PageProps } from "../../shell/route";
 import type { Say } from "../../words/format";
 import { writeLink } from "../../world/permalink";
 import type { Player } from "../../world/player";
 import { useScenePlayer } from "../../world/use-player";
 import type { View } from "../../world/view";
-import { DIRECTOR, readingTime } from "./director";
+import { DIRECTOR, readingTime, STAGES } from "./director";
 import { Expectations, Next, Results } from "./ending";
 import { LagOfGroups } from "../../panel/lag";
 import { useOutcomes, variantOf } from "./outcomes";
 import "./run.css";
-
-const STAGES = import.meta.glob<ComponentType<StageProps>>("../*/stage.tsx", { import: "default", eager: true });
 
 const begin = (player: Player) => player.play(player.view.value ? readingTime(player.view.value) : 0);
 
 export default function Page({ slug = "kafka-101" }: PageProps) {
   const player = useScenePlayer({ v: 1, scenario: slug }, DIRECTOR, begin);
   const spec = player.setup?.spec;
-  const Stage = STAGES[`../${spec?.stage ?? "cluster"}/stage.tsx`];
+  const Stage = STAGES[`../${spec?.stage ?? "cluster"}/stage.tsx`]?.default;
   const tell = ({ state }: View): Say => state.story?.say ?? [`${spec?.name}.`, spec?.summary ?? ""];
   return (
     <Scene
