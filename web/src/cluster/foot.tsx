@@ -72,7 +72,8 @@ function controllers(state: State): Decider[] {
 }
 
 /** One diamond stands for the coordinators of all groups. Its panel says which broker has that role for which group. */
-function coordinator({ groups }: Plan): Decider[] {
+function coordinator({ groups, rows }: Plan): Decider[] {
+  const gone = rows.find(({ broker }) => !broker.is_running && groups.some(({ group }) => group.coordinator === broker.id));
   const heard = new Set(
     groups.flatMap(({ group }) =>
       group.members.filter(({ state }) => state !== "dead" && state !== "out").map((member) => memberId(group, member)),
@@ -81,8 +82,8 @@ function coordinator({ groups }: Plan): Decider[] {
   return groups.slice(0, 1).map(({ group }) => ({
     id: `coordinator:${group.id}`,
     name: "Coordinator",
-    caption: `hears ${count(heard.size, "consumer")}`,
-    isBroken: false,
+    caption: gone ? `was on Broker ${gone.broker.id}` : `hears ${count(heard.size, "consumer")}`,
+    isBroken: gone !== undefined,
   }));
 }
 
@@ -90,11 +91,11 @@ export function Foot({ plan, state, ink, foot: { deciders, unbuilt } }: Layer & 
   const subject = lookUp(state, ink ?? "");
   const isElected = subject.log && subject.log.partition.epoch > 0 && subject.log.partition.leader === subject.broker?.id;
   const elected = isElected ? rowOf(plan, subject.broker?.id) : undefined;
-  const [first] = deciders;
+  const active = deciders.find(({ id }) => id === `ctrl:${state.controller.active}`) ?? deciders[0];
   return (
     <>
-      {first && !plan.isStacked && <path class="pulse" d={pulses(plan, first)} />}
-      {first?.id === "ctrl:active" && elected && !plan.isStacked && <Decision from={first} to={{ x: first.x, y: elected.y }} />}
+      {active && !plan.isStacked && <path class="pulse" d={pulses(plan, active)} />}
+      {active?.x === plan.ringX && elected && !plan.isStacked && <Decision from={active} to={{ x: active.x, y: elected.y }} />}
       {deciders.map(({ id, name, caption, isBroken, x, y }) => {
         const own = lookUp(state, id);
         const isInk = own.kind === subject.kind && own.voter === subject.voter;
@@ -127,13 +128,13 @@ export function Foot({ plan, state, ink, foot: { deciders, unbuilt } }: Layer & 
 }
 
 /** The thin lines from ring to ring, down to the diamonds. They leave out rings and names. */
-function pulses({ rows, groups }: Plan, controller: Point): string {
-  const through = (x: number, stops: { y: number; clear: number }[]) =>
+function pulses({ rows, groups, ringX }: Plan, controller: Point): string {
+  const through = (x: number, stops: { y: number; clear: number }[], footX = x) =>
     stops.map(({ y, clear }, index) => {
-      const next = stops[index + 1] ?? { y: controller.y, clear: 7 };
-      return `M${x} ${y + clear}V${next.y - next.clear}`;
+      const next = stops[index + 1];
+      return `M${x} ${y + clear}${next ? `V${next.y - next.clear}` : `V${controller.y - 18}H${footX}v11`}`;
     });
   const ring = ({ y }: { y: number }) => ({ y, clear: 6 });
   const ofGroups = groups.flatMap(({ y, members }) => [{ y: y + 14, clear: 12 }, ...members.map(ring)]).slice(1);
-  return [...through(controller.x, rows.map(ring)), ...through((groups[0]?.x ?? 0) + 12, ofGroups)].join("");
+  return [...through(ringX ?? 0, rows.map(ring), controller.x), ...through((groups[0]?.x ?? 0) + 12, ofGroups)].join("");
 }

@@ -12,6 +12,9 @@ import { brokerTrouble, partitionsOf } from "./things";
 export const ROUND_US = 8 * SECOND;
 /** How long the last word on something stays. A fault stays until a session can have run out. */
 const STAYS_US = { record: SECOND / 2, incident: 4 * SECOND, fault: 11 * SECOND };
+const LISTED: Filter[] = [{ level: "notice" }, { kinds: [...JOURNEY_KINDS] }];
+/** Less lag than this comes and goes with every commit. */
+const NOTABLE_LAG = 30;
 const HOLD_MS = { record: 2800, incident: 3600 };
 
 /** Follows the records that a person sends, and now and then one of the producer `hero`. */
@@ -27,7 +30,8 @@ export function clusterDirector(hero?: string): Director {
       if (incident) return incident.seq === view.seq ? HOLD_MS.incident : 0;
       return lastOf(view.told, ...JOURNEY_KINDS)?.seq === view.seq ? HOLD_MS.record : 0;
     },
-    list: [{ level: "notice" }, { kinds: [...JOURNEY_KINDS] }],
+    list: LISTED,
+    steps: hero ? undefined : () => LISTED,
     speed: (view) => (currentIncident(view) ? 2 : 1),
   };
 }
@@ -78,6 +82,12 @@ function overview(state: State, invitation: string): Say {
   if (state.topics.length === 0) return ["No topics yet.", "Add one, and the brokers have something to keep."];
   if (state.producers.length === 0) return ["No producers yet.", "Add one, and records begin to flow."];
   if (empty) return ["No consumers yet.", `Add one to ${empty.id}.`];
+  const late = state.groups.find(({ lag }) => lag >= NOTABLE_LAG);
+  if (late)
+    return [
+      `${capital(late.id)} is ${count(late.lag, "record")} behind.`,
+      "Lag grows while records come faster than the group commits them.",
+    ];
   if (crowded)
     return [
       `${capital(crowded.id)} has ${some(crowded.idle, "idle consumer")}.`,

@@ -213,6 +213,10 @@ export class Player {
       const stop = asked ?? this.director.steps?.(view);
       const { seq } = view;
       view = await this.world.view(await travel(this.world.ask, { t_us, stop: stop ?? this.beats(view) }), t_us <= from.t_us);
+      if (view.stopped === "time" && t_us > from.t_us) {
+        this.notice.value = "There is nothing to step to in the next minute.";
+        return this.show(await travel(this.world.ask, { t_us: from.t_us, seq: from.seq }), true);
+      }
       if (stop || view.stopped !== "event" || view.seq === seq || this.hold(view) > 0) return this.publish(view);
     }
   }

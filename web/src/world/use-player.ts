@@ -8,7 +8,15 @@ import type { Director } from "./view";
 /** A player that lives as long as its component. It has no world until `open`. A page may have several. */
 export function usePlayer(director?: Director): Player {
   const player = useMemo(() => new Player(director), []);
-  useEffect(() => () => player.close(), []);
+  useEffect(() => {
+    // A browser may keep a page for its Back button, but not the page's connections.
+    const rest = () => player.rest();
+    addEventListener("pagehide", rest);
+    return () => {
+      removeEventListener("pagehide", rest);
+      player.close();
+    };
+  }, []);
   return player;
 }
 

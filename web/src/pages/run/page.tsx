@@ -9,7 +9,7 @@ import { writeLink } from "../../world/permalink";
 import type { Player } from "../../world/player";
 import { useScenePlayer } from "../../world/use-player";
 import type { View } from "../../world/view";
-import { DIRECTOR, readingTime, STAGES } from "./director";
+import { DIRECTOR, readingTime, STAGES, tell } from "./director";
 import { Expectations, Next, Results } from "./ending";
 import { LagOfGroups } from "../../panel/lag";
 import { useOutcomes, variantOf } from "./outcomes";
@@ -21,13 +21,13 @@ export default function Page({ slug = "kafka-101" }: PageProps) {
   const player = useScenePlayer({ v: 1, scenario: slug }, DIRECTOR, begin);
   const spec = player.setup?.spec;
   const Stage = STAGES[`../${spec?.stage ?? "cluster"}/stage.tsx`]?.default;
-  const tell = ({ state }: View): Say => state.story?.say ?? [`${spec?.name}.`, spec?.summary ?? ""];
+  const story = (view: View): Say => tell(view)?.say ?? [`${spec?.name}.`, spec?.summary ?? ""];
   return (
     <Scene
       player={player}
       title={spec?.name ?? "Scenario"}
-      story={tell}
-      stage={(view) => Stage && <Stage view={view} ink={view.state.story?.ink ?? null} />}
+      story={story}
+      stage={(view) => Stage && <Stage view={view} ink={tell(view)?.ink ?? null} />}
       settings={(view) => <Progress player={player} view={view} />}
       panel={(view) => <Findings player={player} view={view} />}
     />
