@@ -1,0 +1,91 @@
+//! What commands do, and how it is explained.
+
+use super::*;
+use crate::contract::MemberState;
+
+fn send(count: u32) -> Value {
+    json!({ "type": "send", "prod": "shop", "key": "user-42", "count": count })
+}
+
+fn to(target: &str, command: &str, count: u32) -> Value {
+    json!({ "type": command, "target": target, "count": count })
+}
+
+#[test]
+fn a_commit_leads_back_to_the_send() {
+    let mut player = player(spec());
+    player.give(send(1));
+    player.until("commit.stored");
+    let way = "commit.stored commit.requested consumer.processed consumer.polled hw.advanced log.copied log.appended producer.request \
+               producer.batched producer.partitioned producer.send command.given";
+    assert_eq!(player.chain().join(" "), way);
+}
+
+#[test]
+fn an_election_leads_back_to_its_fault() {
+    for (kind, between) in [
+        ("crash", "broker.fenced heartbeat.missed "),
+        ("freeze", "broker.fenced heartbeat.missed "),
+        ("cut", "broker.fenced heartbeat.missed "),
+        ("kill", "broker.fenced connection.closed "),
+        ("stop", ""),
+    ] {
+        let mut player = player(spec());
+        player.give(fault(kind, "leader:orders/1"));
+        player.until("leader.elected");
+        assert_eq!(player.chain().join(" "), format!("leader.elected {between}fault.injected"), "{kind}");
+        player.pass(SECOND);
+        let moved = player.state().metrics.iter().find(|it| it.id == "UnderReplicatedPartitions").unwrap();
+        assert_eq!((moved.from, moved.value), (0, 3), "{kind}");
+    }
+}
+
+#[test]
+fn a_rebalance_leads_back_to_its_reason_under_every_protocol() {
+    for config in [json!({}), json!({ "partition.assignment.strategy": "cooperative-sticky" }), json!({ "group.protocol": "consumer" })] {
+        let mut player = player(spec_with("/groups/0/config", config.clone()));
+        player.give(json!({ "type": "add", "what": "member", "group": "billing" }));
+        player.until("rebalance.finished");
+        assert_eq!(player.chain()[2..], ["member.joined", "consumer.started", "command.given"], "{config}");
+        assert!(player.state().groups[0].members.iter().all(|it| it.assigned.len() == 1), "{config}");
+        player.give(fault("crash", "owner:billing/0"));
+        player.until("rebalance.finished");
+        assert_eq!(player.chain()[2..], ["member.expired", "heartbeat.missed", "fault.injected"], "{config}");
+        assert_eq!(player.state().groups[0].rebalances, 2, "{config}");
+    }
+}
+
+#[test]
+fn a_consumer_by_hand_reads_again_what_it_has_not_committed() {
+    let mut player = player(spec_with("/groups/0/commit", "manual"));
+    let c1 = "cons:billing/C1";
+    for command in [send(5), to(c1, "poll", 3), to(c1, "process", 2), to(c1, "commit", 1), to(c1, "poll", 2)] {
+        player.give(command);
+        player.pass(SECOND);
+    }
+    let at = &player.state().groups[0].offsets[1];
+    assert_eq!((at.last_processed, at.committed, at.position, at.lag), (Some(1), Some(3), Some(5), 2));
+    player.give(fault("crash", c1));
+    assert_eq!(player.state().groups[0].members[0].state, MemberState::Dead);
+    player.pass(15 * SECOND);
+    player.give(to("owner:billing/1", "poll", 5));
+    player.pass(SECOND);
+    let group = &player.state().groups[0];
+    assert_eq!((group.skipped, group.duplicates), (1, 2));
+}
+
+#[test]
+fn what_a_leader_takes_with_it_depends_on_acks() {
+    for (acks, expected) in [("0", (0, 0, 3)), ("1", (3, 3, 0)), ("all", (3, 0, 0))] {
+        let mut player = player(spec());
+        player.give(set("prod:shop", "acks", acks));
+        player.give(fault("slow", "broker:1"));
+        player.give(fault("slow", "broker:3"));
+        player.give(send(3));
+        player.pass(SECOND / 2);
+        player.give(fault("crash", "broker:2"));
+        player.pass(30 * SECOND);
+        let ledger = player.state().ledger;
+        assert_eq!((ledger.acked, ledger.lost_acked, ledger.lost_unacked), expected, "acks={acks}");
+    }
+}

@@ -1,0 +1,78 @@
+//! Whole runs, through the player and the session.
+
+mod commands;
+mod golden;
+mod random;
+mod refusals;
+mod stories;
+mod time;
+
+use serde_json::{Value, json};
+
+use crate::contract::{Filter, Run, Seq, Stopped};
+use crate::{Move, Player};
+
+const SECOND: u64 = 1_000_000;
+
+/// Three brokers, one producer, one group of two.
+fn spec() -> Value {
+    json!({
+        "v": 1,
+        "name": "Test",
+        "cluster": { "brokers": 3 },
+        "topics": [{ "id": "orders", "partitions": 3, "rf": 3, "config": { "min.insync.replicas": "2" } }],
+        "producers": [{ "id": "shop", "topic": "orders", "rate": 0, "keys": { "dist": "uniform", "prefix": "user-", "n": 9 } }],
+        "groups": [{ "id": "billing", "topic": "orders", "members": 2, "commit": "sync" }],
+    })
+}
+
+/// The same with one value changed.
+fn spec_with(pointer: &str, value: impl Into<Value>) -> Value {
+    let (mut spec, (parent, key)) = (spec(), pointer.rsplit_once('/').unwrap());
+    spec.pointer_mut(parent).unwrap()[key] = value.into();
+    spec
+}
+
+fn player(spec: Value) -> Player {
+    Player::new(Run { v: 1, spec: Some(serde_json::from_value(spec).unwrap()), ..Run::default() }).unwrap()
+}
+
+fn fault(fault: &str, target: &str) -> Value {
+    json!({ "type": "fault", "fault": fault, "target": target })
+}
+
+fn set(target: &str, key: &str, value: impl Into<Value>) -> Value {
+    json!({ "type": "set", "target": target, "key": key, "value": value.into() })
+}
+
+impl Player {
+    fn give(&mut self, command: Value) {
+        self.command(serde_json::from_value(command).unwrap()).unwrap();
+    }
+
+    fn go_to(&mut self, t_us: u64, seq: Option<Seq>) {
+        assert_eq!(self.go_all_the_way(&Move { t_us, seq, stop: Vec::new() }), Stopped::Time);
+    }
+
+    fn pass(&mut self, us: u64) {
+        self.go_to(self.t_us() + us, None);
+    }
+
+    fn until(&mut self, kind: &str) {
+        let to = Move { t_us: self.t_us() + 60 * SECOND, seq: None, stop: vec![Filter::of_kind(kind)] };
+        assert_eq!(self.go_all_the_way(&to), Stopped::Event, "a minute went by without {kind}");
+    }
+
+    /// The kinds of the last event and of its causes.
+    fn chain(&self) -> Vec<&'static str> {
+        self.why(self.seq()).iter().map(|it| it.event.detail.kind()).collect()
+    }
+
+    /// The same moment in another world, by way of a run file.
+    fn replayed(&self) -> Self {
+        let run: Run = serde_json::from_str(&serde_json::to_string(&self.saved()).unwrap()).unwrap();
+        let mut other = Self::new(run.clone()).unwrap();
+        other.go_to(run.t_us.unwrap(), run.seq);
+        other
+    }
+}

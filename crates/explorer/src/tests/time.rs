@@ -1,0 +1,83 @@
+//! Stepping, going back, and branching.
+
+use super::*;
+
+fn busy() -> Player {
+    player(spec_with("/producers/0/rate", 50))
+}
+
+#[test]
+fn pauses_do_not_change_a_run_and_the_seed_does() {
+    let (mut at_once, mut in_steps) = (busy(), busy());
+    at_once.pass(2 * SECOND);
+    (0..40).for_each(|_| in_steps.until("log.copied"));
+    (0..300).for_each(|_| in_steps.pass(1_237));
+    in_steps.go_to(2 * SECOND, None);
+    assert_eq!((at_once.digest(), at_once.state()), (in_steps.digest(), in_steps.state()));
+    let mut other = Player::new(Run { seed: Some(8), ..at_once.saved() }).unwrap();
+    other.pass(2 * SECOND);
+    assert_ne!(other.digest(), at_once.digest());
+}
+
+#[test]
+fn going_back_shows_what_was_shown_and_runs_no_world() {
+    let mut player = busy();
+    let mut seen = Vec::new();
+    // Around the checkpoints, and between them.
+    for seq in [500, 4095, 4096, 4097, 6000, 8192, 8193] {
+        player.go_to(60 * SECOND, Some(seq));
+        seen.push((player.t_us(), seq, player.digest(), player.state().clone()));
+    }
+    let work = player.work();
+    for (t_us, seq, digest, state) in seen.iter().rev().chain(seen.iter().step_by(3)) {
+        player.go_to(*t_us, Some(*seq));
+        assert_eq!((&player.digest(), player.state()), (digest, state), "after event {seq}");
+    }
+    assert_eq!(player.work(), work);
+}
+
+#[test]
+fn a_step_back_undoes_a_step_and_ends_at_the_beginning() {
+    let mut player = busy();
+    let step = |t_us| Move { t_us, seq: None, stop: vec![Filter::of_kind("producer.")] };
+    let first = player.seq();
+    let mut way = Vec::new();
+    for _ in 0..20 {
+        way.push(player.seq());
+        assert_eq!(player.go(&step(SECOND)), Stopped::Event);
+    }
+    for seq in way.into_iter().rev() {
+        assert_eq!(player.go(&step(0)), if seq == first { Stopped::Time } else { Stopped::Event });
+        assert_eq!(player.seq(), seq);
+    }
+}
+
+#[test]
+fn a_command_in_the_past_drops_the_future_unless_it_is_refused() {
+    let mut player = busy();
+    player.pass(SECOND);
+    player.give(fault("kill", "broker:1"));
+    player.pass(SECOND);
+    let future = player.digest();
+
+    player.go_to(SECOND / 2, None);
+    player.command(serde_json::from_value(fault("kill", "broker:9")).unwrap()).unwrap_err();
+    player.go_to(2 * SECOND, None);
+    assert_eq!(player.digest(), future);
+
+    player.go_to(SECOND / 2, None);
+    player.until("producer.send");
+    player.give(fault("kill", "broker:2"));
+    player.go_to(2 * SECOND, None);
+    let running: Vec<bool> = player.state().brokers.iter().map(|it| it.is_running).collect();
+    assert_eq!((running, player.saved().commands.len()), (vec![true, false, true], 1));
+    assert_eq!(player.replayed().digest(), player.digest());
+}
+
+#[test]
+fn a_run_ends_at_its_limit() {
+    let flood = json!({ "at_us": 1, "cmd": { "type": "send", "prod": "shop", "count": 500 } });
+    let mut player = player(spec_with("/script", vec![flood; 1000]));
+    assert_eq!(player.go_all_the_way(&Move { t_us: u64::MAX, ..Move::default() }), Stopped::Limit);
+    assert!(player.seq() < crate::contract::LIMITS.events + 5_000, "{} events", player.seq());
+}
