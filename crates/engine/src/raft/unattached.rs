@@ -1,5 +1,6 @@
 //! A member that knows of no leader: it asks others, and, if it votes, stands for election after a while.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::peers::Ask;
@@ -15,11 +16,13 @@ pub(super) struct Unattached {
     pub(super) election_at: Mono,
     /// The question who leads.
     ask: Ask,
+    /// Who is still to be asked in this round, the next one last.
+    not_asked: Vec<Endpoint>,
 }
 
 impl Unattached {
     pub(super) const fn new(election_at: Mono, ask_at: Mono) -> Self {
-        Self { election_at, ask: Ask::Due(ask_at) }
+        Self { election_at, ask: Ask::Due(ask_at), not_asked: Vec::new() }
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
@@ -50,7 +53,7 @@ impl Raft {
         if !is_held && self.must_flush() {
             self.log.flush(effects);
         }
-        let ask = match self.anybody().filter(|_| is_held) {
+        let ask = match is_held.then(|| self.anybody()).flatten() {
             Some(endpoint) => {
                 let position = self.position();
                 Ask::Sent(self.calls.send(&endpoint, messages::fetch(&self.setup.cluster_id, position)))
@@ -72,13 +75,18 @@ impl Raft {
         }
     }
 
-    /// One of those that may know the leader.
+    /// One of those that may know the leader. Each is asked once before any is asked again, and the leader that was missed comes last: a silent
+    /// node costs a whole time-out, and a broker has only its session to find the new controller.
     fn anybody(&mut self) -> Option<Endpoint> {
-        let me = self.setup.node;
-        let voters = self.voters.current().iter().filter(|voter| voter.key.id != me);
-        let known: Vec<&Endpoint> =
-            voters.filter_map(|voter| voter.endpoint.as_ref()).chain(&self.setup.bootstrap).collect();
-        let choice = usize::try_from(self.random.next_u64()).unwrap_or(0).checked_rem(known.len())?;
-        known.get(choice).copied().cloned()
+        let Role::Unattached(it) = &mut self.role else { return None };
+        if it.not_asked.is_empty() {
+            let voters = self.voters.current().iter().filter(|voter| voter.key.id != self.setup.node);
+            let known: BTreeSet<&Endpoint> =
+                voters.filter_map(|voter| voter.endpoint.as_ref()).chain(&self.setup.bootstrap).collect();
+            it.not_asked = known.into_iter().cloned().collect();
+            let missed = self.standing.endpoint.as_ref();
+            it.not_asked.sort_by_cached_key(|endpoint| (Some(endpoint) != missed, self.random.next_u64()));
+        }
+        it.not_asked.pop()
     }
 }

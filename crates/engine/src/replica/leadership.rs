@@ -166,7 +166,10 @@ impl Leadership {
         let mut isr: Vec<NodeId> = self.isr.iter().copied().filter(stays).collect();
         if isr.len() == self.isr.len() {
             let returns = |(node, follower): &(&NodeId, &Follower)| {
-                !self.isr.contains(node) && follower.may_lead && follower.log_end_offset.is_some_and(|end| end >= bar)
+                // Below `min.insync.replicas` the high watermark stands still, so a follower that has fallen silent still reaches the bar.
+                let fetches = follower.last_fetch.is_some_and(|(at, _)| now <= at.plus_ms(lag_max_ms));
+                let has_enough = follower.log_end_offset.is_some_and(|end| end >= bar);
+                !self.isr.contains(node) && follower.may_lead && fetches && has_enough
             };
             let back = self.followers.iter().find(returns).map(|(node, _)| *node)?;
             isr.push(back);

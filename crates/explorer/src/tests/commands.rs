@@ -42,7 +42,11 @@ fn an_election_leads_back_to_its_fault() {
 
 #[test]
 fn a_rebalance_leads_back_to_its_reason_under_every_protocol() {
-    for config in [json!({}), json!({ "partition.assignment.strategy": "cooperative-sticky" }), json!({ "group.protocol": "consumer" })] {
+    for config in [
+        json!({}),
+        json!({ "partition.assignment.strategy": "cooperative-sticky" }),
+        json!({ "group.protocol": "consumer" }),
+    ] {
         let mut player = player(spec_with("/groups/0/config", config.clone()));
         player.give(json!({ "type": "add", "what": "member", "group": "billing" }));
         player.until("rebalance.finished");

@@ -10,18 +10,23 @@ use crate::contract::Detail;
 #[test]
 fn a_conversation_is_answered_as_it_is_written_down() {
     let mut session = Session::default();
-    let replies: String = include_str!("../../testdata/requests.ndjson").lines().map(|it| session.handle(it) + "\n").collect();
+    let replies: String =
+        include_str!("../../testdata/requests.ndjson").lines().map(|it| session.handle(it) + "\n").collect();
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/replies.ndjson");
     if std::env::var_os("OTTLA_BLESS").is_some() {
         std::fs::write(&path, &replies).unwrap();
     }
     let golden = std::fs::read_to_string(path).unwrap();
-    assert!(golden == replies, "the replies have changed: run this with OTTLA_BLESS=1, and read `git diff --word-diff-regex='[^,]+'`");
+    assert!(
+        golden == replies,
+        "the replies have changed: run this with OTTLA_BLESS=1, and read `git diff --word-diff-regex='[^,]+'`"
+    );
 }
 
 #[test]
 fn the_page_knows_the_same_kinds_of_events() {
     let (_, details) = include_str!("../../../../web/src/contract.ts").split_once("interface Details").unwrap();
-    let known: BTreeSet<&str> = details.lines().filter_map(|line| line.strip_prefix("  \"")?.split('"').next()).collect();
+    let known: BTreeSet<&str> =
+        details.lines().filter_map(|line| line.strip_prefix("  \"")?.split('"').next()).collect();
     assert_eq!(known, Detail::KINDS.iter().copied().collect());
 }

@@ -1,6 +1,7 @@
 //! Whole runs, through the player and the session.
 
 mod commands;
+mod defaults;
 mod golden;
 mod random;
 mod refusals;

@@ -9,7 +9,8 @@ use crate::contract::MemberState;
 fn any_command(random: &mut Random) -> Value {
     let broker = format!("broker:{}", random.between(1, 5));
     let consumer = format!("cons:billing/C{}", random.between(1, 4));
-    let thing = *random.pick(&[&*broker, &broker, &consumer, &consumer, "ctrl:active", "coordinator:billing", "prod:shop"]);
+    let thing =
+        *random.pick(&[&*broker, &broker, &consumer, &consumer, "ctrl:active", "coordinator:billing", "prod:shop"]);
     let kind = *random.pick(&["crash", "kill", "stop", "freeze", "slow", "cut", "deaf"]);
     let from = *random.pick(&["all", "nodes", "brokers", "controllers", "clients", "broker:1"]);
     match random.below(18) {
@@ -57,9 +58,19 @@ fn after_any_commands_the_cluster_heals_and_the_run_repeats() {
         let (state, run) = (player.state(), json!(player.saved()));
         let (ledger, group) = (state.ledger, &state.groups[0]);
         assert_eq!(state.gauges().map(|(_, value)| value), [0, 0, 0, 0, 1], "{run}");
-        assert_eq!((ledger.acked + ledger.rejected, ledger.lost_acked, ledger.stored_twice), (ledger.sent, 0, 0), "{run}");
+        assert_eq!(
+            (ledger.acked + ledger.rejected, ledger.lost_acked, ledger.stored_twice),
+            (ledger.sent, 0, 0),
+            "{run}"
+        );
         for (_, partition) in state.partitions() {
-            assert!(partition.replicas.iter().all(|it| it.leo == Some(partition.hw) && it.tail == partition.replicas[0].tail), "{run}");
+            assert!(
+                partition
+                    .replicas
+                    .iter()
+                    .all(|it| it.leo == Some(partition.hw) && it.tail == partition.replicas[0].tail),
+                "{run}"
+            );
         }
         assert!(group.members.iter().all(|it| matches!(it.state, MemberState::Active | MemberState::Idle)), "{run}");
         assert!(group.offsets.iter().all(|at| at.owner.is_some()), "{run}");

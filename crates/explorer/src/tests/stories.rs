@@ -6,15 +6,27 @@ use crate::scenarios;
 
 /// Kinds that need no cause: commands, and what a timer brings about.
 const ROOTS: &[&str] = &[
-    "run.began", "command.given", "fault.injected", "fault.cleared", "producer.send", "heartbeat.received", "follower.caught_up", "lag.sampled",
-    "log.rolled", "log.expired", "story.act", "story.ended",
+    "run.began",
+    "command.given",
+    "fault.injected",
+    "fault.cleared",
+    "producer.send",
+    "heartbeat.received",
+    "follower.caught_up",
+    "lag.sampled",
+    "log.rolled",
+    "log.expired",
+    "story.act",
+    "story.ended",
 ];
 
 fn check(slug: &str, variant: Option<&str>, seed: Option<u64>) {
-    let run = Run { v: 1, scenario: Some(slug.to_owned()), variant: variant.map(str::to_owned), seed, ..Run::default() };
+    let run =
+        Run { v: 1, scenario: Some(slug.to_owned()), variant: variant.map(str::to_owned), seed, ..Run::default() };
     let name = format!("{slug} {variant:?} {seed:?}");
     let mut player = Player::new(run).unwrap();
-    let ending = player.play_story().cloned().unwrap_or_else(|| panic!("{name} is stuck after {:?}", player.state().story));
+    let ending =
+        player.play_story().cloned().unwrap_or_else(|| panic!("{name} is stuck after {:?}", player.state().story));
     assert!(!ending.expect.is_empty() && ending.expect.iter().all(|it| it.holds), "{name}: {ending:#?}");
     assert!(ending.results.iter().all(|it| !it.value.contains('{')), "{name}: {ending:#?}");
     for view in player.events(&[Filter::default()]) {
