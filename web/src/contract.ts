@@ -400,7 +400,7 @@ export interface Group {
   offsets: GroupOffset[];
   /** The sum over the partitions. */
   lag: number;
-  /** The lag of every second so far, added up. */
+  /** The lag of every second so far, added up, without records that were processed and only waited for their commit. */
   lag_area: number;
   /** How many members have no partition. */
   idle: number;

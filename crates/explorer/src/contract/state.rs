@@ -206,7 +206,7 @@ pub struct Group {
     pub offsets: Vec<GroupOffset>,
     /// The sum over the partitions.
     pub lag: i64,
-    /// The lag of every second so far, added up.
+    /// The lag of every second so far, added up, without records that were processed and only waited for their commit.
     pub lag_area: i64,
     /// How many members have no partition.
     pub idle: usize,

@@ -63,7 +63,7 @@ fn apply_to_group(group: &mut Group, event: &Event) {
             group.processed += 1;
             group.out_of_order += usize::from(*is_out_of_order);
         }
-        LagSampled { lag, .. } => group.lag_area += lag,
+        LagSampled { .. } => group.lag_area += group.offsets.iter().map(unprocessed).sum::<i64>(),
         _ => {}
     }
 }
@@ -162,6 +162,12 @@ fn release(group: &mut Group, member: &Name, t_us: u64, is_released: impl Fn(i32
 fn stop_reading(at: &mut GroupOffset, t_us: u64) {
     (at.position, at.from) = (None, None);
     at.unread_since_us.get_or_insert(t_us);
+}
+
+/// The lag without the records that only wait for their commit.
+fn unprocessed(at: &GroupOffset) -> i64 {
+    let uncommitted = at.last_processed.map_or(0, |last| last + 1 - at.committed.unwrap_or(at.began_at));
+    at.lag - uncommitted.clamp(0, at.lag)
 }
 
 fn measure_lag(state: &mut State) {

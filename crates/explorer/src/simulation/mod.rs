@@ -154,8 +154,11 @@ impl Simulation {
     }
 
     fn tell_story(&mut self, is_tick: bool) {
-        while let Some(commands) = self.story.next_act(is_tick, &mut self.recording) {
+        while let Some((commands, words)) = self.story.next_act(is_tick, &mut self.recording) {
             commands.iter().for_each(|command| self.attempt(command, Author::Story));
+            if let Some(words) = words {
+                self.recording.record(Id::Cluster, words);
+            }
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ottla_client_core::{ConfigError, ConsumerConfig, ProducerConfig};
-use ottla_engine::config::{Properties, default_of};
+use ottla_engine::config::{Properties, broker};
 
 use crate::contract::{ClusterSpec, Code, CommitMode, Config, GroupSpec, ProducerSpec, Refusal};
 
@@ -41,7 +41,7 @@ impl ClusterSpec {
     /// A setting of the nodes that is in ms, in µs. Nodes do not start with one that is no number.
     pub(super) fn micros(&self, key: &str) -> u64 {
         let properties = self.properties();
-        let ms = properties.get(key).map(String::as_str).or_else(|| default_of(key));
+        let ms = properties.get(key).map(String::as_str).or_else(|| broker::find(key)?.default);
         ms.and_then(|ms| ms.trim().parse().ok()).map_or(0, |ms: u32| u64::from(ms) * 1000)
     }
 }

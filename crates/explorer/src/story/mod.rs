@@ -41,19 +41,20 @@ impl Story {
         self.readings
     }
 
-    /// Begins the next act if its moment has come, and returns its commands. Acts that wait for no event begin at a tick of the clock.
-    pub(crate) fn next_act(&mut self, is_tick: bool, recording: &mut Recording) -> Option<Vec<Command>> {
+    /// Begins the next act if its moment has come, and returns its commands and what it says after them. Acts that wait for no event begin at a tick of the clock.
+    pub(crate) fn next_act(
+        &mut self,
+        is_tick: bool,
+        recording: &mut Recording,
+    ) -> Option<(Vec<Command>, Option<Detail>)> {
         if self.acts.is_empty() && self.ends_us.take_if(|at| *at <= recording.now).is_some() {
             self.end(recording);
         }
         let facts = self.cue(is_tick, recording)?;
         let Act { id, say, ink, commands, .. } = self.acts.pop_front()?;
         self.since_us = recording.now;
-        if let Some(say) = say {
-            let (say, ink) = (say.map(|it| facts.fill(&it)), ink.map(|it| facts.fill(&it)));
-            recording.record(Id::Cluster, Detail::Act { id, say, ink });
-        }
-        Some(commands)
+        let ink = ink.map(|it| facts.fill(&it));
+        Some((commands, say.map(|say| Detail::Act { id, say: say.map(|it| facts.fill(&it)), ink })))
     }
 
     fn cue(&mut self, is_tick: bool, recording: &Recording) -> Option<Facts> {
