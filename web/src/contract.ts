@@ -576,8 +576,9 @@ export interface Details {
   "coordinator.moved": { group: string; to: number | null };
   "group.state": { group: string; state: string; gen: number };
   "member.joined": OfMember;
-  "member.left": OfMember & { reason: string };
-  "member.expired": OfMember & { reason: string };
+  /** With `is_former`, the consumer has started or joined again since: it is its former membership that ends. */
+  "member.left": OfMember & { reason: string; is_former: boolean };
+  "member.expired": OfMember & { reason: string; is_former: boolean };
   "rebalance.started": { group: string; reason: string };
   /** Every partition has its reader again. */
   "rebalance.finished": { group: string; gen: number; moved: Move[]; paused_us: number };

@@ -145,8 +145,9 @@ details! {
     "coordinator.moved" Notice CoordinatorMoved { group: Name, to: Option<i32> }
     "group.state" Trace GroupState { group: Name, state: &'static str, #[serde(rename = "gen")] generation: i32 }
     "member.joined" Notice MemberJoined { group: Name, member: Name }
-    "member.left" Notice MemberLeft { group: Name, member: Name, reason: Name }
-    "member.expired" Notice MemberExpired { group: Name, member: Name, reason: Name }
+    /// With `is_former`, the consumer has started or joined again since: it is its former membership that ends.
+    "member.left" Notice MemberLeft { group: Name, member: Name, reason: Name, is_former: bool }
+    "member.expired" Notice MemberExpired { group: Name, member: Name, reason: Name, is_former: bool }
     "rebalance.started" Notice RebalanceStarted { group: Name, reason: Name }
     /// Every partition has its reader again.
     "rebalance.finished" Notice RebalanceFinished { group: Name, #[serde(rename = "gen")] generation: i32, moved: Vec<Moved>, paused_us: u64 }

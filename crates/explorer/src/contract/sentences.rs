@@ -59,6 +59,7 @@ impl Event {
             GroupState { state, .. } => format!("{it} is {state}"),
             MemberJoined { group, .. } => format!("{it} joined {group}"),
             MemberLeft { group, .. } => format!("{it} left {group}"),
+            MemberExpired { is_former: true, .. } => format!("The coordinator removed the former {it}"),
             MemberExpired { .. } => format!("The coordinator removed {it}"),
             RebalanceStarted { .. } => format!("{it} began to rebalance"),
             RebalanceFinished { .. } => format!("{it} has rebalanced"),

@@ -113,8 +113,7 @@ fn apply_to_member(group: &mut Group, id: &Name, event: &Event) -> Option<()> {
             }
             release(group, id, t_us, |partition| partitions.contains(&partition));
         }
-        // One that is joining has started again: it is its former self that leaves.
-        MemberLeft { .. } | MemberExpired { .. } if member.state != MemberState::Joining => {
+        MemberLeft { is_former: false, .. } | MemberExpired { is_former: false, .. } => {
             if member.state != MemberState::Dead {
                 member.state = MemberState::Out;
             }

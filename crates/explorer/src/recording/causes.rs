@@ -92,13 +92,17 @@ impl Recording {
                 later.find(|it| is!(IsrShrunk | IsrExpanded)(&it.detail) && it.is_about(&whole(part))).map(|it| it.seq)
             }
             Retry { .. } | Failed { .. } | Lost { .. } => self.obstacle(event),
-            CoordinatorMoved { group, .. } => self.absence_of(self.state.group(group)?.coordinator?),
+            CoordinatorMoved { group, to } if self.command.is_none() => {
+                let gone = self.state.group(group)?.coordinator.and_then(|from| self.absence_of(from));
+                gone.or_else(|| self.latest(&Id::Broker((*to)?), is!(BrokerUnfenced)))
+            }
             _ => None,
         }
     }
 
     fn change_of_group(&self, event: &Event) -> Option<Seq> {
         let (it, node) = (event.subject(), &event.node);
+        let grown = |group| self.latest(&Id::Topic(self.state.group(group)?.topic.clone()), is!(PartitionCreated));
         match &event.detail {
             ConsumerStalled { .. } => self.fault_of(node),
             ConsumerStarted { .. } if self.command.is_none() => self.latest(node, is!(ConsumerStopped)),
@@ -109,19 +113,28 @@ impl Recording {
             MemberJoined { .. } => self.latest(&it, is!(ConsumerStarted | FaultCleared | MemberExpired | MemberLeft)),
             MemberExpired { .. } => self.latest(&it, is!(HeartbeatMissed | FaultInjected)),
             RebalanceStarted { group, .. } => {
-                let grown = self.latest(&Id::Topic(self.state.group(group)?.topic.clone()), is!(PartitionCreated));
-                grown.max(self.latest(&it, is!(MemberJoined | MemberLeft | MemberExpired)))
+                grown(group).max(self.latest(&it, is!(MemberJoined | MemberLeft | MemberExpired)))
             }
             GroupState { group, .. } | RebalanceFinished { group, .. } => {
                 self.latest(&Id::Group(group.clone()), is!(RebalanceStarted))
             }
             Assigned { group, .. } | Revoked { group, .. } | CommitFailed { group, .. } => {
                 let own = self.latest(node, is!(ConsumerStarted | ConsumerStalled | FaultInjected));
-                own.max(self.command).max(self.latest(&Id::Group(group.clone()), is!(RebalanceStarted)))
+                own.max(self.command)
+                    .max(grown(group))
+                    .max(self.latest(&Id::Group(group.clone()), is!(RebalanceStarted)))
             }
             Positioned { why: "seek", .. } => self.given(|it| matches!(it, Command::Seek { .. })),
             Positioned { why: "out_of_range", .. } => self.latest(&it, is!(Expired | LeaderElected)),
             Positioned { .. } => self.latest(node, is!(Assigned)),
+            // A commit that passes no record says where a consumer began.
+            CommitRequested { group: own, part: at, .. } | CommitStored { group: own, part: at, .. }
+                if event.recs.is_empty() =>
+            {
+                let is_its =
+                    |it: &&Event| matches!(&it.detail, Positioned { group, part, .. } if (group, part) == (own, at));
+                self.notable.iter().rev().filter_map(|seq| self.get(*seq)).find(is_its).map(|it| it.seq)
+            }
             Polled { again: 1.., .. } => {
                 self.notable(|other| is!(Positioned)(&other.detail) && other.node == *node && other.is_about(&it))
             }

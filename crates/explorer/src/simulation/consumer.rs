@@ -16,7 +16,9 @@ use ottla_client_core::{
 use ottla_protocol::ids::Offset;
 
 use super::program::{Context, Program, part_of};
-use crate::contract::{ActiveFault, CommitMode, Detail, Fault, GroupSpec, Id, Name, Part, Rec, SeekTo, State};
+use crate::contract::{
+    ActiveFault, CommitMode, Detail, Fault, GroupSpec, Id, MemberState, Name, Part, Rec, SeekTo, State,
+};
 use crate::witness::{finish_rebalance, rec_of};
 
 /// How long a poll on command waits for its records.
@@ -218,6 +220,17 @@ impl Reader {
                 offset: offset.get(),
                 why: why(reason),
             }),
+            ConsumerEvent::Joined { member_id, .. } => {
+                cx.witness.joined(self.id(), member_id);
+                None
+            }
+            // A coordinator removed it, and was replaced before that was committed.
+            ConsumerEvent::HeartbeatAnswered
+                if cx.recording.state().group(&group)?.member(&member)?.state == MemberState::Out =>
+            {
+                let partitions = self.consumer.assignment().map(|it| it.partition.get()).collect();
+                Some(Detail::Assigned { group, member, partitions })
+            }
             ConsumerEvent::Stalled => Some(Detail::ConsumerStalled { group, member }),
             ConsumerEvent::CommitRequested { offsets, .. } => {
                 for (part, offset) in offsets.iter().map(|(partition, offset)| (part_of(partition), offset.get())) {

@@ -13,7 +13,7 @@ fn to(target: &str, command: &str, count: u32) -> Value {
 
 #[test]
 fn a_commit_leads_back_to_the_send() {
-    let mut player = player(spec());
+    let mut player = player(spec_with("/groups/0/members", 3));
     player.give(send(1));
     player.until("commit.stored");
     let way = "commit.stored commit.requested consumer.processed consumer.polled hw.advanced log.copied log.appended producer.request \

@@ -3,12 +3,13 @@
 use ottla_engine::EventKind;
 use ottla_engine::event::{FieldValue, GroupChange};
 
+use super::Witness;
 use crate::contract::{Detail, Group, Id, MemberState, Name};
 use crate::recording::Recording;
 
 #[derive(Default)]
 struct Fields {
-    member: Name,
+    member_id: String,
     reason: Name,
     generation: Option<i32>,
     is_empty: bool,
@@ -18,8 +19,7 @@ impl Fields {
     fn of(kind: &EventKind) -> Self {
         let mut fields = Self::default();
         kind.fields(&mut |name, value| match (name, value) {
-            // A member id is the consumer's name, a hyphen, and something random.
-            ("member", FieldValue::Text(id)) => fields.member = id.split('-').next().unwrap_or(id).into(),
+            ("member", FieldValue::Text(id)) => id.clone_into(&mut fields.member_id),
             ("reason", FieldValue::Text(reason)) => fields.reason = reason.into(),
             ("gen", FieldValue::Integer(number)) => fields.generation = number.try_into().ok(),
             ("state", FieldValue::Text(state)) => fields.is_empty = state == "Empty",
@@ -29,42 +29,56 @@ impl Fields {
     }
 }
 
-pub(super) fn hear(
-    node: Id,
-    id: &Name,
-    change: &GroupChange,
-    kind: &EventKind,
-    recording: &mut Recording,
-) -> Option<()> {
-    let Fields { member, reason, generation, is_empty } = Fields::of(kind);
-    // A coordinator that is cut off goes on with its groups, and nobody hears of it.
-    let known = recording.state().group(id).filter(|it| it.coordinator.map(Id::Broker).as_ref() == Some(&node))?;
-    let (generation, session_us) = (generation.unwrap_or(known.generation), known.session_us);
-    let state = |classic, consumer| {
-        let state = if matches!(change, GroupChange::Classic(_)) { classic } else { consumer };
-        Detail::GroupState { group: id.clone(), state, generation }
-    };
-    let group = id.clone();
-    let details = match kind.name() {
-        "member.joined" => vec![Detail::MemberJoined { group, member }],
-        "member.left" => vec![Detail::MemberLeft { group, member, reason }],
-        "member.expired" if &*reason == "session_expired" => {
-            let from = Id::Consumer(group.clone(), member.clone());
-            vec![Detail::HeartbeatMissed { from, session_us }, Detail::MemberExpired { group, member, reason }]
-        }
-        "member.expired" => vec![Detail::MemberExpired { group, member, reason }],
-        "rebalance.started" => {
-            vec![Detail::RebalanceStarted { group, reason }, state("PreparingRebalance", "Assigning")]
-        }
-        "group.state" if is_empty => vec![state("Empty", "Empty")],
-        "group.state" => vec![state("CompletingRebalance", "Reconciling")],
-        "rebalance.finished" => vec![state("Stable", "Stable")],
-        _ => return None,
-    };
-    for detail in details {
-        recording.record(node.clone(), detail);
+impl Witness {
+    /// A consumer has this member id from now on.
+    pub(crate) fn joined(&mut self, consumer: Id, member_id: String) {
+        self.member_ids.insert(consumer, member_id);
     }
-    finish_rebalance(id, recording)
+
+    pub(super) fn hear_coordinator(
+        &self,
+        node: Id,
+        id: &Name,
+        change: &GroupChange,
+        kind: &EventKind,
+        recording: &mut Recording,
+    ) -> Option<()> {
+        let Fields { member_id, reason, generation, is_empty } = Fields::of(kind);
+        // A coordinator that is cut off goes on with its groups, and nobody hears of it.
+        let known = recording.state().group(id).filter(|it| it.coordinator.map(Id::Broker).as_ref() == Some(&node))?;
+        let (generation, session_us) = (generation.unwrap_or(known.generation), known.session_us);
+        let state = |classic, consumer| {
+            let state = if matches!(change, GroupChange::Classic(_)) { classic } else { consumer };
+            Detail::GroupState { group: id.clone(), state, generation }
+        };
+        // A member id is the consumer's name, a hyphen, and something random.
+        let (group, member) = (id.clone(), Name::from(member_id.split('-').next()?));
+        let from = Id::Consumer(group.clone(), member.clone());
+        let is_joining = known.member(&member).is_some_and(|it| it.state == MemberState::Joining);
+        let is_former = is_joining || self.member_ids.get(&from) != Some(&member_id);
+        let details = match kind.name() {
+            "member.joined" => vec![Detail::MemberJoined { group, member }],
+            "member.left" => vec![Detail::MemberLeft { group, member, reason, is_former }],
+            "member.expired" if &*reason == "session_expired" => {
+                vec![
+                    Detail::HeartbeatMissed { from, session_us },
+                    Detail::MemberExpired { group, member, reason, is_former },
+                ]
+            }
+            "member.expired" => vec![Detail::MemberExpired { group, member, reason, is_former }],
+            "rebalance.started" => {
+                vec![Detail::RebalanceStarted { group, reason }, state("PreparingRebalance", "Assigning")]
+            }
+            "group.state" if is_empty => vec![state("Empty", "Empty")],
+            "group.state" => vec![state("CompletingRebalance", "Reconciling")],
+            "rebalance.finished" => vec![state("Stable", "Stable")],
+            _ => return None,
+        };
+        for detail in details {
+            recording.record(node.clone(), detail);
+        }
+        finish_rebalance(id, recording)
+    }
 }
 
 /// Tells that a rebalance is over, if it is so for the consumers too.

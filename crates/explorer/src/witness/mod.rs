@@ -33,6 +33,8 @@ pub(crate) struct Witness {
     topics: BTreeMap<Name, TopicId>,
     /// The leader of each partition of `__consumer_offsets`.
     coordinators: Vec<Option<i32>>,
+    /// The last member id of each consumer.
+    member_ids: BTreeMap<Id, String>,
     logs: Logs,
     promises: Promises,
 }
@@ -85,7 +87,7 @@ impl Witness {
                 let recs = self.committed_by(group, &part, offset, recording.state());
                 recording.record_about(node, &recs, Detail::CommitStored { group: group.clone(), part, offset });
             }
-            EventKind::Group { group, change } => groups::hear(node, group, change, &event.kind, recording)?,
+            EventKind::Group { group, change } => self.hear_coordinator(node, group, change, &event.kind, recording)?,
             EventKind::InvariantViolated { name, detail } => {
                 recording.record(node, Detail::NodeFailed { reason: format!("{name} does not hold: {detail}") });
             }
