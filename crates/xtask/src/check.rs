@@ -6,6 +6,9 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 
+use crate::process::{cargo, command, finish, output};
+use crate::web;
+
 /// The release of cargo-deny that is installed where none is on the path.
 const CARGO_DENY: &str = "cargo-deny@0.20.2";
 
@@ -36,6 +39,7 @@ const STEPS: &[Step] = &[
         shows: "simulated lives of nodes and clusters, with crashes, and no anomaly",
         run: simulator,
     },
+    Step { name: "explorer", shows: "the page works in a browser, against a real node", run: explorer },
     Step { name: "conformance", shows: "real clients see what Apache Kafka shows them", run: conformance },
     Step { name: "fuzz", shows: "the fuzzer's corpus does no harm, nor does a moment of fuzzing", run: fuzz },
 ];
@@ -67,22 +71,19 @@ fn fuzz(root: &Path) -> Result<()> {
     command(root, "fuzz/run", &["--seconds", "5"])
 }
 
-fn cargo(root: &Path, args: &[&str]) -> Result<()> {
-    command(root, "cargo", args)
+/// Builds `target/debug/ottla` as the step `tests` does. `cargo build` would choose other features, and compile the engine a second time.
+fn build_node(root: &Path) -> Result<()> {
+    cargo(root, &["test", "--workspace", "--no-run", "--test", "node"])
 }
 
-fn command(root: &Path, program: &str, args: &[&str]) -> Result<()> {
-    finish(Command::new(program).args(args).current_dir(root), program)
-}
-
-fn finish(command: &mut Command, program: &str) -> Result<()> {
-    let status = command.status().with_context(|| format!("starting {program}"))?;
-    if status.success() { Ok(()) } else { bail!("{program} ended with {status}") }
+fn explorer(root: &Path) -> Result<()> {
+    build_node(root)?;
+    web::check(root)
 }
 
 /// Builds the node before, since the harness takes the newest binary that it finds.
 fn conformance(root: &Path) -> Result<()> {
-    cargo(root, &["build", "--package", "ottla"])?;
+    build_node(root)?;
     command(root, "conformance/run", &[])?;
     command(root, "conformance/cluster", &[])?;
     command(root, "conformance/cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "100"])
@@ -94,7 +95,7 @@ fn generated(root: &Path) -> Result<()> {
 
 /// With the build that the other steps use: the worlds take a quarter longer, and a release build takes longer than that.
 fn simulator(root: &Path) -> Result<()> {
-    cargo(root, &["build", "--package", "ottla"])?;
+    build_node(root)?;
     command(root, "target/debug/ottla", &["sim", "sweep", "--seeds", "250"])?;
     command(root, "target/debug/ottla", &["sim", "sweep", "--seeds", "500", "--replicas", "3"])
 }
@@ -111,7 +112,7 @@ fn docs(root: &Path) -> Result<()> {
 fn licences(root: &Path) -> Result<()> {
     let tools = root.join("target/tools");
     let installed = tools.join("bin/cargo-deny");
-    let on_path = Command::new("cargo").args(["deny", "--version"]).output().is_ok_and(|o| o.status.success());
+    let on_path = output("cargo", &["deny", "--version"]).is_some();
     let program = if on_path {
         "cargo-deny".into()
     } else {

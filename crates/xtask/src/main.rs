@@ -1,9 +1,12 @@
-//! Repository chores: code generation and checks.
+//! Repository chores: builds, code generation and checks.
 #![allow(clippy::print_stdout, reason = "a command line tool speaks on standard output")]
 #![allow(clippy::wildcard_enum_match_arm, reason = "types of definitions: what is not named is a primitive")]
 
 mod check;
 mod codegen;
+mod process;
+mod start;
+mod web;
 
 use std::path::PathBuf;
 
@@ -11,6 +14,17 @@ use anyhow::{Result, bail};
 
 const HELP: &str = "\
 Repository chores.
+
+  cargo xtask start [ARGS...]
+      Build the explorer's page if it is out of date, build the node, and run `ottla start ARGS`. The page needs Node.js;
+      without it the node starts all the same.
+
+  cargo xtask web
+      Build the explorer's page into web/dist, from where the next `cargo build` takes it.
+
+  cargo xtask site [--check]
+      Write the explorer to target/site as static files, with the engine in WebAssembly. It needs Node.js and clang.
+      --check then tests the site in Chromium, and compares its digests with the native build's over 100 seeds.
 
   cargo xtask codegen [--definitions DIR] [--check]
       Write crates/protocol/src/messages from Apache Kafka's message definitions. They are fetched with Maven into
@@ -35,6 +49,16 @@ fn main() -> Result<()> {
             }
             codegen::run(&options)
         }
+        Some("start") => start::run(&root(), args),
+        Some("web") => match args.next() {
+            None => web::build(&root()),
+            Some(other) => bail!("web does not know {other:?}\n\n{HELP}"),
+        },
+        Some("site") => match args.next().as_deref() {
+            None => web::site(&root()),
+            Some("--check") => web::site(&root()).and_then(|()| web::check_site(&root())),
+            Some(other) => bail!("site does not know {other:?}\n\n{HELP}"),
+        },
         Some("check") => check::run(&root(), &args.collect::<Vec<_>>()),
         None | Some("help" | "--help" | "-h") => {
             print!("{HELP}");

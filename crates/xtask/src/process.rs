@@ -1,0 +1,39 @@
+//! Runs other programs, with their output on the terminal.
+
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context, Result, bail};
+
+pub(crate) fn cargo(root: &Path, args: &[&str]) -> Result<()> {
+    command(root, "cargo", args)
+}
+
+pub(crate) fn command(folder: &Path, program: &str, args: &[&str]) -> Result<()> {
+    finish(Command::new(program).args(args).current_dir(folder), program)
+}
+
+pub(crate) fn finish(command: &mut Command, program: &str) -> Result<()> {
+    let status = command.status().with_context(|| format!("starting {program}"))?;
+    if status.success() { Ok(()) } else { bail!("{program} ended with {status}") }
+}
+
+/// What a program prints; `None` if it is not installed, or fails.
+pub(crate) fn output(program: &str, args: &[&str]) -> Option<String> {
+    let output = Command::new(program).args(args).output().ok().filter(|output| output.status.success())?;
+    Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+/// Makes sure that a program is there. For root it installs Debian's package of that name; others are told to.
+pub(crate) fn require(program: &str) -> Result<()> {
+    if output(program, &["--version"]).is_some() {
+        return Ok(());
+    }
+    if output("id", &["-u"]).as_deref() != Some("0") {
+        bail!("{program} is not installed: sudo apt-get install {program} (or your system's package of that name)");
+    }
+    let apt =
+        |args: &[&str]| finish(Command::new("apt-get").args(args).env("DEBIAN_FRONTEND", "noninteractive"), "apt-get");
+    let install = || apt(&["install", "-qq", "--no-install-recommends", program]);
+    install().or_else(|_| apt(&["update", "-qq"]).and_then(|()| install()))
+}
