@@ -25,5 +25,6 @@ export default defineConfig({
   projects: [
     { name: "checks", testMatch: "*.spec.ts" },
     { name: "speed", testMatch: "*.speed.ts" },
+    { name: "site", testMatch: "*.site.ts" },
   ],
 });

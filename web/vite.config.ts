@@ -1,14 +1,17 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { gzipSync } from "node:zlib";
+import { brotliCompressSync, gzipSync } from "node:zlib";
 import { defineConfig, type Plugin } from "vite";
+import { site } from "./site";
 
-/** The node sends `x.gz` for `x`, and so needs no compressor. */
+/** The node sends `x.br` or `x.gz` for `x`, and so needs no compressor. */
 const precompress: Plugin = {
   name: "precompress",
   writeBundle({ dir = "dist" }, bundle) {
     for (const name of Object.keys(bundle).filter((name) => /\.(js|css|svg)$/.test(name))) {
-      writeFileSync(join(dir, `${name}.gz`), gzipSync(readFileSync(join(dir, name)), { level: 9 }));
+      const content = readFileSync(join(dir, name));
+      writeFileSync(join(dir, `${name}.br`), brotliCompressSync(content));
+      writeFileSync(join(dir, `${name}.gz`), gzipSync(content, { level: 9 }));
     }
   },
 };
@@ -21,10 +24,10 @@ const paintAfterScript: Plugin = {
 
 const node = process.env.OTTLA_URL;
 
-export default defineConfig({
+export default defineConfig(({ mode }) => ({
   base: "./",
-  plugins: [precompress, paintAfterScript],
+  plugins: [mode === "site" ? site() : precompress, paintAfterScript],
   // The content security policy forbids data: URLs, so nothing is inlined.
   build: { target: "es2022", assetsInlineLimit: 0, modulePreload: { polyfill: false }, reportCompressedSize: false },
-  server: { proxy: node ? { "/api": { target: node, ws: true } } : {} },
-});
+  server: { proxy: node ? { "/api": { target: node, ws: true } } : undefined },
+}));

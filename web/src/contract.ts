@@ -386,6 +386,7 @@ export interface Group {
   topic: string;
   /** Kafka's word: Empty, PreparingRebalance, CompletingRebalance, Reconciling, Stable. */
   state: string;
+  /** -1 for a classic group of the live cluster: no request tells it. */
   gen: number;
   commit: CommitMode | null;
   process_us: number | null;

@@ -141,7 +141,7 @@ function ofGroup(group: Group, state: State): Description {
       ...lags,
       { name: "Lag", value: lags.reduce((sum, { value }) => sum + value, 0), look: "sum" },
       { name: "State", value: group.state },
-      { name: "Generation", value: group.gen },
+      group.gen >= 0 && { name: "Generation", value: group.gen },
       group.duplicates > 0 && { name: "Delivered again", value: group.duplicates },
     ],
     more: `Lag is log end minus committed offset.${group.commit === "auto" ? " This group commits on a timer, so its lag rises and falls." : ""}`,

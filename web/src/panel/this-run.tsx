@@ -122,6 +122,7 @@ async function openRun(player: Player, run: Run) {
   const path = run.scenario ? `explore/run/${encodeURIComponent(run.scenario)}` : "explore/sandbox";
   if (!run.scenario && !run.spec) return "This file names neither a scenario nor a spec.";
   player.pause();
-  if (location.pathname.endsWith(path) || (run.spec && run.spec.name === player.sceneSpec?.name)) return player.open(run);
+  if (location.pathname.replace(/\/$/, "").endsWith(path) || (run.spec && run.spec.name === player.sceneSpec?.name))
+    return player.open(run);
   return location.assign(await writeLink(path, run));
 }

@@ -1,12 +1,13 @@
 import type { Frame, Operations } from "../contract";
 import { Connection, type Ask } from "./carrier";
 import { openSocket } from "./socket";
+import { openWorker } from "./worker";
 
-/** The page was built as a static site: no node stands behind it. */
-export const IS_SITE = import.meta.env.MODE === "site";
+/** The page was built as a static site: no node stands behind it. Tests import this file without Vite, and so without `env`. */
+export const IS_SITE = import.meta.env?.MODE === "site";
 
 /** Opens a world. This is the one place that chooses the carrier. */
-export const connect = () => new Connection(openSocket);
+export const connect = () => new Connection(IS_SITE ? openWorker : openSocket);
 
 export type Move = Operations["go"][0];
 

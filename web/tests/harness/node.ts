@@ -4,6 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
+export const OTTLA = process.env.OTTLA_BIN ?? "../target/debug/ottla";
+
 export interface Node {
   /** Where the page is, with a slash at the end. */
   url: string;
@@ -16,16 +18,7 @@ export interface Node {
 /** Runs `ottla start` on free ports and a new data folder. */
 export async function startNode(...args: string[]): Promise<Node> {
   const data = mkdtempSync(join(tmpdir(), "ottla-web-"));
-  const child = spawn(process.env.OTTLA_BIN ?? "../target/debug/ottla", [
-    "start",
-    "--data",
-    data,
-    "--port",
-    "0",
-    "--http-port",
-    "0",
-    ...args,
-  ]);
+  const child = spawn(OTTLA, ["start", "--data", data, "--port", "0", "--http-port", "0", ...args]);
   const exited = once(child, "exit").finally(() => rmSync(data, { recursive: true, force: true }));
   const origin = await new Promise<string>((resolve, reject) => {
     let output = "";

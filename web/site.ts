@@ -1,0 +1,48 @@
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { gzipSync } from "node:zlib";
+import type { Plugin } from "vite";
+import { CHAPTERS } from "./src/pages/learn/chapters";
+
+/** `cargo xtask site` builds it before it runs Vite. */
+export const ENGINE = "../target/wasm32-unknown-unknown/wasm/ottla_wasm.wasm";
+export const SITE = "../target/site";
+
+/** The node's policy, as far as a meta element can say it. */
+const POLICY = "default-src 'self'; object-src 'none'; base-uri 'self'; form-action 'none'";
+
+/** Makes the bundle a static site: it adds the engine, and a document for each route. */
+export function site(): Plugin {
+  const engine = gzipSync(readFileSync(ENGINE), { level: 9 });
+  // Not `.gz`: some hosts have the browser unpack such a file, and some do not.
+  const name = `engine-${createHash("sha256").update(engine).digest("hex").slice(0, 8)}.bin`;
+  return {
+    name: "site",
+    config: () => ({ define: { "import.meta.env.ENGINE_FILE": JSON.stringify(name) }, build: { outDir: SITE, emptyOutDir: true } }),
+    transformIndexHtml: (html) => html.replace("<base", `<meta http-equiv="Content-Security-Policy" content="${POLICY}" />\n    $&`),
+    writeBundle() {
+      writeFileSync(join(SITE, "assets", name), engine);
+      const document = readFileSync(join(SITE, "index.html"), "utf8");
+      for (const route of routes()) {
+        const base = route.replace(/[^/]+/g, "..") || ".";
+        mkdirSync(join(SITE, route), { recursive: true });
+        writeFileSync(join(SITE, route, "index.html"), document.replace('<base href="/"', `<base href="${base}/"`));
+      }
+    },
+  };
+}
+
+export const scenarios = () => readdirSync("../crates/explorer/scenarios").map((file) => basename(file, ".json"));
+
+function routes(): string[] {
+  const scenes = readdirSync("src/pages").filter((page) => existsSync(`src/pages/${page}/page.tsx`) && page !== "live" && page !== "learn");
+  return [
+    "",
+    "explore",
+    "learn",
+    ...scenes.map((scene) => `explore/${scene}`),
+    ...scenarios().map((slug) => `explore/run/${slug}`),
+    ...CHAPTERS.map(({ slug }) => `learn/${slug}`),
+  ];
+}

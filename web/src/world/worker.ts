@@ -1,0 +1,27 @@
+import { Gone, type OpenCarrier } from "./carrier";
+import type { FromWorld } from "./worker-main";
+
+let shared: Worker | undefined;
+
+/** A world in the browser itself. The worlds of a page share one worker, which loads and compiles the engine once. */
+export const openWorker: OpenCarrier = (on) => {
+  const worker = (shared ??= new Worker(new URL("./worker-main.ts", import.meta.url)));
+  const fail = (why: string) => {
+    // The next world loads the engine anew.
+    shared = undefined;
+    on.closed(new Gone(why));
+  };
+  const onError = () => fail("The engine did not load.");
+  const { port1: ours, port2: theirs } = new MessageChannel();
+  worker.addEventListener("error", onError);
+  worker.postMessage(theirs, [theirs]);
+  ours.onmessage = ({ data }: MessageEvent<FromWorld>) => ("reply" in data ? on.message(data.reply) : fail(data.failure));
+  return {
+    send: (text) => ours.postMessage(text),
+    close() {
+      worker.removeEventListener("error", onError);
+      ours.postMessage(null);
+      ours.close();
+    },
+  };
+};

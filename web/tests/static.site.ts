@@ -1,0 +1,69 @@
+// The static site. `cargo xtask site --check` builds it and runs these.
+
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import { createInterface } from "node:readline";
+import { ENGINE, SITE, scenarios } from "../site";
+import { travel } from "../src/world/connect";
+import { Connection } from "../src/world/carrier";
+import { instantiate } from "../src/world/wasm";
+import { OTTLA } from "./harness/node";
+import { open, story } from "./harness/scene";
+import { expect, test as withNode } from "./harness/test";
+
+/** In place of a node there is the plainest of hosts: it compresses nothing, and has the site under a prefix. */
+const test = withNode.extend({
+  baseURL: async ({}, use) => {
+    const host = spawn("python3", ["-u", "-m", "http.server", "0", "--bind", "127.0.0.1"], {
+      cwd: dirname(SITE),
+      stdio: ["ignore", "pipe", "ignore"],
+    });
+    const [line] = await once(createInterface(host.stdout), "line");
+    await use(`${/http:[^)]+/.exec(line)?.[0]}${basename(SITE)}/`);
+    host.kill();
+  },
+});
+
+test("records move without a node", async ({ page }) => {
+  await page.goto("explore");
+  const moved = await page.waitForFunction(() => document.querySelector(".flight") && performance.now());
+  console.log(`The first record moved after ${Math.round(Number(await moved.jsonValue()))} ms.`);
+});
+
+test("scenarios, the guide and the first page have addresses of their own", async ({ page }) => {
+  await open(page, "explore/run/broker-crash?variant=acks-1&t=20");
+  await expect(page.getByRole("slider", { name: "Time" })).toBeVisible();
+  await page.goto("learn/keys");
+  await expect(page.locator(".drawing").first()).toBeVisible();
+  await page.goto("");
+  await expect(story(page)).toBeVisible();
+});
+
+test("an engine that does not load is told of, and tried again", async ({ page, context }) => {
+  await context.route("**/engine-*", (route) => route.fulfill({ status: 503 }));
+  await page.goto("explore");
+  await expect(page.getByRole("alert")).toContainText("answers 503");
+  await context.unrouteAll();
+  await page.getByRole("button", { name: "Try again" }).click();
+  await expect(page.locator(".drawing").first()).toBeVisible();
+});
+
+test("WebAssembly and the native build have the same digests over 100 seeds", async () => {
+  test.setTimeout(30 * 60_000);
+  const engine = await WebAssembly.compile(readFileSync(ENGINE));
+  const slugs = scenarios();
+  for (let seed = 0; seed < 100; seed++) {
+    const handle = instantiate(engine);
+    const { ask } = new Connection((on) => ({ send: (text) => on.message(handle(text)), close() {} }));
+    const scenario = slugs[seed % slugs.length];
+    const variants = (await ask("catalogue", {})).scenarios.find(({ slug }) => slug === scenario)?.variants ?? [];
+    const run = { v: 1, scenario, variant: variants[Math.floor(seed / slugs.length) % variants.length]?.id, seed } as const;
+    const { spec } = await ask("init", { run });
+    const { t_us, seq, digest } = await travel(ask, { t_us: spec.duration_us ?? 60e6, stop: [{ kinds: ["story.ended"] }] });
+    const file = test.info().outputPath(`seed-${seed}.json`);
+    writeFileSync(file, JSON.stringify({ ...run, t_us, seq, digest }));
+    expect(execFileSync(OTTLA, ["sim", "replay", file], { encoding: "utf8" })).toContain(`digest ${digest}`);
+  }
+});
