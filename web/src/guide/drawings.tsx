@@ -14,14 +14,27 @@ const only = (state: State, partition: number): State => ({
 
 export const replicasOf =
   (partition: number, { hasController = false } = {}) =>
-  ({ moment: { state, t_us }, ink }: DrawingProps) => (
-    <Replicas state={only(state, partition)} t_us={t_us} ink={ink} hide={hasController ? ["producers"] : ["producers", "deciders"]} />
+  ({ moment, ink }: DrawingProps) => (
+    <Replicas
+      state={only(moment.state, partition)}
+      t_us={moment.t_us}
+      passed={moment}
+      ink={ink}
+      hide={hasController ? ["producers"] : ["producers", "deciders"]}
+    />
   );
 
 export const offsetsOf =
   (partition: number, { isLogOnly = false } = {}) =>
-  ({ moment: { state, t_us, recalled }, ink }: DrawingProps) => (
-    <Reading state={only(state, partition)} t_us={t_us} ink={ink} past={recalled} isLogOnly={isLogOnly} />
+  ({ moment, ink }: DrawingProps) => (
+    <Reading
+      state={only(moment.state, partition)}
+      t_us={moment.t_us}
+      passed={moment}
+      ink={ink}
+      past={moment.recalled}
+      isLogOnly={isLogOnly}
+    />
   );
 
 export const Members = ({ moment: { state, t_us }, ink }: DrawingProps) => (

@@ -6,7 +6,11 @@ export function failover({ partition: id, leader }: { partition: number; leader:
   const [broker, part] = [`broker:${leader}`, `orders/${id}`];
   const whoLeads = ({ partition }: Moment) => `rep:${part}@${partition(id).leader}`;
   return [
-    { until: { kinds: ["heartbeat.received"], d: { from: broker } }, ink: whoLeads, say: `Broker ${leader} leads. Each ring fills when the controller hears that broker’s heartbeat.` },
+    {
+      until: { kinds: ["heartbeat.received"], d: { from: broker } },
+      ink: whoLeads,
+      say: `Broker ${leader} leads. Each ring fills when the controller hears that broker’s heartbeat.`,
+    },
     {
       do: [fault("crash", broker)],
       until: 100_000,
@@ -17,8 +21,8 @@ export function failover({ partition: id, leader }: { partition: number; leader:
       ink: "ctrl:active",
       say: ({ last }) => `No heartbeat for ${duration(last("heartbeat.missed").d.session_us)}. Only now does the controller act.`,
     },
+    { until: { kinds: ["leader.elected"], d: { part } } },
     {
-      until: { kinds: ["leader.elected"], d: { part } },
       ink: whoLeads,
       say: ({ partition, last, t_us }) =>
         `Broker ${partition(id).leader} was in sync and is elected. P${id} was unavailable for ${duration(t_us - last("fault.injected").t_us)}.`,

@@ -1,5 +1,5 @@
 import type { ComponentChildren, ComponentType } from "preact";
-import { useEffect, useId, useMemo, useState } from "preact/hooks";
+import { useEffect, useId, useMemo, useRef, useState } from "preact/hooks";
 import { IconButton } from "../controls/icon";
 import { Setting } from "../controls/setting";
 
@@ -52,7 +52,9 @@ export function Figure({ name, script, beats = script.beats, drawing: Picture, c
   const steps = recording.steps.value.filter(({ beat }) => beats.includes(beat));
   const total = beats.filter(({ say }) => say).length;
   const { index, step, moment, show } = usePlayback(steps, total, isInView);
-  const last = steps.at(-1);
+  // It outlasts a change of script, so that the figure keeps its height while another world runs.
+  const newest = useRef(step);
+  const last = (newest.current = steps.at(-1) ?? newest.current);
   const failure = recording.failure.value;
   return (
     <figure class="figure" ref={ref} aria-label={name} aria-busy={steps.length < total && !failure}>

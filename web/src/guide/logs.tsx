@@ -24,7 +24,7 @@ interface Place {
 
 /** No script writes more records to a partition that is drawn whole. */
 const CELLS = 9;
-const ROW = 76;
+const ROW = 82;
 const READER = 26;
 
 /** Short logs from their first offset on, with the producer before them and each group's committed offset below. */
@@ -35,6 +35,8 @@ export function Logs(props: LogsProps) {
 function Picture({ moment, ink, width, showsKeys, showsSegments }: LogsProps & { width: number }) {
   const { topics, producers, groups } = moment.state;
   const partitions = topics[0]?.partitions ?? [];
+  const unstored = lastOf([moment.event], "producer.partitioned", "producer.batched", "producer.request");
+  const bound = unstored && partitionOf(unstored.d.part);
   const isNarrow = width < 520;
   const [x, top] = isNarrow ? [28, 76] : [184, 38];
   const place = (id: number): Place => ({ x, y: top + id * ROW, pitch: Math.floor((width - x) / CELLS) });
@@ -48,11 +50,18 @@ function Picture({ moment, ink, width, showsKeys, showsSegments }: LogsProps & {
       {partitions.map((partition) => (
         <>
           <Log partition={partition} {...place(partition.id)} ink={ink} showsKeys={showsKeys} isAlone={partitions.length === 1} />
+          {partition.id === bound && <NextCell offset={partition.leo} {...place(partition.id)} />}
           {showsSegments && <Segments partition={partition} {...place(partition.id)} />}
         </>
       ))}
       {groups.map((group, row) => (
-        <Reader group={group} {...place(0)} y={bottom + 6 + row * READER} isInk={ink === `group:${group.id}`} />
+        <Reader
+          group={group}
+          {...place(0)}
+          y={bottom + 6 + row * READER}
+          reach={row === 0 ? bottom - top - 10 : 0}
+          isInk={ink === `group:${group.id}`}
+        />
       ))}
       {showsKeys && <Sum moment={moment} x={isNarrow ? 0 : x} y={height - 24} />}
     </Drawing>
@@ -70,7 +79,7 @@ function Writer({ producer, places, isNarrow, ink }: { producer: Producer; place
         isNarrow ? (
           <path class={id === openTo ? "told" : "thread"} d={`M6 26V${to.y - 12}q0 12 12 12h6`} />
         ) : (
-          <Thread from={{ x: 100, y }} to={{ x: to.x - 8, y: to.y }} isInk={id === openTo} />
+          <Thread from={{ x: 108, y }} to={{ x: to.x - 8, y: to.y }} isInk={id === openTo} />
         ),
       )}
       <text class={ink === `prod:${producer.id}` ? "name now" : "name"} y={y + 5}>
@@ -81,7 +90,7 @@ function Writer({ producer, places, isNarrow, ink }: { producer: Producer; place
       </text>
       {batch?.recs.map((_, index) => {
         const to = places[openTo ?? -1];
-        const at = to ? { x: to.x - (isNarrow ? 29 : 26), y: to.y - (isNarrow ? 22 : 0) } : { x: isNarrow ? 156 : 80, y };
+        const at = to ? { x: to.x - (isNarrow ? 29 : 26), y: to.y - (isNarrow ? 22 : 0) } : { x: isNarrow ? 166 : 86, y };
         return <rect class="told-fill" x={at.x + index * 16} y={at.y - 7.5} width={15} height={15} rx={2.5} />;
       })}
     </>
@@ -126,6 +135,11 @@ function Log({
   );
 }
 
+/** Where the record that is on its way will lie. */
+function NextCell({ offset, x, y, pitch }: Place & { offset: number }) {
+  return <rect class="told-open" x={x + offset * pitch + 1} y={y - 13} width={pitch - 4} height={26} rx={2.5} />;
+}
+
 function Segments({ partition: { replicas, leo }, x, y, pitch }: Place & { partition: Partition }) {
   const bases = replicas[0]?.segments.filter((base) => base < leo) ?? [];
   return bases.map((base, index) => {
@@ -141,13 +155,15 @@ function Segments({ partition: { replicas, leo }, x, y, pitch }: Place & { parti
   });
 }
 
-function Reader({ group, x, y, pitch, isInk }: Place & { group: Group; isInk: boolean }) {
+/** `reach` is the length of the line up to the log. Only the first row has one: the others would cross words. */
+function Reader({ group, x, y, pitch, reach, isInk }: Place & { group: Group; reach: number; isInk: boolean }) {
   const offset = group.offsets[0]?.committed ?? 0;
   const at = x + offset * pitch - 1;
   const fault = faultCaption(group.members[0]?.faults ?? []);
   const isRight = offset > CELLS / 2;
   return (
     <>
+      <path class="pulse" d={`M${at} ${y}v${-reach}`} />
       <path class={isInk ? "told-fill" : "committed"} d={`M${at} ${y}l6 9h-12z`} />
       <text class={isRight ? "end" : undefined} x={at + (isRight ? -12 : 12)} y={y + 9}>
         <tspan class={isInk ? "label strong now" : "label strong"}>{group.id}</tspan>{" "}

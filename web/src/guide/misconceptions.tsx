@@ -1,8 +1,9 @@
 import type { ComponentChildren } from "preact";
 import { count, duration } from "../words/format";
-import { Cluster, Members, replicasOf } from "./drawings";
+import { Members, replicasOf } from "./drawings";
 import { Varied } from "./figure";
 import { Watch } from "./prose";
+import { Racks } from "./racks";
 import { allWritten, type Beat, fault, heal, type Moment, type Script, send, settledWith, shop, SHORT_LAG_TIME } from "./script";
 
 const drawing = replicasOf(0);
@@ -42,7 +43,7 @@ const oneCopy = (minInSync: string): Script => ({
           ? `The next write is refused: ${event.d.code}. The producer still has the record.`
           : "The producer writes with acks=all and hears “written”. There is one copy.",
     },
-    { do: leaderDies, until: 100_000, say: "The leader dies for good. One of the followers will have to lead." },
+    { do: leaderDies, until: 100_000, say: "The leader dies for good. Waiting cannot help, so here any follower may be elected." },
     { until: 12_000_000, say: outcome },
   ],
 });
@@ -54,11 +55,11 @@ const nearest = (rack: string): Script => ({
     group: { members: 1, config: rack === "not set" ? {} : { "client.rack": rack } },
   }),
   beats: [
-    { do: [send(5)], until: 3_000_000, say: "Three brokers in three racks hold the same records. The leader stands in the west." },
+    { do: [send(5)], until: 3_000_000, say: "Three racks hold the same records. The leader is in the west, the consumer in the east." },
     { do: [send(1)], until: { kinds: ["log.appended"] }, ink: "rec:6", say: "A write always goes to the leader." },
     {
       until: { kinds: ["consumer.polled"] },
-      ink: ({ last }) => `rep:orders/0@${last("consumer.polled").d.from}`,
+      ink: "group:billing",
       say: ({ last, partition }) => {
         const { from } = last("consumer.polled").d;
         return from === partition(0).leader
@@ -99,9 +100,11 @@ const storm = (strategy: string): Script => ({
     {
       until: 3_000_000,
       say: ({ billing }, before) => {
-const processed = (billing?.processed ?? 0) - (before.billing?.processed ?? 0);
-return processed === 0 ? `The healthy consumers stand still meanwhile. The lag has grown to ${billing?.lag}.` : `The healthy consumers work on: ${count(processed, "record")} so far. Only their commits must wait.`;
-},
+        const processed = (billing?.processed ?? 0) - (before.billing?.processed ?? 0);
+        return processed === 0
+          ? `The healthy consumers stand still meanwhile. The lag has grown to ${billing?.lag}.`
+          : `The healthy consumers work on: ${count(processed, "record")} so far. Only their commits must wait.`;
+      },
     },
     {
       until: settledWith(3),
@@ -156,7 +159,7 @@ export function Misconceptions() {
         <Varied
           name="Where a consumer reads"
           script={nearest}
-          drawing={Cluster}
+          drawing={Racks}
           setting="The consumer’s rack"
           values={["not set", "east"]}
           rule={(choice) => (

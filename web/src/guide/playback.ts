@@ -50,5 +50,6 @@ export function usePlayback(steps: Step[], total: number, isInView: boolean) {
     setPlace({ index, seconds: 0 });
   };
   // At rest the picture is that of the caption.
-  return { index, step, moment: (isRunning && approach[seconds - 1]) || step?.moment, show };
+  const moment = (isRunning && approach[seconds - 1]) || step?.moment;
+  return { index, step, moment: moment && { ...moment, isJump: !isRunning || index === 0 }, show };
 }

@@ -11,7 +11,7 @@ export interface Script {
 /** Gives commands, waits, and says what has come of it. A beat that says nothing only prepares the next one. */
 export interface Beat {
   do?: Command[];
-  /** The next such event, so many microseconds, or a condition that is looked at once a second. */
+  /** The next such event, so many microseconds, or a condition that is looked at once a second. Default: the end of this instant. */
   until?: Filter | number | ((moment: Moment) => boolean);
   say?: string | ((moment: Moment, before: Moment) => string);
   /** The subject of the caption: an id, `rec:17` or `key:ann`. */

@@ -9,13 +9,11 @@ import type { Player } from "../../world/player";
 import { useScenePlayer } from "../../world/use-player";
 import type { Director, View } from "../../world/view";
 import { CODE, type Language } from "./code";
-import { currentStep, eventsOf, filterOf, KEY, REC, SENT_US, SPEC, STEPS } from "./steps";
+import { currentStep, eventsOf, filterOf, isOver, KEY, REC, SENT_US, SPEC, STEPS } from "./steps";
 import "./lifecycle.css";
 
 /** What a fault puts between the nine steps. */
 const DETOURS = [{ kinds: ["fault.injected", "leader.elected", "part.offline", "member.expired"] }];
-
-const isOver = (view: View) => eventsOf(view).every(Boolean);
 
 const DIRECTOR: Director = {
   beats: () => [...STEPS.map(filterOf), ...DETOURS],

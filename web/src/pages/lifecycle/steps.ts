@@ -104,7 +104,7 @@ export const STEPS = [
     title: "Send to the leader",
     kind: "producer.request",
     say: (d) => [
-      `The batch is on its way to Broker ${d.to}.`,
+      d.attempt > 1 ? `The batch is sent again, now to Broker ${d.to}.` : `The batch is on its way to Broker ${d.to}.`,
       `It carries producer id ${d.pid} and sequence ${d.base_seq}, so a retry is recognised.`,
     ],
     setting: ["enable.idempotence=true", "The leader stores a batch once, however often it is sent."],
@@ -168,7 +168,11 @@ export const filterOf = ({ kind }: Step): Filter => ({ kinds: [kind], rec: REC }
 /** For each step the event that completed it, if it has happened. After a retry that is the last attempt's. */
 export const eventsOf = ({ told }: View): (Event | undefined)[] => STEPS.map(({ kind }) => told.findLast((event) => event.kind === kind));
 
+export const isOver = (view: View) => eventsOf(view).every(Boolean);
+
 /** The index of the step that was completed last. A retry goes back to the request. */
-export function currentStep({ told }: View): number {
-  return told.map((event) => STEPS.findIndex(({ kind }) => kind === event.kind)).findLast((index) => index >= 0) ?? 0;
+export function currentStep(view: View): number {
+  // After a retry, the answer to the producer can come later than the commit.
+  if (isOver(view)) return STEPS.length - 1;
+  return view.told.map((event) => STEPS.findIndex(({ kind }) => kind === event.kind)).findLast((index) => index >= 0) ?? 0;
 }
