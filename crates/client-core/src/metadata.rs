@@ -176,3 +176,23 @@ impl Topic {
 fn has_valid_length(name: &str) -> bool {
     (1..=TOPIC_NAME_BYTES_MAX).contains(&name.len())
 }
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use ottla_protocol::messages::metadata_response::MetadataResponsePartition;
+
+    use super::*;
+
+    #[test]
+    fn an_earlier_leader_epoch_counts_only_for_another_topic() {
+        let mut topic = Topic::default();
+        let mut tell = |id, leader_id, leader_epoch| {
+            let partitions = vec![MetadataResponsePartition { leader_id, leader_epoch, ..Default::default() }];
+            topic.apply(&MetadataResponseTopic { topic_id: TopicId::from_u128(id), partitions, ..Default::default() });
+            topic.partitions[&PartitionId::new(0)].leader.map(NodeId::get)
+        };
+        assert_eq!([tell(7, 1, 5), tell(7, 2, 4), tell(7, -1, 6), tell(8, 3, 0)], [Some(1), Some(1), None, Some(3)]);
+    }
+}

@@ -139,3 +139,6 @@ impl Plan<'_> {
 fn partitions(topic: &Arc<str>, count: u32) -> impl ExactSizeIterator<Item = TopicPartition> {
     (0..count).map(|index| TopicPartition::new(Arc::clone(topic), index.cast_signed()))
 }
+
+#[cfg(test)]
+mod tests;

@@ -12,17 +12,17 @@ use ottla_protocol::messages::join_group_response::JoinGroupResponseMember;
 use ottla_protocol::messages::leave_group_request::MemberIdentity;
 use ottla_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use ottla_protocol::messages::{
-    ApiKey, HeartbeatRequest, HeartbeatResponse, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest,
-    SyncGroupRequest, SyncGroupResponse,
+    ApiKey, DescribeGroupsRequest, DescribeGroupsResponse, HeartbeatRequest, HeartbeatResponse, JoinGroupRequest,
+    JoinGroupResponse, LeaveGroupRequest, SyncGroupRequest, SyncGroupResponse,
 };
 
-use super::assignor::Subscription;
+use super::assignor::{Assignment, Subscription};
 use super::event::ConsumerEvent;
 use super::member::Phase;
 use super::{Consumer, Request, embedded};
 use crate::clock::later;
 use crate::config::Value;
-use crate::error::check;
+use crate::error::{INCOMPLETE_RESPONSE, check};
 use crate::network::{Call, Peer};
 
 const PROTOCOL_TYPE: &str = "consumer";
@@ -42,13 +42,18 @@ impl Consumer {
                 let assignments = mem::take(assignments);
                 self.send_sync(coordinator, assignments);
             }
+            Phase::Stable if self.member.needs_description => {
+                let request =
+                    DescribeGroupsRequest { groups: vec![self.config.group_id.clone()], ..Default::default() };
+                self.send_membership_request(coordinator, self.heartbeat_timeout_ms(), request);
+            }
             Phase::Stable => self.send_heartbeat(coordinator),
             Phase::Out | Phase::Assigning { .. } => {}
         }
         Ok(())
     }
 
-    /// The leader begins a rebalance when a topic of the group has come, gone or grown.
+    /// Begins a rebalance when a topic of the group has come, gone or grown.
     pub(super) fn watch_partition_counts(&mut self) {
         let has_changed = |(topic, count): (&Arc<str>, &u32)| self.network.metadata.partition_count(topic) != *count;
         self.member.needs_join |= self.member.is_stable() && self.member.partition_counts.iter().any(has_changed);
@@ -80,9 +85,29 @@ impl Consumer {
             embedded::decode_assignment(response.assignment).map_err(|_| ErrorCode::InconsistentGroupProtocol)?;
         let subscribed = assignment.iter().filter(|it| self.subscription.contains(&it.topic));
         self.member.target = Some(subscribed.map(|partition| (partition.clone(), None)).collect());
+        self.member.needs_description =
+            self.config.group_instance_id.is_some() && self.member.last_assignment.1.is_none();
         self.member.last_assignment = (assignment, self.member.generation);
         self.member.phase = Phase::Stable;
         self.member.next_request_us = self.network.clock.after(self.config.heartbeat_interval_ms);
+        Ok(())
+    }
+
+    /// A static member's last process may have owed the group a rebalance: as the leader for new partitions, or for the second round of a
+    /// cooperative one. Nobody would ever read those partitions, so the new process counts what is shared out.
+    pub(super) fn handle_description(&mut self, mut response: DescribeGroupsResponse) -> Result<(), ErrorCode> {
+        let group = response.groups.pop().ok_or(INCOMPLETE_RESPONSE)?;
+        check(group.error_code)?;
+        self.member.needs_description = false;
+        if group.group_state == "Stable" {
+            let assignments =
+                group.members.into_iter().filter_map(|it| embedded::decode_assignment(it.member_assignment).ok());
+            let assigned: Assignment = assignments.flatten().collect();
+            let count = |topic| assigned.iter().map(|it| u32::from(&it.topic == topic)).sum();
+            self.member
+                .partition_counts
+                .extend(self.subscription.iter().map(|topic| (Arc::clone(topic), count(topic))));
+        }
         Ok(())
     }
 
@@ -102,7 +127,9 @@ impl Consumer {
             if version < FIRST_BATCHED_LEAVE_VERSION {
                 return LeaveGroupRequest { member_id, ..request };
             }
-            let member = MemberIdentity { member_id, reason: Some(reason.into()), ..Default::default() };
+            let group_instance_id = self.config.group_instance_id.clone();
+            let member =
+                MemberIdentity { member_id, group_instance_id, reason: Some(reason.into()), ..Default::default() };
             LeaveGroupRequest { members: vec![member], ..request }
         });
     }

@@ -88,7 +88,7 @@ impl Consumer {
     #[allow(clippy::wildcard_enum_match_arm, reason = "a partition needs one of four APIs")]
     fn send_query(&mut self, call: Call, names: &[TopicPartition]) {
         let number = self.next_request();
-        let Self { network, config, partitions, .. } = self;
+        let Self { network, config, partitions, member, .. } = self;
         for name in names {
             partitions.entry(name.clone()).and_modify(|it| it.request = Some(number));
         }
@@ -101,8 +101,9 @@ impl Consumer {
             ApiKey::Fetch => network.send(call.by_name_if(lacks_id), request, |_| queries::fetch(&asked, config)),
             ApiKey::ListOffsets => network.send(call, request, |_| queries::list_offsets(&asked, config)),
             ApiKey::OffsetForLeaderEpoch => network.send(call, request, |_| queries::offset_for_leader_epoch(&asked)),
-            _ => network
-                .send(call.by_name_if(lacks_id), request, |version| queries::offset_fetch(&asked, config, version)),
+            _ => network.send(call.by_name_if(lacks_id), request, |version| {
+                queries::offset_fetch(&asked, config, member, version)
+            }),
         };
         // A broker may answer at once with nothing, again and again. Time has to pass in between.
         for partition in partitions.values_mut().filter(|it| it.request == Some(number)) {
@@ -154,6 +155,9 @@ impl Consumer {
         self.network.metadata.request_update();
         if api == ApiKey::OffsetFetch {
             self.coordinator.observe(&mut self.network, Some(error));
+            if self.handle_membership_error(error) {
+                return;
+            }
         }
         if error == ErrorCode::CorruptMessage || !(error.is_retriable() || error == ErrorCode::OffsetOutOfRange) {
             self.events.push_back(ConsumerEvent::Error { partition: Some(name.clone()), error });

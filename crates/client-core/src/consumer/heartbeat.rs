@@ -43,7 +43,7 @@ impl Consumer {
     }
 
     pub(super) fn send_leaving_heartbeat(&mut self, coordinator: Peer, member_id: String) {
-        let epoch = if self.config.group_instance_id.is_some() { STATIC_LEAVING_EPOCH } else { LEAVING_EPOCH };
+        let epoch = if self.keeps_place { STATIC_LEAVING_EPOCH } else { LEAVING_EPOCH };
         let request = self.bare_heartbeat(member_id, epoch);
         self.network.send(Call::new(coordinator, ApiKey::ConsumerGroupHeartbeat), Request::Leave, |_| request);
     }

@@ -66,8 +66,10 @@ pub(super) struct Member {
 
     /// Classic protocol: the last assignment and its generation.
     pub(super) last_assignment: (Assignment, Option<i32>),
-    /// Classic protocol, the leader only: the sizes of the topics that it has shared out.
+    /// Classic protocol: how many partitions of each topic are shared out. Only the leader knows, and a static member that has asked.
     pub(super) partition_counts: PartitionCounts,
+    /// Classic protocol: it is a static member, and may have got its assignment without a rebalance.
+    pub(super) needs_description: bool,
 
     /// Consumer protocol: the partitions that the coordinator has last assigned.
     pub(super) assigned: Option<BTreeSet<(TopicId, i32)>>,

@@ -63,6 +63,7 @@ impl Consumer {
         let result = response.and_then(|body| match body {
             ResponseBody::JoinGroup(response) => self.handle_join_response(response),
             ResponseBody::SyncGroup(response) => self.handle_sync_response(response),
+            ResponseBody::DescribeGroups(response) => self.handle_description(response),
             ResponseBody::Heartbeat(response) => self.handle_heartbeat_response(&response),
             ResponseBody::ConsumerGroupHeartbeat(response) => self.handle_consumer_heartbeat_response(response),
             _ => Err(INCOMPLETE_RESPONSE),
@@ -115,7 +116,7 @@ impl Consumer {
             return;
         }
         // A static member of a classic group goes without a word: its partitions wait for it until its session ends (KIP-345).
-        let is_silent = self.config.is_classic() && self.config.group_instance_id.is_some();
+        let is_silent = self.config.is_classic() && self.keeps_place;
         if !is_silent && !self.member.id.is_empty() {
             self.leave.get_or_insert(Leave::Unsent { member_id: self.member.id.clone(), reason });
         }
@@ -137,6 +138,7 @@ impl Consumer {
         }
         self.member.failures = failures;
         self.member.has_news = false;
+        self.member.needs_description &= error.is_retriable();
         self.member.next_request_us = self.network.retry_at(failures);
     }
 

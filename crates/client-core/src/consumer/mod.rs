@@ -74,6 +74,8 @@ pub struct Consumer {
     request_count: u64,
     commit_count: u64,
     closing_since_us: Option<u64>,
+    /// It is a static member, and the group is to keep its place when it goes.
+    keeps_place: bool,
     events: VecDeque<ConsumerEvent>,
 }
 
@@ -87,6 +89,7 @@ impl Consumer {
         require(!config.group_id.is_empty(), "group.id must name the consumer's group.")?;
         Ok(Self {
             network: Network::new(config.client.clone(), seed)?,
+            keeps_place: config.group_instance_id.is_some(),
             config,
             coordinator: Coordinator::default(),
             subscription: BTreeSet::new(),
@@ -177,9 +180,16 @@ impl Consumer {
     }
 
     /// Finishes its commits, leaves the group and closes the connections, all within `request.timeout.ms`.
+    /// The partitions of a static member wait for it until its session ends.
     pub fn close(&mut self, now: Now) {
         self.closing_since_us.get_or_insert(now.mono_us);
         self.step(now, Input::Tick);
+    }
+
+    /// As [`Self::close`], but a static member gives up its place too (KIP-1092).
+    pub fn close_and_leave(&mut self, now: Now) {
+        self.keeps_place = false;
+        self.close(now);
     }
 
     /// Whether closing is done. The last effects and events may still wait to be polled.

@@ -18,6 +18,7 @@ use ottla_protocol::messages::{
 };
 
 use super::config::ConsumerConfig;
+use super::member::Member;
 use super::partition::{FetchState, Partition};
 use super::record::Position;
 use crate::error::{INCOMPLETE_RESPONSE, check};
@@ -42,7 +43,12 @@ pub(super) enum Answer {
     ReadFrom(NodeId),
 }
 
-pub(super) fn offset_fetch(asked: &Asked<'_>, config: &ConsumerConfig, version: i16) -> OffsetFetchRequest {
+pub(super) fn offset_fetch(
+    asked: &Asked<'_>,
+    config: &ConsumerConfig,
+    member: &Member,
+    version: i16,
+) -> OffsetFetchRequest {
     let entries = asked.iter().map(|(name, it)| (*name, it.topic_id, name.index()));
     let group_id = config.group_id.clone();
     let request = OffsetFetchRequest { require_stable: version >= FIRST_VERSION_WITH_STABLE, ..Default::default() };
@@ -57,7 +63,10 @@ pub(super) fn offset_fetch(asked: &Asked<'_>, config: &ConsumerConfig, version: 
         partition_indexes,
         ..Default::default()
     };
-    let group = OffsetFetchRequestGroup { group_id, topics: Some(by_topic(entries, topic)), ..Default::default() };
+    let mut group = OffsetFetchRequestGroup { group_id, topics: Some(by_topic(entries, topic)), ..Default::default() };
+    if let Some(epoch) = member.generation.filter(|_| !config.is_classic()) {
+        (group.member_id, group.member_epoch) = (Some(member.id.clone()), epoch);
+    }
     OffsetFetchRequest { groups: vec![group], ..request }
 }
 

@@ -113,3 +113,44 @@ impl Fetched {
         Some(body.len() as u64)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use ottla_protocol::records::{BatchBuilder, NewRecord};
+
+    use super::*;
+
+    /// A batch of two records.
+    fn batch(base_offset: i64) -> BatchBuilder {
+        let mut batch = BatchBuilder::new().base_offset(Offset::new(base_offset));
+        (0..2).for_each(|_| {
+            batch.push(&NewRecord { timestamp: Timestamp::new(0), key: None, value: Some(b"v"), headers: &[] })
+        });
+        batch
+    }
+
+    /// The offsets that are read from offset 1 on, and the next one.
+    fn read(parts: &[&[u8]]) -> Result<(Vec<i64>, i64), ErrorCode> {
+        let from = Position { offset: Offset::new(1), epoch: None };
+        let fetched = Fetched::decode(&parts.concat().into(), &TopicPartition::new("t", 0), from, NodeId::new(1))?;
+        Ok((fetched.records.iter().map(|it| it.offset.get()).collect(), fetched.end.offset.get()))
+    }
+
+    #[test]
+    fn the_position_passes_what_the_application_does_not_get() {
+        assert_eq!(read(&[&batch(0).build(), &batch(2).control().build()]), Ok((vec![1], 4)));
+        assert_eq!(read(&[&batch(5).last_offset_delta(9).build()]), Ok((vec![5, 6], 15)));
+    }
+
+    #[test]
+    fn reading_stops_before_a_batch_that_is_cut_or_damaged() {
+        let mut damaged = batch(2).build().to_vec();
+        damaged[67] ^= 1;
+        assert_eq!(read(&[&damaged[..65]]), Ok((vec![], 1)));
+        assert_eq!(read(&[&batch(0).build(), &damaged, &batch(4).build()]), Ok((vec![1], 2)));
+        assert_eq!(read(&[&damaged]), Err(ErrorCode::CorruptMessage));
+        assert_eq!(read(&[&batch(i64::MAX).build()]), Err(ErrorCode::CorruptMessage));
+    }
+}

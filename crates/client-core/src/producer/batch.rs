@@ -41,6 +41,10 @@ pub(super) struct Batch {
     pub(super) in_flight_to: Option<NodeId>,
     /// The last attempt left while an earlier batch had not ended.
     pub(super) is_pipelined: bool,
+    /// A later batch left while this one had not ended.
+    pub(super) has_successor: bool,
+    /// An attempt has failed in a way that leaves open whether it was appended.
+    pub(super) may_be_stored: bool,
     pub(super) retry_us: u64,
     records: BatchBuilder,
 }
@@ -59,6 +63,8 @@ impl Batch {
             attempts: 0,
             in_flight_to: None,
             is_pipelined: false,
+            has_successor: false,
+            may_be_stored: false,
             retry_us: 0,
             records: BatchBuilder::new(),
         }

@@ -2,6 +2,9 @@
 //!
 //! A batch that fails for good may leave a gap, so the producer gets a new id. Batches that were sent under the old id keep it, because they
 //! may be stored. Only a batch that the broker refuses as out of order, with no earlier one left, is numbered anew.
+//!
+//! Even that refusal is no proof that the batch is not stored: a broker that has restarted from a snapshot recognises only a producer's very
+//! last batch. So a batch fails instead, if both it and a later one may be stored.
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence};

@@ -46,7 +46,8 @@ enum Request {
 /// Writes records to topics. The application reads [`Producer::poll_event`] after every call.
 ///
 /// Unlike the Java producer it never blocks: a record fails at once when `buffer.memory` is full. It does not split a batch that a broker
-/// finds too large. Where Java raises its producer epoch, it gets a new producer id.
+/// finds too large. Where Java raises its producer epoch, it gets a new producer id. With idempotence it would rather fail a batch with
+/// `OUT_OF_ORDER_SEQUENCE_NUMBER` than store it twice.
 #[derive(Debug, Clone)]
 pub struct Producer {
     config: ProducerConfig,

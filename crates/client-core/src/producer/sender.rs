@@ -137,6 +137,7 @@ impl Producer {
 
     fn begin_attempt(&mut self, leader: NodeId, ready: &Ready) -> Bytes {
         let queue = self.queues.get_mut(&ready.partition).expect("a ready batch comes from a queue, and queues stay");
+        queue.batches.range_mut(..ready.index).for_each(|earlier| earlier.has_successor = true);
         let batch = &mut queue.batches[ready.index];
         if batch.producer.is_none() {
             batch.producer = self.idempotence.identity.map(|it| queue.sequences.assign(it, batch.record_count()));
@@ -176,10 +177,13 @@ impl Producer {
         let is_gap = matches!(error, ErrorCode::OutOfOrderSequenceNumber | ErrorCode::UnknownProducerId);
         // A gap follows from an earlier error, and that one tells the reader more.
         queue.last_error = queue.last_error.filter(|_| is_gap).or(Some(error));
-        if !(error.is_retriable() || is_gap) || batch.attempts > self.config.retries {
+        batch.may_be_stored |= !is_gap && error != ErrorCode::NotEnoughReplicas;
+        let needs_new_sequence = is_gap && !batch.is_pipelined;
+        let risks_duplicate = needs_new_sequence && batch.may_be_stored && batch.has_successor;
+        if !(error.is_retriable() || is_gap) || risks_duplicate || batch.attempts > self.config.retries {
             return self.fail_batch(batch, ProduceError::Request(error));
         }
-        if is_gap && !batch.is_pipelined {
+        if needs_new_sequence {
             self.idempotence.retire(batch.producer.take());
         }
         batch.in_flight_to = None;

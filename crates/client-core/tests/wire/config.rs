@@ -1,0 +1,47 @@
+//! Settings.
+
+use ottla_client_core::{ConsumerConfig, ProducerConfig};
+
+#[test]
+fn a_wrong_setting_is_refused_with_a_sentence() {
+    for (key, value, sentence) in [
+        ("acks", "2", r#"acks must be one of 0, 1, all, not "2"."#),
+        ("linger.ms", "2147483648", r#"linger.ms must be a whole number from 0 to 2147483647, not "2147483648"."#),
+        ("request.timeout.ms", "0", r#"request.timeout.ms must be a whole number from 1 to 2147483647, not "0"."#),
+        (
+            "bootstrap.servers",
+            "a:65536",
+            r#"bootstrap.servers must be a list of host:port with commas between, not "a:65536"."#,
+        ),
+        ("group.id", "g", r#"This client has no setting "group.id"."#),
+    ] {
+        let mut config = ProducerConfig::default();
+        assert_eq!(config.set(key, value).unwrap_err().to_string(), sentence);
+        assert_eq!(config, ProducerConfig::default());
+    }
+    assert!(ProducerConfig { max_in_flight: 0, ..Default::default() }.validate().is_err());
+    assert!(ConsumerConfig { session_timeout_ms: 3_000, ..Default::default() }.validate().is_err());
+}
+
+#[test]
+fn idempotence_yields_to_other_settings_unless_it_is_asked_for() {
+    for (key, value) in [("acks", "1"), ("retries", "0"), ("max.in.flight.requests.per.connection", "6")] {
+        let mut config = ProducerConfig::default();
+        assert!(config.is_idempotent());
+        config.set(key, value).unwrap();
+        assert_eq!((config.entries()["enable.idempotence"].as_str(), config.validate()), ("false", Ok(())));
+        config.set("enable.idempotence", "true").unwrap();
+        assert!(config.validate().unwrap_err().to_string().contains(key));
+    }
+}
+
+#[test]
+fn entries_can_be_set_again() {
+    let (mut config, mut copy) = (ConsumerConfig::default(), ConsumerConfig::default());
+    for (key, value) in [("bootstrap.servers", "[::1]:1, b:2"), ("client.rack", "a"), ("group.protocol", "CONSUMER")] {
+        config.set(key, value).unwrap();
+    }
+    config.entries().iter().for_each(|(key, value)| copy.set(key, value).unwrap());
+    assert_eq!(copy, config);
+    assert_eq!(copy.client.bootstrap_servers[0].host, "::1");
+}

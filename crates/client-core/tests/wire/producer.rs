@@ -1,0 +1,255 @@
+//! The producer.
+
+use std::collections::BTreeMap;
+
+use ottla_client_core::{
+    ProduceError, Producer, ProducerConfig, ProducerEvent, ProducerRecord, SendReason, crc32, murmur2,
+};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::ProducerId;
+use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use ottla_protocol::messages::{ProduceResponse, RequestBody};
+use ottla_protocol::records::BatchView;
+use proptest::prelude::*;
+
+use crate::script::{Asked, Script};
+
+/// What the events of one kind say, since the last look at any.
+macro_rules! told {
+    ($it:expr, $event:pat => $value:expr) => {
+        std::iter::from_fn(|| $it.client.poll_event())
+            .filter_map(|event| if let $event = event { Some($value) } else { None })
+            .collect::<Vec<_>>()
+    };
+}
+
+fn producer(settings: &[(&str, &str)]) -> Script<Producer> {
+    let mut config = ProducerConfig::default();
+    settings
+        .iter()
+        .chain(&[("bootstrap.servers", "one:9092")])
+        .for_each(|(key, value)| config.set(key, value).unwrap());
+    let mut it = Script::new(Producer::new(config, 1).unwrap());
+    it.client.load_metadata(it.now, "t");
+    it.pass(0);
+    it
+}
+
+/// Sends a record to partition 1. Its value is its token.
+fn send(it: &mut Script<Producer>, token: u64) {
+    it.client.send(it.now, token, ProducerRecord::new("t").key("user-42").value(token.cast_signed()));
+    it.pass(0);
+}
+
+fn response(result: Result<usize, ErrorCode>) -> ProduceResponse {
+    let (error_code, base_offset) = result.map_or_else(|error| (error.code(), -1), |offset| (0, offset as i64));
+    let partition_responses =
+        vec![PartitionProduceResponse { index: 1, error_code, base_offset, ..Default::default() }];
+    let topic = TopicProduceResponse { name: "t".into(), partition_responses, ..Default::default() };
+    ProduceResponse { responses: vec![topic], ..Default::default() }
+}
+
+fn respond(it: &mut Script<Producer>, result: Result<usize, ErrorCode>) {
+    let asked = it.asked.pop_front().unwrap();
+    it.answer(&asked, response(result));
+}
+
+#[test]
+fn keys_go_where_other_clients_send_them() {
+    let hashes = ["21", "abc", "foobar", "acme-corp"].map(|key| murmur2(key.as_bytes()));
+    assert_eq!(hashes, [-973_932_308, 479_470_107, -790_332_482, -1_092_797_161]);
+    assert_eq!(crc32(b"123456789"), 0xcbf4_3926);
+    for (partitioner, expected) in
+        [("murmur2", [1, 2, 0, 0, 1, 1]), ("crc32", [1, 2, 0, 1, 2, 0]), ("round_robin", [0, 1, 2, 0, 1, 2])]
+    {
+        let mut it = producer(&[("partitioner", partitioner)]);
+        for key in ["user-42", "user-1", "order-1001", "order-1002", "acme-corp", "TT0124"] {
+            it.client.send(it.now, 0, ProducerRecord::new("t").key(key));
+        }
+        assert_eq!(told!(it, ProducerEvent::Partitioned { partition, .. } => partition.partition.get()), expected);
+    }
+}
+
+#[test]
+fn records_without_a_key_change_their_partition_with_each_batch() {
+    let mut it = producer(&[("acks", "0")]);
+    for _ in 0..10 {
+        (0..4).for_each(|token| it.client.send(it.now, token, ProducerRecord::new("t")));
+        it.pass(5);
+    }
+    let chosen = told!(it, ProducerEvent::Partitioned { partition, .. } => partition);
+    assert_eq!(chosen.chunk_by(PartialEq::eq).map(<[_]>::len).collect::<Vec<_>>(), [4; 10]);
+}
+
+#[test]
+fn a_batch_leaves_by_size_by_age_or_by_a_flush() {
+    let mut it = producer(&[("acks", "1"), ("linger.ms", "20"), ("batch.size", "150")]);
+    (0..3).for_each(|token| send(&mut it, token));
+    it.pass(100);
+    send(&mut it, 3);
+    it.client.flush(it.now);
+    send(&mut it, 4);
+    assert_eq!(
+        told!(it, ProducerEvent::Sent { batch, reason, .. } => (batch.tokens, reason, batch.age_us)),
+        [(vec![0, 1], SendReason::Size, 0), (vec![2], SendReason::Linger, 20_000), (vec![3], SendReason::Flush, 0)]
+    );
+    for flushes in [0, 0, 1] {
+        respond(&mut it, Ok(0));
+        assert_eq!(told!(it, ProducerEvent::Flushed => ()).len(), flushes);
+    }
+}
+
+#[test]
+fn a_record_that_cannot_be_sent_fails_with_the_reason() {
+    let mut it = producer(&[("buffer.memory", "120")]);
+    it.client.send(it.now, 0, ProducerRecord::new("missing"));
+    it.client.send(it.now, 1, ProducerRecord::new("x".repeat(40_000)));
+    it.client.send(it.now, 2, ProducerRecord::new("t").value([0; 100].as_slice()));
+    it.pass(60_000);
+    (3..6).for_each(|token| send(&mut it, token));
+    it.client.close(it.now);
+    send(&mut it, 6);
+    assert_eq!(
+        told!(it, ProducerEvent::Failed { tokens, error, .. } => (tokens[0], error.name())),
+        [
+            (1, "INVALID_TOPIC_EXCEPTION"),
+            (2, "RECORD_TOO_LARGE"),
+            (0, "METADATA_TIMEOUT"),
+            (5, "BUFFER_EXHAUSTED"),
+            (6, "PRODUCER_CLOSED")
+        ]
+    );
+    assert!(!it.client.is_closed());
+    respond(&mut it, Ok(0));
+    assert!(it.client.is_closed());
+}
+
+#[test]
+fn a_batch_expires_with_its_last_error_and_costs_the_producer_id() {
+    let mut it = producer(&[("delivery.timeout.ms", "1000"), ("linger.ms", "0")]);
+    let first = it.client.producer_id().unwrap();
+    send(&mut it, 0);
+    respond(&mut it, Err(ErrorCode::NotEnoughReplicas));
+    it.pass(1_000);
+    let expired = ProduceError::Expired { last_error: Some(ErrorCode::NotEnoughReplicas) };
+    assert_eq!(told!(it, ProducerEvent::Failed { error, .. } => error), [expired]);
+    respond(&mut it, Ok(0));
+    assert_eq!(it.client.poll_event(), None);
+    assert_ne!(it.client.producer_id().unwrap(), first);
+}
+
+#[test]
+fn five_batches_are_in_flight_once_the_log_knows_the_producer() {
+    let mut it = producer(&[("batch.size", "0")]);
+    (0..10).for_each(|token| send(&mut it, token));
+    assert_eq!(it.asked.len(), 1);
+    respond(&mut it, Ok(0));
+    assert_eq!(it.asked.len(), 5);
+}
+
+#[test]
+fn a_batch_that_a_restarted_broker_may_have_forgotten_is_not_numbered_anew() {
+    let mut it = producer(&[("batch.size", "0")]);
+    (0..3).for_each(|token| send(&mut it, token));
+    respond(&mut it, Ok(0));
+    it.disconnect(it.asked[0].0);
+    for failed in [vec![1], vec![]] {
+        it.pass(1_000);
+        respond(&mut it, Err(ErrorCode::OutOfOrderSequenceNumber));
+        assert_eq!(told!(it, ProducerEvent::Failed { tokens, .. } => tokens[0]), failed);
+    }
+    it.pass(1_000);
+    let sent = told!(it, ProducerEvent::Sent { producer: Some(sent), .. } => (Some(sent.id), sent.base_sequence.unwrap().get()));
+    assert_eq!(sent, [(it.client.producer_id(), 0)], "the broker would have recognised the last batch");
+}
+
+#[test]
+fn an_idle_producer_wakes_only_for_metadata() {
+    let mut it = producer(&[("linger.ms", "0")]);
+    send(&mut it, 0);
+    respond(&mut it, Ok(0));
+    it.pass(600_000);
+    assert_eq!(it.ticks, 2);
+}
+
+/// A partition's log with a broker's rules for sequence numbers.
+#[derive(Default)]
+struct Log {
+    tokens: Vec<u64>,
+    /// Of each batch its base sequence, the next one, and its base offset.
+    producers: BTreeMap<ProducerId, Vec<(i32, i32, usize)>>,
+}
+
+impl Log {
+    fn append(&mut self, asked: &Asked) -> Result<usize, ErrorCode> {
+        let RequestBody::Produce(request) = &asked.1.body else { panic!("{asked:?}") };
+        let bytes = request.topic_data[0].partition_data[0].records.as_ref().unwrap().in_memory().unwrap();
+        let batch = BatchView::parse(bytes).unwrap();
+        let (sequence, offset) = (batch.header().base_sequence.unwrap().get(), self.tokens.len());
+        let known = self.producers.entry(batch.header().producer_id.unwrap()).or_default();
+        if let Some((.., offset)) = known.iter().rev().take(5).find(|(base, ..)| *base == sequence) {
+            return Ok(*offset);
+        }
+        if known.last().is_some_and(|(_, next, _)| *next != sequence) {
+            return Err(ErrorCode::OutOfOrderSequenceNumber);
+        }
+        known.push((sequence, sequence + batch.header().record_count, offset));
+        self.tokens.extend(
+            batch.records().unwrap().map(|it| u64::from_be_bytes(it.unwrap().value.unwrap().try_into().unwrap())),
+        );
+        Ok(offset)
+    }
+
+    /// Serves the oldest request. Fates below 5 are faults.
+    fn serve(&mut self, it: &mut Script<Producer>, fate: u8) {
+        let Some(asked) = it.asked.pop_front() else { return };
+        let result = match fate {
+            0 | 1 => Err(ErrorCode::NotLeaderOrFollower),
+            2 => Err(ErrorCode::InvalidRecord),
+            3 => self.append(&asked).and(Err(ErrorCode::NotEnoughReplicasAfterAppend)),
+            _ => self.append(&asked),
+        };
+        if matches!(fate, 0 | 4) { it.disconnect(asked.0) } else { it.answer(&asked, response(result)) }
+    }
+}
+
+proptest! {
+    #[test]
+    fn records_end_once_and_are_stored_once_in_order(
+        steps in prop::collection::vec(0..24_u8, 0..200),
+        timeout in prop::sample::select(vec!["700", "120000"]),
+    ) {
+        let mut it = producer(&[("linger.ms", "0"), ("batch.size", "150"), ("delivery.timeout.ms", timeout)]);
+        let (mut log, mut count) = (Log::default(), 0);
+        for step in steps {
+            match step {
+                ..12 => log.serve(&mut it, step),
+                12..16 => it.pass(150),
+                _ => {
+                    send(&mut it, count);
+                    count += 1;
+                }
+            }
+        }
+        it.client.close(it.now);
+        while !it.client.is_closed() {
+            it.pass(50);
+            log.serve(&mut it, u8::MAX);
+        }
+        prop_assert!(log.tokens.is_sorted_by(|a, b| a < b), "{:?}", log.tokens);
+        let mut ended = Vec::new();
+        while let Some(event) = it.client.poll_event() {
+            if let ProducerEvent::Acked { batch, base_offset, .. } = event {
+                let offset = usize::try_from(base_offset.unwrap().get()).unwrap();
+                prop_assert!(log.tokens[offset..].starts_with(&batch.tokens));
+                ended.extend(batch.tokens);
+            } else if let ProducerEvent::Failed { tokens, error, .. } = event {
+                let causes = [ErrorCode::InvalidRecord, ErrorCode::OutOfOrderSequenceNumber].map(ProduceError::Request);
+                prop_assert!(timeout == "700" || causes.contains(&error));
+                ended.extend(tokens);
+            }
+        }
+        ended.sort_unstable();
+        prop_assert_eq!(ended, Vec::from_iter(0..count));
+    }
+}
