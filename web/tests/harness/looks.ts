@@ -15,6 +15,18 @@ export async function expectAccessible(page: Page) {
   expect(grave.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html).join(" ")}`)).toEqual([]);
 }
 
+/** The moment is tidy on a desk, a tablet and two phones, and accessible in light and dark. It leaves the page small and dark. */
+export async function expectPresentable(page: Page) {
+  await expectAccessible(page);
+  for (const width of [1440, 1024, 390, 320]) {
+    await page.setViewportSize({ width, height: 900 });
+    await expect.poll(() => page.locator(".stage .sized").evaluate((box) => box.scrollWidth - box.clientWidth)).toBe(0);
+    await expectTidy(page);
+  }
+  await page.emulateMedia({ colorScheme: "dark" });
+  await expectAccessible(page);
+}
+
 /** Runs in the page. */
 async function flaws(): Promise<string[]> {
   // A drawing takes a new width one frame after its box.

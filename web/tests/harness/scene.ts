@@ -55,3 +55,22 @@ export const story = (page: Page) => page.getByRole("heading", { level: 1 });
 
 /** A thing on the stage, by its spoken name. */
 export const thing = (page: Page, name: string | RegExp) => page.locator(".drawing").getByRole("button", { name });
+
+/** Presses buttons by their names, one after the other. */
+export async function click(page: Page, ...names: string[]) {
+  for (const name of names) {
+    await page.getByRole("button", { name, exact: true }).click();
+    await settled(page);
+  }
+}
+
+/** Steps from beat to beat until the story says this. */
+export async function stepUntil(page: Page, words: string | RegExp) {
+  for (let steps = 0; steps < 30 && !(await story(page).innerText()).match(words); steps++) await press(page, ".");
+  await expect(story(page)).toContainText(words);
+}
+
+/** What readouts show, by their test ids. */
+export async function expectReadouts(page: Page, readouts: Record<string, string | RegExp>) {
+  for (const [id, text] of Object.entries(readouts)) await expect(page.getByTestId(id), id).toHaveText(text);
+}

@@ -1,0 +1,62 @@
+import type { Page } from "@playwright/test";
+import { expectPresentable } from "./harness/looks";
+import { advance, choose, click, expectReadouts, open, stepUntil, story, thing } from "./harness/scene";
+import { expect, test } from "./harness/test";
+
+test.beforeEach(({ page }) => open(page, "explore/groups?t=8"));
+
+async function expectOneOwnerEach(page: Page) {
+  for (const name of ["P0", "P1", "P2"]) await expect(thing(page, /of billing/).getByText(name, { exact: true })).toHaveCount(1);
+}
+
+test("a fourth consumer is idle, and one of two holds two partitions", async ({ page }) => {
+  await expectOneOwnerEach(page);
+  await click(page, "Add a consumer");
+  await stepUntil(page, "Nobody in billing reads anything now");
+  await expect(page.getByText("paused for the rebalance")).toHaveCount(3);
+  await stepUntil(page, "C4 is idle");
+  await expect(page.getByText("idle: no partition left")).toHaveCount(1);
+  await expectReadouts(page, { idle: "1", paused: /[1-9].* paused/ });
+  await expectOneOwnerEach(page);
+
+  await click(page, "Remove a consumer", "Remove a consumer");
+  await advance(page, 10);
+  await expect(thing(page, /holds P\d, P\d$/)).toHaveCount(1);
+  await expectOneOwnerEach(page);
+});
+
+test("the newer protocols pause nobody when nothing moves", async ({ page }) => {
+  for (const [index, protocol] of ["cooperative", "run by the broker"].entries()) {
+    await choose(page, "Protocol", protocol);
+    await advance(page, 20);
+    await click(page, "Add a consumer");
+    await advance(page, 10);
+    await expectReadouts(page, { idle: String(index + 1), paused: "0 ms paused" });
+    await expectOneOwnerEach(page);
+  }
+});
+
+test("lag grows while a consumer is silent, and its heir repeats what was not committed", async ({ page }) => {
+  await choose(page, "Break something", "Stop C3");
+  await advance(page, 3);
+  await expect(story(page)).toContainText("Lag grows on P2: C3 is silent.");
+  await stepUntil(page, "takes over P2");
+  await advance(page, 2);
+  await expect(story(page)).toContainText("repeats three records");
+  await expectReadouts(page, { duplicates: "3" });
+  await expectPresentable(page);
+});
+
+test("a new group gets the whole log with earliest, and only new records with latest", async ({ page }) => {
+  await choose(page, "Add a group", "audit, which reads from the beginning");
+  await stepUntil(page, "audit starts at the first record");
+  await choose(page, "Add a group", "shipping, which reads from now on");
+  await stepUntil(page, "shipping starts at the log end");
+  await advance(page, 10);
+  const missed = async (group: RegExp) => {
+    const [, got, all] = (await thing(page, group).textContent())?.match(/got (\d+) of (\d+)/) ?? [];
+    return Number(all) - Number(got);
+  };
+  expect(await missed(/^audit/)).toBeLessThan(3);
+  expect(await missed(/^shipping/)).toBeGreaterThanOrEqual(24);
+});

@@ -1,0 +1,59 @@
+import { expectPresentable } from "./harness/looks";
+import { advance, choose, click, expectReadouts, open, press, stepUntil, story, thing } from "./harness/scene";
+import { expect, test } from "./harness/test";
+
+test.beforeEach(({ page }) => open(page, "explore/replication?t=5"));
+
+test("with acks=1, a leader that stops loses what it had acknowledged", async ({ page }) => {
+  await choose(page, "acks", "the leader alone");
+  await choose(page, "Break something", "Stop the leader before it is copied");
+  await expect(thing(page, "on Broker 1")).toContainText("never copied");
+  await stepUntil(page, "has lost three records");
+  await expectReadouts(page, { "ledger-lost-acked": "3" });
+  await expect(thing(page, "on Broker 1")).toContainText("written, then lost");
+  await expectPresentable(page);
+});
+
+test("with acks=all, the next copy in sync leads and nothing is lost", async ({ page }) => {
+  await expect(page.getByRole("row", { name: "Broker 2 in sync next" })).toBeVisible();
+  await choose(page, "Break something", "Stop the leader before it is copied");
+  await stepUntil(page, "Broker 1 stopped, so Broker 2 leads P0 now");
+  await click(page, "Restart Broker 1");
+  await advance(page, 10);
+  await expectReadouts(page, { "ledger-lost-acked": "0", isr: "1, 2, 3", epoch: "1" });
+});
+
+test("below min.insync.replicas, writes are rejected and not lost", async ({ page }) => {
+  await choose(page, "Break something", "Stop both followers");
+  await advance(page, 30);
+  await expect(story(page)).toContainText("One copy is in sync, and two are needed.");
+  await expect(thing(page, "Producer Orders")).toContainText("NOT_ENOUGH_REPLICAS");
+  await expectReadouts(page, { "ledger-rejected": /^[1-9]/, "ledger-lost-acked": "0", isr: "1", elr: /[23]/ });
+  await choose(page, "min.insync.replicas", "1");
+  await expect(story(page)).toContainText("Only Broker 1 is in sync, and writes go on.");
+});
+
+test("a follower that does not copy holds readers back, until it leaves the ISR", async ({ page }) => {
+  const read = async (id: string) => Number(await page.getByTestId(id).textContent());
+  await choose(page, "Break something", "Keep a follower from copying");
+  await advance(page, 4);
+  await expect(story(page)).toContainText("The high watermark waits for Broker 3.");
+  await expect(thing(page, "on Broker 1").locator('[fill="url(#hatch)"]')).toBeVisible();
+  const held = await read("hw");
+  expect(await read("leo-1")).toBeGreaterThan(held);
+  expect(await read("position")).toBe(held);
+
+  await press(page, "t");
+  await expect(page.getByRole("row", { name: `High watermark ${held}` })).toBeVisible();
+  await press(page, "t");
+
+  await stepUntil(page, "It was behind for over 10 s");
+  await expect(thing(page, "on Broker 3")).toContainText("left ISR");
+  await advance(page, 1);
+  await expectReadouts(page, { isr: "1, 2" });
+  expect(await read("position")).toBeGreaterThan(held);
+
+  await click(page, "Mend Broker 3");
+  await stepUntil(page, "Broker 3 is in sync again");
+  await expectReadouts(page, { isr: "1, 2, 3" });
+});
