@@ -1,6 +1,7 @@
 import type { Page } from "@playwright/test";
+import { some } from "../src/words/format";
 import { expectPresentable } from "./harness/looks";
-import { advance, choose, click, expectReadouts, open, stepUntil, story, thing } from "./harness/scene";
+import { advance, choose, click, expectReadouts, open, readout, stepUntil, story, thing } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test.beforeEach(({ page }) => open(page, "explore/groups?t=8"));
@@ -37,13 +38,16 @@ test("the newer protocols pause nobody when nothing moves", async ({ page }) => 
 });
 
 test("lag grows while a consumer is silent, and its heir repeats what was not committed", async ({ page }) => {
+  await thing(page, "C3 of billing").click();
+  const uncommitted = (await readout(page, "position")) - (await readout(page, "committed"));
+  expect(uncommitted).toBeGreaterThan(0);
   await choose(page, "Break something", "Stop C3");
   await advance(page, 3);
   await expect(story(page)).toContainText("Lag grows on P2: C3 is silent.");
   await stepUntil(page, "takes over P2");
   await advance(page, 2);
-  await expect(story(page)).toContainText("repeats three records");
-  await expectReadouts(page, { duplicates: "3" });
+  await expect(story(page)).toContainText(`repeats ${some(uncommitted, "record")}`);
+  await expectReadouts(page, { duplicates: String(uncommitted) });
   await expectPresentable(page);
 });
 

@@ -1,5 +1,5 @@
 import { expectPresentable } from "./harness/looks";
-import { advance, choose, click, expectReadouts, open, press, stepUntil, story, thing } from "./harness/scene";
+import { advance, choose, click, expectReadouts, open, press, readout, stepUntil, story, thing } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test.beforeEach(({ page }) => open(page, "explore/replication?t=5"));
@@ -34,7 +34,7 @@ test("below min.insync.replicas, writes are rejected and not lost", async ({ pag
 });
 
 test("a follower that does not copy holds readers back, until it leaves the ISR", async ({ page }) => {
-  const read = async (id: string) => Number(await page.getByTestId(id).textContent());
+  const read = (id: string) => readout(page, id);
   await choose(page, "Break something", "Keep a follower from copying");
   await advance(page, 4);
   await expect(story(page)).toContainText("The high watermark waits for Broker 3.");

@@ -7,6 +7,7 @@ import { cellPath } from "../marks/strip";
 import { number } from "../words/format";
 import { layAxis } from "./axis";
 import { Absent, cellBox, cellMiddle, Cells, OffsetNumbers, type Lane } from "./cells";
+import { segmentsOf } from "./replica-facts";
 import "./closeups.css";
 
 interface ProgressProps extends Point {
@@ -43,6 +44,7 @@ export function Progress(props: ProgressProps) {
     <>
       <LagBracket from={axis.x(base) - 1} to={endX} y={y + 19} lag={offsets.lag} />
       {isTall && <OffsetNumbers axis={axis} y={y + 44} />}
+      {isTall && <SegmentEdges {...lane} partition={partition} />}
       <Absent {...lane} from={0} to={start} />
       <Cells {...lane} from={start} to={filled} isLeader ink={isInk ? axis.offsets.filter((offset) => offset >= base) : []} />
       <Cells {...lane} from={filled} to={hw} isLeader={false} />
@@ -61,6 +63,12 @@ export function Progress(props: ProgressProps) {
       <Pointer kind="position" name="position" {...pointer(offsets.position, reached)} y={under + 28} />
     </>
   );
+}
+
+/** A tick between two offsets where a new segment begins: retention deletes only whole segments. */
+function SegmentEdges({ axis, y, height, partition }: Lane & { partition: Partition }) {
+  const bases = segmentsOf(partition).filter((base) => base > 0 && axis.offsets.includes(base));
+  return <path class="mark" d={bases.map((base) => `M${axis.x(base) - 1} ${y + height / 2}v${-height - 20}`).join("")} />;
 }
 
 function LagBracket({ from, to, y, lag }: { from: number; to: number; y: number; lag: number }) {

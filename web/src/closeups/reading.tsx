@@ -5,12 +5,13 @@ import { Flights } from "../marks/flights";
 import { curve, type Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { Plate, Ring } from "../marks/shapes";
-import { number } from "../words/format";
+import { count, number } from "../words/format";
 import { ofKind, type View } from "../world/view";
 import { Choices, CHOICES_HEIGHT, focusGroup, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
 import { Listener } from "./listener";
 import { coordinatorOf, MEMBER_WORDS, memberRing, memberTrouble } from "./member-facts";
 import { Progress, progressHeight, spokenProgress } from "./progress";
+import { segmentsOf } from "./replica-facts";
 
 interface ReadingProps extends CloseUpProps {
   /** Earlier polls and commits. With them, repeated records are named and replaced commits are shown. */
@@ -58,7 +59,13 @@ function Picture(props: ReadingProps & TopicPartition & { group: Group | undefin
   const own = ofKind(past, "consumer.polled", "commit.stored").filter(({ d }) => d.part === part && d.group === group?.id);
   const again = (offset: number) => ofKind(own, "consumer.polled").some(({ d }) => d.offset <= offset && offset < d.offset + d.again);
   const title = fit(`P${id} of ${topic.id}`, width / 2, "name");
-  const remark = start > 0 ? `log start ${number(start)}` : leo === 0 ? "no records yet" : "only grows at its end";
+  const segments = segmentsOf(partition).length;
+  const remark =
+    start > 0 || segments > 1
+      ? `log start ${number(start)}, ${count(segments, "segment")}`
+      : leo === 0
+        ? "no records yet"
+        : "only grows at its end";
   return (
     <Drawing width={width} height={bottom + (isLogOnly ? 0 : 236)} label={`How far ${group?.id ?? "a group"} has read P${id}`}>
       <Choices ids={choices} shown={[`part:${part}`, `group:${group?.id}`]} width={width} />
@@ -69,7 +76,7 @@ function Picture(props: ReadingProps & TopicPartition & { group: Group | undefin
       >
         <text y={top + 22}>
           <tspan class="name">{title}</tspan>
-          <tspan dx={8}>{remark}</tspan>
+          <tspan dx={8}>{fit(remark, width - textWidth(title, "name") - 8)}</tspan>
         </text>
         <Progress
           x={width < 560 ? 7 : TEXT_X}

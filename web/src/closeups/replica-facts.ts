@@ -6,6 +6,9 @@ import { number, SECOND } from "../words/format";
 
 export const brokerOf = ({ brokers }: State, id: number | null) => brokers.find((broker) => broker.id === id);
 
+/** The base offsets of the leader's segments. */
+export const segmentsOf = ({ replicas, leader }: Partition) => replicas.find(({ id }) => id === leader)?.segments ?? [];
+
 /** The in-sync followers that hold the high watermark back. */
 export const awaited = ({ replicas, isr, leader, hw, leo }: Partition) =>
   replicas.filter((replica) => replica.id !== leader && isr.includes(replica.id) && hw < leo && (replica.leo ?? leo) <= hw);

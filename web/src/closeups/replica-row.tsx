@@ -144,7 +144,13 @@ function remarkOn({ topic, partition, replica, broker, t_us }: RowProps): Remark
 /** A remark keeps clear of the high watermark's line: it stands behind the strips, or under its own on the side with more room. */
 function RemarkText({ partition, replica, axis, box, y, isSmall, words, isBad, left }: RowProps & Remark) {
   const [start, hw, end] = [axis.x(0), axis.x(partition.hw), axis.x(Math.max(partition.leo, replica.leo ?? 0))];
-  const [from, to] = !isSmall ? [end + 12, box.width - 68] : hw - start > box.width - hw ? [start, hw - 4] : [hw + 6, box.width - 4];
+  const own = axis.x(replica.leo ?? 0) + 12;
+  const isAtOwnEnd = isBad && own + textWidth(words[0] ?? "") + 6 < hw;
+  const [from, to] = !isSmall
+    ? [isAtOwnEnd ? own : end + 12, box.width - 68]
+    : hw - start > box.width - hw
+      ? [start, hw - 4]
+      : [hw + 6, box.width - 4];
   const [x, middle] = [from + (left === undefined ? 0 : 18), isSmall ? y + 28 : y];
   return (
     <>

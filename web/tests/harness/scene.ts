@@ -70,6 +70,9 @@ export async function stepUntil(page: Page, words: string | RegExp) {
   await expect(story(page)).toContainText(words);
 }
 
+/** The number that a readout of the stage shows. */
+export const readout = async (page: Page, id: string) => Number(await page.locator(".stage").getByTestId(id).textContent());
+
 /** What readouts show, by their test ids. */
 export async function expectReadouts(page: Page, readouts: Record<string, string | RegExp>) {
   for (const [id, text] of Object.entries(readouts)) await expect(page.getByTestId(id), id).toHaveText(text);

@@ -10,6 +10,7 @@ import { protocolOf, PROTOCOLS } from "./protocols";
 
 const NEWS = ["fault.injected", "command.refused", "consumer.stalled", "rebalance.finished"] as const;
 const MEMBERSHIP = ["member.joined", "member.left", "member.expired"] as const;
+const BEATS = [{ kinds: [...NEWS, "rebalance.started"] }, { kinds: ["group.state"], d: { state: "CompletingRebalance" } }];
 
 export const DIRECTOR: Director = {
   recall: [
@@ -19,10 +20,10 @@ export const DIRECTOR: Director = {
     { list: [{ kinds: ["lag.sampled"] }], limit: 600 },
   ],
   list: [{ level: "notice" }, { kinds: ["consumer.positioned", "commit.stored"] }],
-  beats: () => [{ kinds: [...NEWS, "rebalance.started"] }, { kinds: ["group.state"], d: { state: "CompletingRebalance" } }],
+  beats: () => BEATS,
+  steps: ({ state }) => (state.groups.some(isUnsettled) ? BEATS : [...BEATS, { kinds: ["consumer.polled", "commit.stored"] }]),
   hold: ({ event, state }) => (event.kind === "group.state" && !state.groups.some(isStandingStill) ? 0 : 2400),
-  speed: ({ state }) =>
-    state.groups.some((group) => isRebalancing(group) || group.offsets.some(({ position }) => position === null)) ? 2 : 1,
+  speed: ({ state }) => (state.groups.some(isUnsettled) ? 2 : 1),
 };
 
 export function tell(view: View): Telling {
@@ -33,6 +34,8 @@ export function tell(view: View): Telling {
   );
 }
 
+const isUnsettled = (group: Group) =>
+  isRebalancing(group) || group.members.some(({ state, assigned }) => state === "dead" && assigned.length > 0);
 const isStandingStill = ({ members, offsets }: Group) =>
   members.some(({ state }) => state === "paused") && offsets.every(({ owner }) => owner === null);
 const partitions = (ids: number[]) => (ids.length > 3 ? some(ids.length, "partition") : list(ids.map((id) => `P${id}`)));

@@ -29,7 +29,7 @@ const SPEC: Spec = {
       members: 3,
       commit: "auto",
       process_us: 200_000,
-      config: { "max.poll.records": "5", "max.poll.interval.ms": "20000" },
+      config: { "auto.commit.interval.ms": "3000", "max.poll.records": "5", "max.poll.interval.ms": "20000" },
     },
   ],
 };
@@ -42,7 +42,11 @@ export default function Page() {
       player={player}
       title="Groups"
       story={(view) => tell(view).say}
-      stage={(view) => <Stage view={view} ink={tell(view).ink} />}
+      stage={(view) => (
+        <div class="grows-down">
+          <Stage view={view} ink={tell(view).ink} />
+        </div>
+      )}
       settings={() => group && <Sentence group={group} player={player} />}
       controls={({ state }) => group && <Additions state={state} group={group} player={player} />}
       faults={({ state }) => faults(state, player)}

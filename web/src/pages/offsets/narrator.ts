@@ -70,7 +70,8 @@ export function tell({ state, recalled, t_us }: View): Say {
   }
 }
 
-const span = (from: number, to: number) => (to - from > 1 ? `offsets ${number(from)} to ${number(to - 1)}` : `offset ${number(from)}`);
+const span = (from: number, to: number) =>
+  to - from > 1 ? `offsets ${number(from)} ${to - from > 2 ? "to" : "and"} ${number(to - 1)}` : `offset ${number(from)}`;
 
 function ofCommit({ d }: EventOf<"commit.stored">, { last_processed }: GroupOffset): Say {
   const isEarly = d.offset > (last_processed ?? -1) + 1;

@@ -104,8 +104,10 @@ function Account({ group, partition: { leo } }: { group: Group; partition: Parti
             { name: "Committed, never processed", value: group.skipped, look: group.skipped > 0 ? "bad" : undefined, testId: "lost" },
           ]}
         />
-        {group.duplicates > 0 && <p>This is “at least once”. Make processing idempotent, and a repeat does no harm.</p>}
-        {group.skipped > 0 && <p>This is “at most once”. The log still has the records: seek back to get them.</p>}
+        {group.duplicates > 0 && (
+          <p>A commit after the work gives “at least once”. Make processing idempotent, and a repeat does no harm.</p>
+        )}
+        {group.skipped > 0 && <p>A commit before the work gives “at most once”. Seek back: the log still has the records.</p>}
       </Section>
     </>
   );

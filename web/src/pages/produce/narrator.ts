@@ -25,9 +25,17 @@ export const HOLD_MS = 2000;
 export const DIRECTOR: Director = {
   recall: [{ list: INCIDENTS, limit: 12 }],
   follow: ({ state }) => state.ledger.sent || null,
-  beats: ({ rec }) => [...INCIDENTS, ...(rec === null ? [] : [{ kinds: [...WAY], rec }])],
+  beats: ({ rec }) => [...INCIDENTS, { kinds: ["producer.acked"] }, ...(rec === null ? [] : [{ kinds: [...WAY], rec }])],
   // A producer may try many times while a leader is missing. The first tries tell it all.
-  hold: ({ told, event }) => (event.kind.startsWith("producer.re") && ofKind(told, "producer.retry").length > 1 ? 0 : HOLD_MS),
+  hold({ told, event, recalled }) {
+    if (event.kind.startsWith("producer.re") && ofKind(told, "producer.retry").length > 1) return 0;
+    return [told.at(-1), leadingIncident(recalled)].some((news) => news?.seq === event.seq) ? HOLD_MS : 0;
+  },
+  // Nothing happens between two sends, so the clock rests.
+  pausesAt: ({ event, state }) =>
+    event.kind === "producer.acked" &&
+    state.producers.every(({ batches }) => batches.length === 0) &&
+    state.brokers.every(({ faults }) => faults.length === 0),
   speed({
     state: {
       producers: [producer],

@@ -28,7 +28,7 @@ const SPEC: Spec = {
       id: PRODUCER,
       topic: "orders",
       keys: { dist: "uniform", prefix: "user-", n: 50 },
-      config: { "batch.size": "512", "metadata.max.age.ms": "1000", "request.timeout.ms": "3000" },
+      config: { "batch.size": "512", "metadata.max.age.ms": "250", "request.timeout.ms": "3000" },
     },
   ],
 };

@@ -4,7 +4,7 @@ import { brokerTrouble, partitionsOf, type TopicPartition } from "../../cluster/
 import type { Broker, Event, Producer } from "../../contract";
 import { Drawing, Pick } from "../../marks/drawing";
 import { Flights, type Flight } from "../../marks/flights";
-import { clamp, curve, line } from "../../marks/geometry";
+import { clamp, curve, line, type Point } from "../../marks/geometry";
 import { fit } from "../../marks/measure";
 import { Plate, Ring } from "../../marks/shapes";
 import { Strip } from "../../marks/strip";
@@ -40,7 +40,7 @@ function lay(props: PipelineProps) {
   const batchY = (partition: number) => Math.round((isSmall ? 48 : HEAD - 6) + (partition + 0.5) * batchPitch);
   const [left, top] = isSmall ? [0, batchY(logs.length) - 8] : [Math.round(width * 0.4), 0];
   const brokerY = (id: number) => top + HEAD - 6 + (state.brokers.findIndex((broker) => broker.id === id) + 0.5) * brokerPitch;
-  const first = left + (isSmall ? 88 : 112);
+  const first = left + (isSmall ? 94 : 112);
   const column = Math.floor((width - first) / logs.length);
   const pitch = column < 100 ? 14 : 22;
   const thread = (partition: number, broker: number) =>
@@ -189,6 +189,7 @@ function Column(laid: Laid & TopicPartition) {
             <Copies {...laid} x={x + (offset - first) * pitch} leader={leader.id} />
           ))}
           <Strip x={x} y={brokerY(leader.id)} pitch={pitch} height={26} first={first} end={leo} hw={hw} ink={ink} isLeader />
+          {sameKey.length > 0 && !laid.isSmall && <SameKey x={x + ((ink.at(-1) ?? leo) - first) * pitch} y={brokerY(leader.id) + 30} />}
           {leo === 0 && (
             <text x={x + 12} y={brokerY(leader.id) + 4}>
               {fit(["leader, no records", "leader", ""], column - 16)}
@@ -203,6 +204,13 @@ function Column(laid: Laid & TopicPartition) {
     </>
   );
 }
+
+/** It ends before the told record, so that the line to the copies does not cross it. */
+const SameKey = ({ x, y }: Point) => (
+  <text class="now end" x={x - 2} y={y}>
+    same key
+  </text>
+);
 
 function Copies({ partition, trip, x, leader, pitch, column, columnX, brokerY }: Laid & TopicPartition & { x: number; leader: number }) {
   const [middle, before] = [x + pitch / 2 - 1, x - columnX(partition.id)];

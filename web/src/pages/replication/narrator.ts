@@ -20,7 +20,8 @@ export const DIRECTOR: Director = {
   recall: [{ list: INCIDENTS, limit: 24 }],
   list: [{ level: "notice" }, { kinds: [...WAY] }],
   follow: ({ state }) => Math.round(state.ledger.sent / ROUND) * ROUND || null,
-  beats: ({ rec }) => [...INCIDENTS, ...(rec === null ? [] : [{ kinds: [...WAY], rec }])],
+  // A step may reach into the round before or after.
+  beats: ({ rec }) => [...INCIDENTS, ...[-ROUND, 0, ROUND].map((by) => ({ kinds: [...WAY], rec: Math.max(ROUND, (rec ?? 0) + by) }))],
   hold: (view) => (incidentOf(view)?.seq === view.seq ? 3600 : tell(view).ink === `rec:${view.rec}` ? 2600 : 0),
   speed: ({ state }) => (state.brokers.some(({ is_running, is_fenced }) => !is_running && !is_fenced) ? 2 : 1),
 };

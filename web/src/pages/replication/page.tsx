@@ -39,7 +39,7 @@ const ELECTIONS = [
 ];
 
 export default function Page() {
-  const player = useScenePlayer({ v: 1, spec: SPEC, t_us: 9 * SECOND }, DIRECTOR);
+  const player = useScenePlayer({ v: 1, spec: SPEC, t_us: 11 * SECOND }, DIRECTOR);
   return (
     <Scene
       player={player}
