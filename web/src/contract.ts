@@ -512,6 +512,8 @@ export interface Details {
 
   "ctrl.added": { ctrl: number };
   "ctrl.elected": { ctrl: number; epoch: number };
+  /** The active controller has lost its majority. */
+  "ctrl.resigned": { ctrl: number };
   "broker.added": { broker: number; rack: string | null; session_us: number };
   "broker.started": { broker: number };
   "broker.stopped": { broker: number };

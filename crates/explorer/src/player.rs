@@ -39,8 +39,6 @@ pub struct Player {
     run: Run,
     spec: Spec,
     simulation: Simulation,
-    /// The steps of worlds that were dropped.
-    former_work: u64,
     t_us: u64,
     seq: Seq,
     state: State,
@@ -60,7 +58,7 @@ impl Player {
         }
         let simulation = Simulation::new(&spec, &run.commands)?;
         let (seq, state) = (simulation.recording().last(), simulation.recording().state().clone());
-        Ok(Self { run, spec, simulation, former_work: 0, t_us: 0, seq, state })
+        Ok(Self { run, spec, simulation, t_us: 0, seq, state })
     }
 
     /// The spec, with the variant and the seed of the run.
@@ -91,12 +89,6 @@ impl Player {
     #[must_use]
     pub fn digest(&self) -> String {
         self.recording().digest(self.seq)
-    }
-
-    /// How many steps its worlds have taken.
-    #[must_use]
-    pub const fn work(&self) -> u64 {
-        self.former_work + self.simulation.work()
     }
 
     /// The run with this moment and its digest: what a run file holds.
@@ -169,8 +161,8 @@ impl Player {
             while branch.now() < self.t_us && !branch.is_at_limit() {
                 branch.advance(self.t_us);
             }
-            branch.command(&cmd).inspect_err(|_| self.former_work += branch.work())?;
-            self.former_work += std::mem::replace(&mut self.simulation, branch).work();
+            branch.command(&cmd)?;
+            self.simulation = branch;
         }
         self.run.commands.truncate(kept);
         self.run.commands.push(TimedCommand { at_us: self.t_us, cmd });

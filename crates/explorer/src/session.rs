@@ -51,8 +51,6 @@ type Outcome = (Value, Option<(Seq, Stopped)>);
 /// Holds one world at a time.
 pub struct Session {
     player: Option<Player>,
-    /// The steps of the worlds before this one.
-    former_work: u64,
     list: Vec<Filter>,
     rec: Option<Rec>,
 }
@@ -60,7 +58,7 @@ pub struct Session {
 impl Default for Session {
     fn default() -> Self {
         let list = vec![Filter { level: Some(Level::Info), ..Filter::default() }];
-        Self { player: None, former_work: 0, list, rec: None }
+        Self { player: None, list, rec: None }
     }
 }
 
@@ -84,12 +82,6 @@ impl Session {
         serde_json::to_string(&reply).expect("a reply is JSON")
     }
 
-    /// How many steps its worlds have taken.
-    #[must_use]
-    pub fn work(&self) -> u64 {
-        self.former_work + self.player.as_ref().map_or(0, Player::work)
-    }
-
     fn serve(&mut self, request: Request) -> Result<Outcome, Refusal> {
         let before = self.player.as_ref().map_or(0, Player::seq);
         let player =
@@ -99,7 +91,7 @@ impl Session {
             Request::Init { run } => {
                 let player = Player::new(*run)?;
                 let fields = json!({ "engine": ENGINE, "limits": LIMITS, "spec": player.spec() });
-                (self.former_work, self.player, self.rec) = (self.work(), Some(player), None);
+                (self.player, self.rec) = (Some(player), None);
                 (fields, Some((0, Stopped::Time)))
             }
             Request::Go(to) => {

@@ -86,6 +86,23 @@ pub enum Command {
     },
 }
 
+impl Command {
+    pub(crate) const fn target(&self) -> Option<&Target> {
+        match self {
+            Self::Send { .. } | Self::Add(_) => None,
+            Self::Set { target, .. }
+            | Self::Remove { target }
+            | Self::Fault { target, .. }
+            | Self::Heal { target }
+            | Self::Poll { target, .. }
+            | Self::Process { target, .. }
+            | Self::Commit { target }
+            | Self::Seek { target, .. }
+            | Self::Elect { target, .. } => Some(target),
+        }
+    }
+}
+
 /// Something new.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "what", rename_all = "snake_case")]

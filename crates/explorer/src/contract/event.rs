@@ -91,6 +91,8 @@ details! {
 
     "ctrl.added" Trace ControllerAdded { ctrl: i32 }
     "ctrl.elected" Notice ControllerElected { ctrl: i32, epoch: i32 }
+    /// The active controller has lost its majority.
+    "ctrl.resigned" Alarm ControllerResigned { ctrl: i32 }
     "broker.added" Trace BrokerAdded { broker: i32, rack: Option<Name>, session_us: u64 }
     "broker.started" Notice BrokerStarted { broker: i32 }
     "broker.stopped" Notice BrokerStopped { broker: i32 }

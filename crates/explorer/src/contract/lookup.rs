@@ -2,7 +2,9 @@
 
 use super::id::{Id, Part, Target};
 use super::refusal::{Code, Refusal};
-use super::state::{ActiveFault, Broker, Group, GroupOffset, Member, Partition, Producer, Replica, State, Topic};
+use super::state::{
+    ActiveFault, Batch, Broker, Group, GroupOffset, Member, Partition, Producer, Replica, State, Topic,
+};
 
 /// For each list: a function that finds an item by its `id`, and one that finds it to be changed.
 macro_rules! by_id {
@@ -65,6 +67,11 @@ impl State {
         self.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| (Part::of(&topic.id, it.id), it)))
     }
 
+    /// Every batch that has not ended.
+    pub(crate) fn batches(&self) -> impl Iterator<Item = &Batch> {
+        self.producers.iter().flat_map(|producer| &producer.batches)
+    }
+
     /// Every fault that is not healed, with what has it.
     pub(crate) fn faults(&self) -> impl Iterator<Item = (Id, &ActiveFault)> {
         let voters = self.controller.voters.iter().map(|it| (Id::Controller(it.id), &it.faults));
@@ -75,6 +82,13 @@ impl State {
         });
         let all = voters.chain(brokers).chain(producers).chain(members);
         all.flat_map(|(id, faults)| faults.iter().map(move |fault| (id.clone(), fault)))
+    }
+
+    /// The faults that stand between two things, those of the first one first. A cut towards others does not.
+    pub(crate) fn faults_between(&self, one: &Id, other: &Id) -> impl Iterator<Item = (Id, &ActiveFault)> {
+        [(one, other), (other, one)].into_iter().flat_map(|(here, there)| {
+            self.faults().filter(move |(of, it)| of == here && it.from.as_ref().is_none_or(|from| from.contains(there)))
+        })
     }
 
     pub(crate) fn faults_mut(&mut self, id: &Id) -> Option<&mut Vec<ActiveFault>> {

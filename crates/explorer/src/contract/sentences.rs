@@ -95,6 +95,7 @@ impl Event {
             Removed { .. } => format!("{it} is gone"),
             NodeFailed { reason } => format!("{who} failed: {reason}"),
             ControllerAdded { .. } | BrokerAdded { .. } => format!("{who} was added"),
+            ControllerResigned { .. } => format!("{who} lost its majority"),
             ControllerElected { .. } => format!("{who} leads the quorum"),
             BrokerStarted { .. } | ConsumerStarted { .. } => format!("{who} started"),
             BrokerStopped { .. } | ConsumerStopped { .. } => format!("{who} is down"),

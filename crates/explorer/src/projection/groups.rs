@@ -42,7 +42,13 @@ fn apply_to_group(group: &mut Group, event: &Event) {
             (group.commit, group.process_us) = (Some(spec.commit), Some(spec.process_us));
             (group.offsets_partition, group.session_us) = (*offsets_partition, *session_us);
         }
-        CoordinatorMoved { to, .. } => group.coordinator = *to,
+        CoordinatorMoved { to, .. } => {
+            group.coordinator = *to;
+            // A new coordinator gives every member a whole session.
+            let members =
+                group.members.iter_mut().filter(|it| it.state == MemberState::Idle || !it.assigned.is_empty());
+            members.filter(|_| to.is_some()).for_each(|it| it.heard_us = Some(event.t_us));
+        }
         GroupState { state, generation, .. } => (group.state, group.generation) = ((*state).to_owned(), *generation),
         // A cooperative rebalance takes two generations. People count it once.
         RebalanceStarted { reason, .. } if group.rebalance.as_ref().is_none_or(|last| last.ended_us.is_some()) => {

@@ -46,6 +46,7 @@ fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
             // A new controller gives every broker a whole session.
             state.brokers.iter_mut().filter(|it| !it.is_fenced).for_each(|it| it.heard_us = Some(t_us));
         }
+        ControllerResigned { .. } => state.controller.active = None,
         BrokerAdded { broker, rack, session_us } => state.brokers.push(Broker {
             id: *broker,
             rack: rack.clone(),

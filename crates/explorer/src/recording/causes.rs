@@ -5,7 +5,7 @@
 
 use super::Recording;
 use crate::contract::Detail::*;
-use crate::contract::{Command, Detail, Event, Fault, Id, Part, Peers, Seq};
+use crate::contract::{Command, Detail, Event, Fault, Id, Part, Seq};
 
 /// How many notable events back a cause is looked for.
 const LOOK_BACK: usize = 2_000;
@@ -57,27 +57,29 @@ impl Recording {
         let it = event.subject();
         let whole = |part: &Part| Id::Partition(part.clone());
         match &event.detail {
-            HeartbeatMissed { .. } | ConnectionClosed { .. } => {
-                self.fault_of(&it).or_else(|| self.latest(&it, is!(FaultInjected)))
+            HeartbeatMissed { .. } => {
+                self.fault_between(&it, &event.node).or_else(|| self.latest(&it, is!(FaultInjected)))
             }
-            BrokerStopped { .. } => self.fault_of(&it),
+            ConnectionClosed { .. } | BrokerStopped { .. } => self.latest(&it, is!(FaultInjected)),
             BrokerFenced { .. } => {
                 self.latest(&it, is!(HeartbeatMissed | ConnectionClosed | FaultInjected | BrokerStarted))
             }
             BrokerUnfenced { .. } => self.latest(&it, is!(BrokerStarted | FaultCleared)),
-            ControllerElected { .. } => {
+            ControllerElected { .. } | ControllerResigned { .. } => {
                 self.notable(|it| matches!(it.node, Id::Controller(_)) && is!(FaultInjected | FaultCleared)(&it.detail))
             }
             TopicConfigured { .. } | PartitionCreated { .. } => {
-                self.given(|it| matches!(it, Command::Set { .. } | Command::Add(_)))
+                self.given(&it, |it| matches!(it, Command::Set { .. } | Command::Add(_)))
             }
             LeaderElected { part, from, to, .. } => from.and_then(|from| self.absence_of(from)).or_else(|| {
-                let asked = self.given(|it| matches!(it, Command::Elect { .. }));
+                let asked = self.given(&it, |it| matches!(it, Command::Elect { .. }));
                 let allowed = self.latest(&Id::Topic(part.topic.clone()), is!(TopicConfigured));
                 asked.max(allowed).max(self.latest(&Id::Broker(*to), is!(BrokerUnfenced)))
             }),
             PartitionOffline { part, .. } => self.absence_of(self.state.partition(part)?.leader?),
-            IsrShrunk { broker, .. } => self.absence_of(*broker).or_else(|| self.fault_of(&Id::Broker(*broker))),
+            IsrShrunk { part, broker, .. } => self
+                .absence_of(*broker)
+                .or_else(|| self.fault_between(&Id::Broker(*broker), &Id::Broker(self.state.partition(part)?.leader?))),
             IsrExpanded { part, broker, .. } => {
                 let returned = self.latest(&Id::Broker(*broker), is!(BrokerUnfenced | FaultCleared));
                 returned.max(self.latest(&whole(part), is!(LeaderElected)))
@@ -104,10 +106,12 @@ impl Recording {
         let (it, node) = (event.subject(), &event.node);
         let grown = |group| self.latest(&Id::Topic(self.state.group(group)?.topic.clone()), is!(PartitionCreated));
         match &event.detail {
-            ConsumerStalled { .. } => self.fault_of(node),
+            ConsumerStalled { .. } => {
+                self.latest(node, |it| matches!(it, FaultInjected { fault: Fault::Freeze | Fault::Slow, .. }))
+            }
             ConsumerStarted { .. } if self.command.is_none() => self.latest(node, is!(ConsumerStopped)),
             ConsumerStopped { .. } | MemberLeft { .. } if self.command.is_none() => {
-                let told = self.given(|it| matches!(it, Command::Set { .. } | Command::Remove { .. }));
+                let told = self.given(&it, |it| matches!(it, Command::Set { .. } | Command::Remove { .. }));
                 told.max(self.latest(&it, is!(ConsumerStalled | FaultInjected)))
             }
             MemberJoined { .. } => self.latest(&it, is!(ConsumerStarted | FaultCleared | MemberExpired | MemberLeft)),
@@ -124,7 +128,7 @@ impl Recording {
                     .max(grown(group))
                     .max(self.latest(&Id::Group(group.clone()), is!(RebalanceStarted)))
             }
-            Positioned { why: "seek", .. } => self.given(|it| matches!(it, Command::Seek { .. })),
+            Positioned { why: "seek", .. } => self.given(node, |it| matches!(it, Command::Seek { .. })),
             Positioned { why: "out_of_range", .. } => self.latest(&it, is!(Expired | LeaderElected)),
             Positioned { .. } => self.latest(node, is!(Assigned)),
             // A commit that passes no record says where a consumer began.
@@ -145,11 +149,12 @@ impl Recording {
     /// What kept a batch from being written.
     fn obstacle(&self, event: &Event) -> Option<Seq> {
         let last = self.of_record(*event.recs.last()?).rfind(|it| is!(Request | Batched)(&it.detail))?;
-        let of_broker = if let Request { to, .. } = last.detail { self.fault_of(&Id::Broker(to)) } else { None };
+        let of_broker =
+            if let Request { to, .. } = last.detail { self.fault_between(&Id::Broker(to), &last.node) } else { None };
         let of_partition = self.latest(&last.subject(), is!(IsrShrunk | LeaderElected | PartitionOffline));
         match event.detail {
             Retry { code, .. } | Failed { code, .. } if code.starts_with("NOT_") => of_partition,
-            _ => self.fault_of(&last.node).or(of_broker).or(of_partition),
+            _ => of_broker.or_else(|| self.fault_of_follower(&last.subject())).or(of_partition),
         }
     }
 
@@ -159,19 +164,25 @@ impl Recording {
         if broker.is_fenced {
             return self.latest(&id, is!(BrokerFenced));
         }
-        broker.faults.iter().find(|it| it.fault == Fault::Stop).and_then(|_| self.fault_of(&id))
+        broker.faults.iter().find(|it| it.fault == Fault::Stop).and_then(|_| self.latest(&id, is!(FaultInjected)))
     }
 
-    /// The fault that something has; or else a cut that it is on the other side of.
-    fn fault_of(&self, id: &Id) -> Option<Seq> {
-        let own = self.state.faults().find(|(of, _)| of == id);
-        let is_beyond = |from: &Peers| from.contains(id);
-        let (of, _) = own.or_else(|| self.state.faults().find(|(_, it)| it.from.as_ref().is_some_and(is_beyond)))?;
-        self.latest(&of, is!(FaultInjected))
+    /// A fault of an in-sync follower, for which writes wait.
+    fn fault_of_follower(&self, partition: &Id) -> Option<Seq> {
+        let Id::Partition(part) = partition else { return None };
+        let partition = self.state.partition(part)?;
+        let leader = Id::Broker(partition.leader?);
+        partition.isr.iter().find_map(|follower| self.fault_between(&Id::Broker(*follower), &leader))
     }
 
-    fn given(&self, is: impl Fn(&Command) -> bool) -> Option<Seq> {
-        self.notable(|event| matches!(&event.detail, CommandGiven { cmd, .. } if is(cmd)))
+    fn fault_between(&self, one: &Id, other: &Id) -> Option<Seq> {
+        let (of, active) = self.state.faults_between(one, other).next()?;
+        self.latest(&of, |it| matches!(it, FaultInjected { fault, .. } if *fault == active.fault))
+    }
+
+    /// The latest of these commands for this thing, or for what it is a part of.
+    fn given(&self, to: &Id, is: impl Fn(&Command) -> bool) -> Option<Seq> {
+        self.notable(|event| matches!(&event.detail, CommandGiven { cmd, .. } if is(cmd)) && event.node.contains(to))
     }
 
     /// The latest of these events whose subject is this thing, or a part of it.

@@ -28,7 +28,7 @@ pub(crate) struct Recording {
     /// The events of level `Notice` and above.
     notable: Vec<Seq>,
     records: Vec<Record>,
-    /// How often events name a record.
+    /// How often events name a record. One with a long history counts more, since that history is searched.
     mentions: usize,
     /// The event `run.began`.
     began: Option<Seq>,
@@ -57,9 +57,10 @@ impl Recording {
         event.cause = self.causes_of(&event);
         projection::apply(&mut self.state, &event, |rec| key_in(&self.records, rec));
         for rec in recs {
-            self.records[index(*rec)].events.push(seq);
+            let events = &mut self.records[index(*rec)].events;
+            events.push(seq);
+            self.mentions += 1 + events.len() / 256;
         }
-        self.mentions += recs.len();
         if event.detail.level() >= Level::Notice {
             self.notable.push(seq);
         }

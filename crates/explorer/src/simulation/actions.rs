@@ -1,5 +1,7 @@
 //! Carries out what was decided. Nothing fails here.
 
+use std::collections::BTreeSet;
+
 use ottla_client_core::{Address, Consumer, ConsumerConfig, GroupProtocol, Input, Producer, ProducerConfig};
 use ottla_protocol::group::coordinator_partition;
 use ottla_protocol::messages::RequestBody;
@@ -31,7 +33,7 @@ pub(super) enum Action {
     Group(Box<ConsumerConfig>, GroupSpec),
     Remove(Id),
     Fault(Id, ActiveFault),
-    Heal(Id),
+    Heal(BTreeSet<Id>),
     Poll(Id, usize),
     Process(Id, usize),
     Commit(Id),
@@ -41,8 +43,11 @@ pub(super) enum Action {
 impl Simulation {
     pub(super) fn carry_out(&mut self, command: &Command, by: Author) -> Result<(), Refusal> {
         let action = self.decide(command)?;
-        if !matches!(action, Action::Fault(..) | Action::Heal(_)) {
-            self.record_root(Id::Cluster, Detail::CommandGiven { cmd: command.clone().into(), by });
+        let has_own_event =
+            matches!(&action, Action::Heal(broken) if !broken.is_empty()) || matches!(action, Action::Fault(..));
+        if !has_own_event {
+            let target = command.target().and_then(|it| self.recording.state().resolve(it).ok());
+            self.record_root(target.unwrap_or(Id::Cluster), Detail::CommandGiven { cmd: command.clone().into(), by });
         }
         match action {
             Action::Send(name, order, count) => {
@@ -58,7 +63,7 @@ impl Simulation {
             Action::Group(config, spec) => self.configure_group(&config, spec),
             Action::Remove(id) => self.remove(id),
             Action::Fault(id, fault) => self.inject(&id, fault, by),
-            Action::Heal(id) => self.heal(&id, by),
+            Action::Heal(broken) => self.heal(broken, by),
             Action::Poll(id, count) => self.with_readers(&id, |it, cx| it.ask_for(count, cx.now)),
             Action::Process(id, count) => self.with_readers(&id, |it, cx| (0..count).for_each(|_| it.process(cx))),
             Action::Commit(id) => self.with_readers(&id, |it, cx| it.commit(cx.now)),

@@ -44,7 +44,7 @@ impl Simulation {
             Command::Fault { fault, target, from, delay_us } => {
                 self.decide_fault(*fault, state.resolve(target)?, from.clone(), *delay_us)?
             }
-            Command::Heal { target } => Action::Heal(state.resolve(target)?),
+            Command::Heal { target } => Action::Heal(self.broken(&state.resolve(target)?)),
             Command::Poll { target, count } => Action::Poll(self.by_hand(target)?, count_of(count)?),
             Command::Process { target, count } => {
                 let id = self.by_hand(target)?;

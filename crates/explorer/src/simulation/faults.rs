@@ -67,13 +67,16 @@ impl Simulation {
         }
     }
 
-    /// Heals all that an id stands for.
-    pub(super) fn heal(&mut self, all: &Id, by: Author) {
+    /// What is broken of all that an id stands for.
+    pub(super) fn broken(&self, all: &Id) -> BTreeSet<Id> {
         let state = self.recording.state();
         let has_given_up =
             (0..self.world.machines()).map(|at| self.node(at)).filter(|id| state.has(id) && !self.is_running(id));
-        let broken: BTreeSet<Id> =
-            state.faults().map(|(id, _)| id).chain(has_given_up).filter(|id| all.contains(id)).collect();
+
+        state.faults().map(|(id, _)| id).chain(has_given_up).filter(|id| all.contains(id)).collect()
+    }
+
+    pub(super) fn heal(&mut self, broken: BTreeSet<Id>, by: Author) {
         for id in broken {
             let is_stopping = self.recording.state().faults().any(|(of, it)| of == id && it.fault == Fault::Stop);
             self.record_root(id.clone(), Detail::FaultCleared { target: id.clone(), by });

@@ -33,8 +33,10 @@ const TICK_US: u64 = 50_000;
 const SAMPLE_US: u64 = 1_000_000;
 /// The most steps of a run. It bounds the time of a replay.
 const WORK_MAX: u64 = 3_000_000;
-/// To read the whole state costs as much as so many steps.
-const WORK_OF_READING: u64 = 50;
+/// The most that all disks of a run take. They are in memory, and a producer that retries can fill them fast.
+const STORED_BYTES_MAX: usize = 16 << 20;
+/// The most batches that wait at once. Every frame carries them.
+const BATCHES_MAX: usize = 5_000;
 
 pub(crate) struct Simulation {
     world: HeldWorld,
@@ -59,6 +61,7 @@ pub(crate) struct Simulation {
     /// For each command of a person so far: the last event before it.
     given_after: Vec<Seq>,
     steps: u64,
+    stored_bytes: usize,
 }
 
 impl Simulation {
@@ -73,12 +76,16 @@ impl Simulation {
 
     /// How many steps it has taken.
     pub(crate) const fn work(&self) -> u64 {
-        self.steps + self.story.readings() * WORK_OF_READING
+        self.steps + self.story.work()
     }
 
     /// Whether the run is as long as a run can be.
-    pub(crate) const fn is_at_limit(&self) -> bool {
-        self.now() >= LIMITS.duration_us || self.recording.size() >= LIMITS.events as usize || self.work() >= WORK_MAX
+    pub(crate) fn is_at_limit(&self) -> bool {
+        self.now() >= LIMITS.duration_us
+            || self.recording.size() >= LIMITS.events as usize
+            || self.work() >= WORK_MAX
+            || self.stored_bytes >= STORED_BYTES_MAX
+            || self.recording.state().batches().count() >= BATCHES_MAX
     }
 
     /// How many commands a person had given when an event had happened.
@@ -154,7 +161,9 @@ impl Simulation {
     }
 
     fn tell_story(&mut self, is_tick: bool) {
-        while let Some((commands, words)) = self.story.next_act(is_tick, &mut self.recording) {
+        while !self.is_at_limit()
+            && let Some((commands, words)) = self.story.next_act(is_tick, &mut self.recording)
+        {
             commands.iter().for_each(|command| self.attempt(command, Author::Story));
             if let Some(words) = words {
                 self.recording.record(Id::Cluster, words);
@@ -177,6 +186,7 @@ impl Simulation {
             }
             Observation::Appended(machine, log, batches) => {
                 for batch in &batches {
+                    self.stored_bytes += batch.bytes.len();
                     self.witness.appended(self.world.node_id(machine).get(), log, batch, &mut self.recording);
                 }
             }
@@ -186,6 +196,12 @@ impl Simulation {
             Observation::Heartbeat { machine, from } => self.heartbeat(machine, from),
             Observation::Failed(machine, reason) => {
                 self.recording.record(self.node(machine), Detail::NodeFailed { reason });
+            }
+            Observation::Deposed(machine) => {
+                let ctrl = self.world.node_id(machine).get();
+                if self.recording.state().controller.active == Some(ctrl) {
+                    self.recording.record(Id::Controller(ctrl), Detail::ControllerResigned { ctrl });
+                }
             }
             Observation::Stopped(machine) => self.stopped(machine),
             Observation::Frame(socket, frame) => {

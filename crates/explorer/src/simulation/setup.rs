@@ -73,6 +73,7 @@ impl Simulation {
             pending: VecDeque::new(),
             given_after: Vec::new(),
             steps: 0,
+            stored_bytes: 0,
         }
     }
 

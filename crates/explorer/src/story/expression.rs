@@ -3,9 +3,11 @@
 //! A path leads through the JSON of the state: `topics.orders.partitions.0.leader`. In a list, a step picks the item with that `id`, or else
 //! the one at that place; `length` counts the items. `event` leads to the fields of the event that began an act.
 
+use std::borrow::Cow;
+
 use serde_json::Value;
 
-use crate::contract::{Code, Event, Refusal, State, thousands};
+use crate::contract::{Code, Event, Refusal, State, check_text, thousands};
 
 /// What paths lead through.
 pub(super) struct Facts(Value);
@@ -20,6 +22,7 @@ pub(super) struct Condition<'a> {
 
 impl<'a> Condition<'a> {
     pub(super) fn parse(text: &'a str) -> Result<Self, Refusal> {
+        check_text("a condition", text)?;
         match text.splitn(3, ' ').collect::<Vec<_>>()[..] {
             [left, operator @ ("==" | "!=" | "<" | "<=" | ">" | ">="), right] => Ok(Self { left, operator, right }),
             _ => Err(Code::InvalidSpec.because(format!("{text:?} is no condition like \"ledger.lost_acked == 0\"."))),
@@ -28,14 +31,15 @@ impl<'a> Condition<'a> {
 }
 
 impl Facts {
-    pub(super) fn of(state: &State, t_us: u64, event: Option<&Event>) -> Self {
+    pub(super) fn of(state: &State, t_us: u64) -> Self {
         let mut json = serde_json::json!(state);
         json["t_us"] = t_us.into();
-        if let Some(event) = event {
-            json["event"] = serde_json::json!(event.detail)["d"].take();
-            json["event"]["recs"] = event.recs.to_vec().into();
-        }
         Self(json)
+    }
+
+    pub(super) fn set_event(&mut self, event: &Event) {
+        self.0["event"] = serde_json::json!(event.detail)["d"].take();
+        self.0["event"]["recs"] = event.recs.to_vec().into();
     }
 
     /// Whether a condition holds, and what its left side is. Where a path leads nowhere, no condition holds.
@@ -44,7 +48,7 @@ impl Facts {
             return (false, String::new());
         };
         let Some(found) = self.get(left) else { return (false, format!("no {left}")) };
-        let Some(other) = serde_json::from_str(right).ok().or_else(|| self.get(right)) else {
+        let Some(other) = serde_json::from_str(right).ok().map(Cow::Owned).or_else(|| self.get(right)) else {
             return (false, format!("no {right}"));
         };
         let order = found.as_f64().zip(other.as_f64()).map(|(found, other)| found.total_cmp(&other));
@@ -72,11 +76,11 @@ impl Facts {
         text + rest
     }
 
-    fn get(&self, path: &str) -> Option<Value> {
+    fn get(&self, path: &str) -> Option<Cow<'_, Value>> {
         let mut value = &self.0;
         for step in path.split('.') {
             value = match value {
-                Value::Array(items) if step == "length" => return Some(items.len().into()),
+                Value::Array(items) if step == "length" => return Some(Cow::Owned(items.len().into())),
                 Value::Array(items) if items.iter().any(|item| item.get("id").is_some()) => items
                     .iter()
                     .find(|item| item["id"] == step || step.parse::<i64>().is_ok_and(|id| item["id"] == id))?,
@@ -84,7 +88,7 @@ impl Facts {
                 _ => value.get(step)?,
             };
         }
-        Some(value.clone())
+        Some(Cow::Borrowed(value))
     }
 }
 

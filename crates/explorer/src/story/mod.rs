@@ -5,7 +5,7 @@ mod expression;
 use std::collections::VecDeque;
 
 use self::expression::{Condition, Facts};
-use crate::contract::{Act, Command, Detail, Expectation, Id, Reading, Refusal, Seq, Spec, Verdict, When};
+use crate::contract::{Act, Command, Detail, Expectation, Id, Reading, Refusal, Seq, Spec, State, Verdict, When};
 use crate::recording::Recording;
 
 #[derive(Debug, Default)]
@@ -20,8 +20,8 @@ pub(crate) struct Story {
     since_us: u64,
     /// The last event that was looked at.
     seen: Seq,
-    /// How often the whole state was read, which is costly.
-    readings: u64,
+    /// What looking at the state has cost, in steps of a world.
+    work: u64,
 }
 
 impl Story {
@@ -37,8 +37,8 @@ impl Story {
         Ok(Self { acts, expect, results, ends_us, seen, ..Self::default() })
     }
 
-    pub(crate) const fn readings(&self) -> u64 {
-        self.readings
+    pub(crate) const fn work(&self) -> u64 {
+        self.work
     }
 
     /// Begins the next act if its moment has come, and returns its commands and what it says after them. Acts that wait for no event begin at a tick of the clock.
@@ -63,20 +63,27 @@ impl Story {
         if recording.now < self.since_us + after_us {
             return None;
         }
-        let mut holding = |event| {
-            self.readings += 1;
-            let facts = Facts::of(recording.state(), recording.now, event);
-            that.as_ref().is_none_or(|that| facts.judge(that).0).then_some(facts)
-        };
-        let Some(filter) = filter else { return is_tick.then(|| holding(None)).flatten() };
-        let (seq, facts) =
-            unseen.iter().filter(|it| filter.matches(it)).find_map(|it| Some((it.seq, holding(Some(it))?)))?;
-        self.seen = seq;
-        Some(facts)
+        let mut matching =
+            unseen.iter().filter(|it| filter.as_ref().is_some_and(|filter| filter.matches(it))).peekable();
+        if matching.peek().is_none() && !(is_tick && filter.is_none()) {
+            return None;
+        }
+        self.work += work_of_reading(recording.state());
+        let mut facts = Facts::of(recording.state(), recording.now);
+        let holds = |facts: &Facts| that.as_ref().is_none_or(|that| facts.judge(that).0);
+        for event in matching {
+            self.work += 1;
+            facts.set_event(event);
+            if holds(&facts) {
+                self.seen = event.seq;
+                return Some(facts);
+            }
+        }
+        (filter.is_none() && holds(&facts)).then_some(facts)
     }
 
     fn end(&self, recording: &mut Recording) {
-        let facts = Facts::of(recording.state(), recording.now, None);
+        let facts = Facts::of(recording.state(), recording.now);
         let verdict = |Expectation { that, says, .. }: &Expectation| {
             let (holds, found) = facts.judge(that);
             Verdict { that: that.clone(), says: says.clone(), holds, found }
@@ -85,4 +92,11 @@ impl Story {
         let (expect, results) = (self.expect.iter().map(verdict).collect(), self.results.iter().map(reading).collect());
         recording.record(Id::Cluster, Detail::StoryEnded { expect, results });
     }
+}
+
+/// To read the whole state costs about as much as so many steps of a world.
+fn work_of_reading(state: &State) -> u64 {
+    let replicas: usize = state.partitions().map(|(_, it)| it.replicas.len()).sum();
+    let batches: usize = state.batches().map(|it| 1 + it.recs.len() / 100).sum();
+    (20 + 3 * replicas + batches) as u64
 }

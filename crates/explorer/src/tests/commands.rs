@@ -93,3 +93,28 @@ fn what_a_leader_takes_with_it_depends_on_acks() {
         assert_eq!((ledger.acked, ledger.lost_acked, ledger.lost_unacked), expected, "acks={acks}");
     }
 }
+
+#[test]
+fn what_is_done_to_others_is_no_cause() {
+    let root = |player: &Player| player.why(player.seq()).pop().unwrap().text;
+    let mut player = player(spec_with("/cluster/config", json!({ "replica.lag.time.max.ms": "1000" })));
+    player.give(fault("stop", "cons:billing/C1"));
+    player.give(set("prod:shop", "rate", 10));
+    player.until("member.left");
+    assert_eq!(root(&player), "You shut C1 down");
+    player.give(fault("slow", "broker:1"));
+    player.give(fault("cut", "cons:billing/C2"));
+    for _ in 0..3 {
+        player.until("isr.shrunk");
+        assert_eq!(root(&player), "You slowed Broker 1 down");
+    }
+}
+
+#[test]
+fn no_controller_is_active_without_a_majority() {
+    let mut player = player(spec_with("/cluster/controllers", 3));
+    let active = player.state().controller.active.unwrap();
+    (101..=103).filter(|id| *id != active).for_each(|id| player.give(fault("crash", &format!("ctrl:{id}"))));
+    player.until("ctrl.resigned");
+    assert_eq!((player.state().controller.active, player.chain()[1]), (None, "fault.injected"));
+}

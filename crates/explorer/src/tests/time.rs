@@ -20,7 +20,7 @@ fn pauses_do_not_change_a_run_and_the_seed_does() {
 }
 
 #[test]
-fn going_back_shows_what_was_shown_and_runs_no_world() {
+fn going_back_shows_what_was_shown() {
     let mut player = busy();
     let mut seen = Vec::new();
     // Around the checkpoints, and between them.
@@ -28,12 +28,10 @@ fn going_back_shows_what_was_shown_and_runs_no_world() {
         player.go_to(60 * SECOND, Some(seq));
         seen.push((player.t_us(), seq, player.digest(), player.state().clone()));
     }
-    let work = player.work();
     for (t_us, seq, digest, state) in seen.iter().rev().chain(seen.iter().step_by(3)) {
         player.go_to(*t_us, Some(*seq));
         assert_eq!((&player.digest(), player.state()), (digest, state), "after event {seq}");
     }
-    assert_eq!(player.work(), work);
 }
 
 #[test]
@@ -80,4 +78,19 @@ fn a_run_ends_at_its_limit() {
     let mut player = player(spec_with("/script", vec![flood; 1000]));
     assert_eq!(player.go_all_the_way(&Move { t_us: u64::MAX, ..Move::default() }), Stopped::Limit);
     assert!(player.seq() < crate::contract::LIMITS.events + 5_000, "{} events", player.seq());
+}
+
+#[test]
+fn a_run_ends_before_retries_or_batches_fill_the_memory() {
+    let retries = json!({ "enable.idempotence": "false", "batch.size": "1000000", "request.timeout.ms": "20", "retry.backoff.max.ms": "1" });
+    for config in [retries, json!({ "batch.size": "1" })] {
+        let mut player = player(spec_with("/producers/0/config", config.clone()));
+        player.give(fault("freeze", "broker:2"));
+        for _ in 0..10 {
+            player.give(
+                json!({ "type": "send", "prod": "shop", "partition": 0, "value": "v".repeat(256), "count": 500 }),
+            );
+        }
+        assert_eq!(player.go_all_the_way(&Move { t_us: 6 * SECOND, ..Move::default() }), Stopped::Limit, "{config}");
+    }
 }

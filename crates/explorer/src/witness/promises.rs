@@ -88,12 +88,13 @@ impl Witness {
             }
         }
         for mut sent in std::mem::take(&mut self.promises.under_way) {
-            let mut faults =
-                recording.state().faults().filter(|(of, _)| *of == sent.producer || *of == Id::Broker(sent.broker));
-            if faults.any(|(_, it)| matches!(it.fault, Fault::Freeze | Fault::Cut | Fault::Deaf)) {
+            let (state, broker) = (recording.state(), Id::Broker(sent.broker));
+            let holds_back = |fault| matches!(fault, Fault::Freeze | Fault::Cut | Fault::Deaf);
+            if state.broker(sent.broker).is_some_and(|it| it.is_running)
+                && state.faults_between(&sent.producer, &broker).any(|(_, it)| holds_back(it.fault))
+            {
                 sent.t_us = now;
             }
-            drop(faults);
             if now < sent.t_us + ARRIVED_AFTER_US {
                 self.promises.under_way.push(sent);
             } else {

@@ -27,6 +27,8 @@ pub enum Observation {
         /// Who sent it.
         from: Place,
     },
+    /// A voter shows that it does not lead the quorum: it ends its epoch, or asks for votes.
+    Deposed(usize),
     /// The node of a machine cannot start or go on, for this reason.
     Failed(usize, String),
     /// The node of a machine has ended by itself.
@@ -40,6 +42,11 @@ pub enum Observation {
 }
 
 impl Observation {
+    /// What a node's request tells of that node, also if it never arrives.
+    pub(super) fn of_call(machine: usize, body: &RequestBody) -> Option<Self> {
+        matches!(body, RequestBody::EndQuorumEpoch(_) | RequestBody::Vote(_)).then_some(Self::Deposed(machine))
+    }
+
     /// What a request tells, if it is a sign of life.
     pub(super) fn of_request(machine: usize, from: Place, body: &RequestBody) -> Option<Self> {
         use RequestBody::{BrokerHeartbeat, ConsumerGroupHeartbeat, Heartbeat, SyncGroup};

@@ -472,7 +472,10 @@ impl Machine {
                 self.became_stopped = true;
             }
             Effect::IdTaken => unreachable!("every node of a world has its id from the start"),
-            Effect::Call(call) => self.calls.push(*call),
+            Effect::Call(call) => {
+                self.observe(Observation::of_call(self.at, &call.body));
+                self.calls.push(*call);
+            }
             Effect::CheckRecords(ticket, jobs) => {
                 self.tasks.push((now + self.delays.between(5, 400), Task::Check(ticket, jobs)));
             }
