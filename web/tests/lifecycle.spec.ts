@@ -1,0 +1,46 @@
+import type { Page } from "@playwright/test";
+import { expectAccessible, expectTidy } from "./harness/looks";
+import { open, settled, story } from "./harness/scene";
+import { expect, test } from "./harness/test";
+
+const button = (page: Page, name: string | RegExp) => page.getByRole("button", { name, exact: true });
+
+async function push(page: Page, name: string | RegExp) {
+  await button(page, name).press("Enter");
+  await settled(page);
+}
+
+test.beforeEach(async ({ page }) => {
+  await open(page, "explore/lifecycle");
+  await expect(story(page)).toContainText("hands order-1003 to its producer");
+});
+
+test("Next leads through nine steps to commitSync(), and Back returns", async ({ page }) => {
+  await expect(button(page, "Back")).toBeDisabled();
+  for (let step = 1; step < 9; step++) {
+    await expect(page.getByText(`Step ${step} / 9`)).toBeVisible();
+    await expectTidy(page);
+    await push(page, "Next");
+  }
+  await expect(page.getByText("Step 9 / 9")).toBeVisible();
+  await expect(page.getByText("consumer.commitSync();")).toBeVisible();
+  await expect(story(page)).toContainText("The lag is 0");
+  await expect(button(page, "Next")).toBeDisabled();
+  await push(page, "Go");
+  await push(page, "Back");
+  await expect(page.getByText("Step 8 / 9")).toBeVisible();
+  await expect(page.getByText("client.PollFetches(ctx)")).toBeVisible();
+  await expectAccessible(page);
+});
+
+test("the record arrives although its leader stops on the way", async ({ page }) => {
+  await page.setViewportSize({ width: 390, height: 844 });
+  await push(page, /^Request/);
+  await expect(story(page)).toContainText("on its way to Broker 2");
+  await push(page, "Stop the leader now");
+  await push(page, /^Append/);
+  await expect(story(page)).toContainText("Broker 3 stores it");
+  await expectTidy(page);
+  await push(page, /^Commit/);
+  await expect(story(page)).toContainText("The lag is 0");
+});

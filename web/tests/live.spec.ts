@@ -1,0 +1,160 @@
+import type { Page } from "@playwright/test";
+import kafkajs, { type Admin } from "kafkajs";
+import type { Live } from "../src/contract";
+import { expectAccessible, expectTidy } from "./harness/looks";
+import { type Node, startNode } from "./harness/node";
+import { choose, open, settled, story, thing } from "./harness/scene";
+import { expect, test } from "./harness/test";
+
+test("a fresh node invites, and builds the cluster that is asked for", async ({ page }) => {
+  await open(page, "./");
+  await expect(page.getByText("Your cluster is running. One broker waits for a first record.")).toBeVisible();
+  for (const name of ["Metrics", "Health", "Readiness"]) {
+    await expect(await page.request.get((await page.getByRole("link", { name }).getAttribute("href")) ?? "")).toBeOK();
+  }
+  await expectAccessible(page);
+  await page.setViewportSize({ width: 320, height: 700 });
+  await expectTidy(page);
+  await choose(page, "Brokers: 3", "2");
+  await page.getByRole("button", { name: "Open the sandbox" }).click();
+  await expect(thing(page, /^P0 on Broker/)).toHaveCount(2);
+});
+
+test("a hidden page asks for nothing", async ({ page }) => {
+  // A browser without a window never hides a page by itself.
+  const setHidden = (value: boolean) => {
+    Object.defineProperty(document, "hidden", { value, configurable: true });
+    document.dispatchEvent(new Event("visibilitychange"));
+  };
+  let polls = 0;
+  page.on("request", (request) => request.url().endsWith("api/v1/state") && polls++);
+  await page.clock.install();
+  await page.addInitScript(setHidden, true);
+  await open(page, "./");
+  await page.clock.runFor(10_000);
+  expect(polls).toBe(1);
+  await page.evaluate(setHidden, false);
+  await expect.poll(() => polls).toBeGreaterThan(1);
+});
+
+test.describe.serial("three nodes with a real client", () => {
+  let cluster: Node;
+  let kafka: kafkajs.Kafka;
+  let admin: Admin;
+  const clients: { disconnect(): Promise<void> }[] = [];
+  const leave = () => Promise.all(clients.splice(0).map((client) => client.disconnect()));
+
+  test.beforeAll(async () => {
+    cluster = await startNode("--nodes", "3");
+    const live = (await (await fetch(`${cluster.url}api/v1/state`)).json()) as Live;
+    kafka = new kafkajs.Kafka({
+      brokers: live.cluster.bootstrap.split(","),
+      logLevel: kafkajs.logLevel.NOTHING,
+      connectionTimeout: 30_000,
+      retry: { initialRetryTime: 50, retries: 10 },
+    });
+    admin = kafka.admin();
+    clients.push(admin);
+  });
+  test.afterAll(() => leave().finally(() => cluster.stop()));
+  test.beforeEach(({ page }) => open(page, cluster.url));
+
+  /** Twelve records in orders, of which billing has read all and analytics five. No partition has the leader that a world would give it. */
+  async function fill() {
+    const replicaAssignment = [
+      [3, 1, 2],
+      [1, 2, 3],
+      [2, 3, 1],
+    ].map((replicas, partition) => ({ partition, replicas }));
+    await admin.connect();
+    await admin.createTopics({ topics: [{ topic: "orders", replicaAssignment }], waitForLeaders: false, timeout: 60_000 });
+    const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner, idempotent: true });
+    clients.push(producer);
+    await producer.connect();
+    await producer.send({ topic: "orders", messages: Array.from({ length: 12 }, (_, index) => ({ partition: index % 3, value: "tea" })) });
+    await Promise.all([join("billing", [4, 4, 4]), join("analytics", [4, 1, 0])]);
+  }
+
+  async function join(groupId: string, committed: number[]) {
+    const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 300 });
+    clients.push(consumer);
+    await consumer.subscribe({ topic: "orders" });
+    await consumer.run({ autoCommit: false, eachMessage: async () => {} });
+    await consumer.commitOffsets(committed.map((offset, partition) => ({ topic: "orders", partition, offset: String(offset) })));
+  }
+
+  test("the first topic brings the stage, with the verdict, brokers and lag", async ({ page }) => {
+    await expect(page.getByText("Three brokers wait for a first record.")).toBeVisible();
+    await fill();
+    await expect(story(page)).toHaveText("Your cluster is healthy. Only analytics is behind, by 7 records on orders.");
+    await expect(thing(page, /^Broker \d, alive/)).toHaveCount(3);
+    await expect(thing(page, "P0 on Broker 3, leader")).toBeVisible();
+    await expectTidy(page);
+    await expectAccessible(page);
+  });
+
+  test("picking names a thing, and Escape gives the focus back", async ({ page }) => {
+    const picked = page.getByRole("region", { name: "Picked" });
+    await thing(page, "Broker 2, alive").click();
+    await expect(picked.getByRole("heading")).toHaveText("Broker 2");
+    await expect(picked.getByRole("button"), "nothing but Close: a live cluster cannot be broken from here").toHaveCount(1);
+    await picked.getByRole("button", { name: "Close" }).press("Escape");
+    await expect(picked).toBeHidden();
+    await expect(thing(page, "Broker 2, alive")).toBeFocused();
+  });
+
+  test("its copy has the same brokers, topics, leaders and groups", async ({ page }) => {
+    const live = await shapeOn(page);
+    expect(live).toEqual(expect.arrayContaining(["Topic orders, 3 partitions", "P0 on Broker 3, leader", "Group billing"]));
+    await page.getByRole("button", { name: "Explore a copy of it" }).click();
+    await page.waitForURL(/explore\/sandbox/);
+    await settled(page);
+    expect(await shapeOn(page)).toEqual(live);
+  });
+
+  test("a large topic is shown in parts, and its copy says what is cut", async ({ page }) => {
+    await admin.createTopics({
+      topics: [{ topic: "views", numPartitions: 14, replicationFactor: 3 }],
+      waitForLeaders: false,
+      timeout: 60_000,
+    });
+    await leave();
+    await choose(page, /^Topics/, "views from P8");
+    await expect(thing(page, /^P13 of views/)).toBeVisible();
+    await page.getByRole("button", { name: "Explore a copy of it" }).click();
+    await expect(page.getByRole("alert")).toContainText("It has 12 of the 14 partitions of views.");
+    await page.getByRole("link", { name: "Open it all the same" }).click();
+    await expect(thing(page, "Topic views, 12 partitions")).toBeVisible();
+  });
+
+  test("a killed broker and its partitions are named until it is back", async ({ page }) => {
+    await page.setViewportSize({ width: 390, height: 844 });
+    const trouble = page.getByRole("region", { name: "Partitions in trouble" });
+    cluster.say("kill 2");
+    await expect(story(page)).toContainText("Broker 2 is down. 17 partitions are under-replicated.");
+    await expect(thing(page, /^Broker 2, (stopped|fenced)/)).toBeVisible();
+    await expect(trouble.getByRole("row", { name: "P2 of orders" })).toContainText("under-replicated");
+    await expectTidy(page);
+    cluster.say("start 2");
+    await expect(story(page)).toContainText("Your cluster is healthy.");
+    await expect(trouble).toBeHidden();
+  });
+
+  test("without the node the picture stays and says its age, until the feed is back", async ({ page }) => {
+    const colour = await story(page).evaluate((heading) => getComputedStyle(heading).color);
+    cluster.signal("SIGSTOP");
+    await expect(page.getByRole("alert")).toContainText("Live feed lost.");
+    await expect(page.getByText(/^seen [\d.]+ s ago$/)).toBeVisible();
+    await expect(story(page)).not.toHaveCSS("color", colour);
+    await expect(thing(page, /^Broker \d/)).toHaveCount(3);
+    cluster.signal("SIGCONT");
+    await expect(page.getByRole("alert")).toBeHidden();
+  });
+});
+
+/** The spoken names of brokers, topics, replicas and groups, without what depends on records. */
+async function shapeOn(page: Page) {
+  await expect(thing(page, /^Broker 1/)).toBeVisible();
+  const names = await thing(page, /./).evaluateAll((things) => things.map((each) => each.ariaLabel ?? ""));
+  return names.flatMap((name) => /^(Broker \d|Topic .*|P\d on Broker \d, \w+|Group \w+)/.exec(name)?.[0] ?? []).sort();
+}
