@@ -58,7 +58,7 @@ test("the keyboard alone opens a scenario, changes its variant, picks, breaks an
   await expect(section(page, "Picked").getByRole("heading")).toHaveText("Broker 3");
   await chooseByKeys(page, "f", "ArrowDown", "ArrowDown", "ArrowDown", "ArrowDown");
   await expect(thing(page, "Broker 3, killed")).toBeVisible();
-  await press(page, "Tab", "Tab", "ArrowRight", "w");
+  await press(page, "w");
   await expect(section(page, "What happened")).toContainText("because you");
   await press(page, "?");
   await expect(page.getByRole("dialog")).toContainText("Play or pause");

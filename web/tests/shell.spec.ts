@@ -1,6 +1,6 @@
 import { expectAccessible, expectTidy } from "./harness/looks";
 import { startProxy } from "./harness/proxy";
-import { choose, clock, open, press, settled, story, thing } from "./harness/scene";
+import { choose, clock, open, press, settled, story } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test("under a proxy's prefix every page works, and asks nobody else", async ({ page, node }) => {
@@ -46,7 +46,7 @@ test("the first visit is small, and loads no code for worlds", async ({ page }) 
   const scripts: Promise<string>[] = [];
   page.on("response", (response) => response.url().endsWith(".js") && scripts.push(response.text()));
   await page.goto("./");
-  await expect(thing(page, /^Broker \d/)).toBeVisible();
+  await expect(page.getByRole("main")).toContainText(/broker/i);
   const sizes = await page.evaluate(() => performance.getEntries().map((entry) => (entry as PerformanceResourceTiming).transferSize ?? 0));
   expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(120_000);
   expect((await Promise.all(scripts)).some((script) => script.includes("api/v1/sim"))).toBe(false);

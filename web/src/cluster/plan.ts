@@ -53,7 +53,7 @@ export interface Plan {
 const STACKED_BELOW = 800;
 const RINGS_FROM = 480;
 const PRODUCER_WIDTH = 136;
-const GROUP_WIDTH = 148;
+const GROUP_WIDTH = 156;
 const NARROWEST_COLUMN = 43;
 
 export function plan(state: State, room: number, hide: Omission[], isLow: boolean): Plan {
@@ -108,7 +108,7 @@ export function plan(state: State, room: number, hide: Omission[], isLow: boolea
 function margins(room: number, columns: number, hasProducers: boolean, hasGroups: boolean) {
   const isCrowded = room - 500 < columns * 110;
   const left = hasProducers ? PRODUCER_WIDTH + (isCrowded ? 48 : 88) : 0;
-  const right = hasGroups ? GROUP_WIDTH + (isCrowded ? 44 : 68) : 0;
+  const right = hasGroups ? GROUP_WIDTH + (isCrowded ? 36 : 60) : 0;
   const headWidth = textWidth("Broker 0", "name") + (room < RINGS_FROM ? 22 : isCrowded ? 48 : 56);
   const isStacked = room < STACKED_BELOW || left + headWidth + columns * NARROWEST_COLUMN + 4 + right > room;
   return isStacked ? { isStacked, headWidth, left: 0, right: 0 } : { isStacked, headWidth, left, right };

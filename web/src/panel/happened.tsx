@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Event, Filter } from "../contract";
 import { Menu } from "../controls/menu";
 import { useKeys } from "../controls/keys";
@@ -26,7 +26,10 @@ export function Happened({ player, view }: { player: Player; view: View }) {
   const found = useSearch(player, text, view.seq);
   const inquiry = asked && [asked, ...asked.chain].some(({ seq }) => seq === view.seq) ? asked : null;
   const events = inquiry?.events ?? ((player.isPlaying.value && pointedAt) || (found ?? view.recent).slice(0, SHOWN));
-  useEffect(() => setAsked(null), [player.setup, text, inquiry === null && view.seq]);
+  useLayoutEffect(() => setAsked(null), [player.setup, text]);
+  useLayoutEffect(() => {
+    if (!inquiry) setAsked(null);
+  }, [view.seq]);
 
   const why = async (event: Event | undefined) => {
     player.pause();
@@ -105,7 +108,7 @@ function Scope({ player, view, onFind, onChange }: { player: Player; view: View;
   ];
   const scope = scopes.find(({ label, list }) => label === chosen && list) ?? scopes[0];
   const isFirst = useRef(true);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (!isFirst.current && scope?.list) void player.list(scope.list);
     isFirst.current = false;
   }, [JSON.stringify(scope?.list)]);
@@ -120,8 +123,12 @@ function Scope({ player, view, onFind, onChange }: { player: Player; view: View;
     },
   }));
   return (
-    <Menu look="quiet" items={[...items, { label: "find", note: "search the words of recent events", run: onFind }]}>
-      Show: {scope?.label}
+    <Menu
+      look="quiet"
+      name={`Show: ${scope?.label}`}
+      items={[...items, { label: "find", note: "search the words of recent events", run: onFind }]}
+    >
+      {scope?.label}
     </Menu>
   );
 }
