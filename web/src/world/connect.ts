@@ -1,10 +1,8 @@
 import type { Frame, Operations } from "../contract";
+import { IS_SITE } from "../shell/site";
 import { Connection, type Ask } from "./carrier";
 import { openSocket } from "./socket";
 import { openWorker } from "./worker";
-
-/** The page was built as a static site: no node stands behind it. Tests import this file without Vite, and so without `env`. */
-export const IS_SITE = import.meta.env?.MODE === "site";
 
 /** Opens a world. This is the one place that chooses the carrier. */
 export const connect = () => new Connection(IS_SITE ? openWorker : openSocket);

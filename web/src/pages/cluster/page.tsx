@@ -2,6 +2,7 @@ import { clusterDirector, narrate, ROUND_US } from "../../cluster/narrator";
 import { CLUSTER_SPEC } from "../../cluster/spec";
 import { ClusterStage } from "../../cluster/stage";
 import { Scene } from "../../frame/scene";
+import { SECOND } from "../../words/format";
 import { useScenePlayer } from "../../world/use-player";
 import type { View } from "../../world/view";
 
@@ -9,8 +10,8 @@ const DIRECTOR = clusterDirector("Orders");
 const tell = (view: View) => narrate(view, "Pick anything to see what it does, or break something.");
 
 export default function Page() {
-  // The scene opens one round in, so that the logs have records.
-  const player = useScenePlayer({ v: 1, spec: CLUSTER_SPEC, t_us: ROUND_US }, DIRECTOR);
+  // The scene opens with records in the logs, and with time to read one sentence before a record is followed.
+  const player = useScenePlayer({ v: 1, spec: CLUSTER_SPEC, t_us: ROUND_US - 3 * SECOND }, DIRECTOR);
   return (
     <Scene
       player={player}

@@ -1,7 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Live } from "../../contract";
 import { Buttons } from "../../controls/action";
-import { connect } from "../../world/connect";
 import { writeLink } from "../../world/permalink";
 import { copyOf } from "./copy";
 
@@ -9,7 +8,7 @@ import { copyOf } from "./copy";
 export function ExploreCopy({ live }: { live: Live }) {
   const [offer, setOffer] = useState<{ href: string; differences: string[] } | null>(null);
   const run = async () => {
-    const connection = connect();
+    const connection = (await import("../../world/connect")).connect();
     const { limits } = await connection.ask("catalogue", {}).finally(() => connection.close());
     const { spec, differences } = copyOf(live, limits);
     const href = await writeLink("explore/sandbox", { spec });

@@ -1,6 +1,6 @@
 import { Bar } from "../../shell/bar";
 import { useTitle } from "../../shell/route";
-import { IS_SITE } from "../../world/connect";
+import { IS_SITE } from "../../shell/site";
 import { LiveCluster } from "./cluster";
 import { Feed } from "./feed";
 import { Invitations } from "./invitations";
