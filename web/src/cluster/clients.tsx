@@ -139,7 +139,7 @@ function GroupBeside({ place: { group, members, x, y, width }, ...layer }: Layer
         </text>
       )}
       {members.map(({ member, height, ...ring }) => {
-        const [id, name, caption] = [memberId(group, member), fit(member.id, 70, "label"), memberCaption(member)];
+        const [id, name, caption] = [memberId(group, member), fit(member.id, width / 2 - 4, "label"), memberCaption(member)];
         const indent = 26 + Math.max(28, textWidth(name, "label") + 6);
         const isOut = member.state === "out" || (member.state === "dead" && member.assigned.length === 0);
         const short = faultCaption(member.faults) ?? count(member.assigned.length, "partition");

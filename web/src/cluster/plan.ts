@@ -53,14 +53,16 @@ export interface Plan {
 const STACKED_BELOW = 800;
 const RINGS_FROM = 480;
 const PRODUCER_WIDTH = 136;
-const GROUP_WIDTH = 156;
+/** Real groups and members have long names, and the live cluster draws no producers. */
+const GROUP_WIDTH = { sim: 156, live: 260 };
 const NARROWEST_COLUMN = 43;
 
 export function plan(state: State, room: number, hide: Omission[], isLow: boolean): Plan {
   const producers = hide.includes("producers") ? [] : state.producers;
   const groups = hide.includes("groups") ? [] : state.groups;
   const logs = partitionsOf(state);
-  const { isStacked, left, right, headWidth } = margins(room, logs.length, producers.length > 0, groups.length > 0);
+  const groupWidth = groups.length > 0 ? GROUP_WIDTH[state.src] : 0;
+  const { isStacked, left, right, headWidth } = margins(room, logs.length, producers.length > 0, groupWidth);
   const columnWidth = Math.max(NARROWEST_COLUMN, Math.floor((room - left - right - headWidth - 4) / Math.max(1, logs.length)));
   const width = Math.max(room, left + headWidth + columnWidth * logs.length + 4 + right);
   const stripWidth = columnWidth - (columnWidth > 100 ? 16 : 8);
@@ -85,7 +87,7 @@ export function plan(state: State, room: number, hide: Omission[], isLow: boolea
   });
   const clients = isStacked
     ? { producers: above, groups: groupsBelow(groups, matrix) }
-    : { producers: producersBeside(producers, rows), groups: groupsBeside(groups, matrix, width - GROUP_WIDTH) };
+    : { producers: producersBeside(producers, rows), groups: groupsBeside(groups, matrix, width - groupWidth, groupWidth) };
   const bottom = Math.max(...[matrix, ...clients.groups].map(({ y, height }) => y + height), ...clients.producers.map(({ y }) => y + 40));
   const pitch = Math.min(36, Math.floor(stripWidth / cells));
   return {
@@ -105,10 +107,10 @@ export function plan(state: State, room: number, hide: Omission[], isLow: boolea
   };
 }
 
-function margins(room: number, columns: number, hasProducers: boolean, hasGroups: boolean) {
+function margins(room: number, columns: number, hasProducers: boolean, groupWidth: number) {
   const isCrowded = room - 500 < columns * 110;
   const left = hasProducers ? PRODUCER_WIDTH + (isCrowded ? 48 : 88) : 0;
-  const right = hasGroups ? GROUP_WIDTH + (isCrowded ? 36 : 60) : 0;
+  const right = groupWidth > 0 ? groupWidth + (isCrowded ? 36 : 60) : 0;
   const headWidth = textWidth("Broker 0", "name") + (room < RINGS_FROM ? 22 : isCrowded ? 48 : 56);
   const isStacked = room < STACKED_BELOW || left + headWidth + columns * NARROWEST_COLUMN + 4 + right > room;
   return isStacked ? { isStacked, headWidth, left: 0, right: 0 } : { isStacked, headWidth, left, right };
@@ -141,14 +143,14 @@ function groupsBelow(groups: Group[], matrix: Box): GroupPlace[] {
   return groups.map((group, index) => ({ ...matrix, group, y: matrix.y + matrix.height + 8 + index * 44, height: 44, members: [] }));
 }
 
-function groupsBeside(groups: Group[], matrix: Box, x: number): GroupPlace[] {
+function groupsBeside(groups: Group[], matrix: Box, x: number, width: number): GroupPlace[] {
   const TITLE = 36;
   const all = groups.reduce((sum, { members }) => sum + members.length, 0);
   const height = all > 14 ? 20 : all > 8 ? 24 : 28;
   const gap = clamp(Math.floor((matrix.height - groups.length * TITLE - all * height) / groups.length), 8, 64);
   let next = matrix.y - 4;
   return groups.map((group) => {
-    const box = { x, y: next, width: GROUP_WIDTH, height: TITLE + Math.max(1, group.members.length) * height };
+    const box = { x, y: next, width, height: TITLE + Math.max(1, group.members.length) * height };
     next += box.height + gap;
     return {
       ...box,

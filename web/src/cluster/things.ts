@@ -51,7 +51,11 @@ export const missingOn = (partition: Partition, { leo }: Replica) => Math.max(0,
 export const brokerTrouble = ({ faults, is_running, is_fenced }: Broker, t_us?: number) =>
   faultCaption(faults, t_us) ?? (!is_running ? "stopped" : is_fenced ? "fenced" : null);
 
-export const lagCaption = ({ lag }: Group) => (lag === 0 ? "up to date" : `${number(lag)} behind`);
+export function lagCaption({ lag, commit, offsets }: Group): string {
+  if (lag > 0) return `${number(lag)} behind`;
+  // Of a live group, whose commit mode is unknown, only its commits tell how far it has read.
+  return commit === null && offsets.every(({ committed }) => committed === null) ? "no commits" : "up to date";
+}
 
 export function memberCaption({ state, assigned, faults }: Member): string {
   const word =

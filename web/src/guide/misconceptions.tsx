@@ -89,7 +89,12 @@ const unclean = (isEnabled: string): Script => ({
 });
 
 const storm = (strategy: string): Script => ({
-  spec: shop({ partitions: 4, rf: 1, rate: 3, group: { members: 3, config: { "partition.assignment.strategy": strategy } } }),
+  spec: shop({
+    partitions: 4,
+    rf: 1,
+    rate: 3,
+    group: { members: 3, commit: "auto", config: { "auto.commit.interval.ms": "500", "partition.assignment.strategy": strategy } },
+  }),
   beats: [
     { until: 2_000_000, say: "Three consumers keep up with four partitions. Then a deployment replaces one." },
     {

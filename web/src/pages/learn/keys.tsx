@@ -17,7 +17,7 @@ const script = (partitions: string): Script => ({
     order("ann", 1, (partition) => `Ann orders. The hash of her key points to ${partition}.`),
     order("bob", 1, (partition) => `Bob orders. By the hash of his key, it goes to ${partition}.`),
     order("ann", 1, (partition) => `Ann orders again. The sum is the same, so it goes to ${partition}, behind her first.`),
-    order("acme", 5, (partition) => `One big customer sends five orders. ${partition} gets them all, however idle the others are.`),
+    order("joe", 5, (partition) => `Joe is a big customer, and sends five. ${partition} gets them all, however idle the rest.`),
   ],
 });
 

@@ -35,7 +35,7 @@ export function LiveCluster({ live, verdict, loss }: { live: Live; verdict: Verd
     <div class={loss ? "live stale" : "live"}>
       <Layout
         title="Live cluster"
-        say={verdict.say}
+        say={loss ? ["Your cluster is out of sight.", "This is how it was when it was last seen."] : verdict.say}
         picked={picked}
         notice={loss && <FeedLost loss={loss} />}
         stage={

@@ -2,7 +2,8 @@ import { signal } from "@preact/signals";
 import type { Live } from "../../contract";
 
 const POLL_MS = 1000;
-const PATIENCE_MS = 3500;
+/** A loss is told soon. After it, a slow node gets more time, or it would never be seen again. */
+const PATIENCE_MS = { live: 3500, lost: 10_000 };
 
 /** Why the last request failed, and how old the last answer was then. */
 export interface Loss {
@@ -27,7 +28,7 @@ export class Feed {
   }
 
   private async poll() {
-    const answer = await ask().catch(() => "The node does not answer.");
+    const answer = await ask(PATIENCE_MS[this.loss.value ? "lost" : "live"]).catch(() => "The node does not answer.");
     if (typeof answer === "string") {
       this.loss.value = { why: answer, age_us: (Date.now() - this.seen_ms) * 1000 };
       return;
@@ -39,8 +40,8 @@ export class Feed {
 }
 
 /** The state, or a sentence about what came in its place. */
-async function ask(): Promise<Live | string> {
-  const response = await fetch(new URL("api/v1/state", document.baseURI), { cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) });
+async function ask(patience_ms: number): Promise<Live | string> {
+  const response = await fetch(new URL("api/v1/state", document.baseURI), { cache: "no-store", signal: AbortSignal.timeout(patience_ms) });
   if (!response.ok) return `The node answers with HTTP status ${response.status}.`;
   const live = (await response.json()) as Live;
   return live.v === 1 ? live : "The node has another version than this page: load it anew.";

@@ -45,7 +45,7 @@ export function ailing({ topics }: State) {
 export function judge({ state, omitted }: Live): Verdict {
   if (state.controller.active === null)
     return { say: ["This node hears no controller.", "No leader can be replaced, and this picture may be old."] };
-  const down = state.brokers.filter(({ is_fenced, is_running }) => is_fenced || !is_running).map(({ id }) => String(id));
+  const down = state.brokers.filter(({ is_fenced }) => is_fenced).map(({ id }) => String(id));
   const who =
     down.length === 1
       ? `Broker ${down[0]} is down.`
@@ -55,6 +55,11 @@ export function judge({ state, omitted }: Live): Verdict {
   const harm = aboutPartitions(state, omitted.partitions === 0);
   if (down.length > 0) return { say: [who, harm?.join(" ") ?? "No partition is affected."] };
   if (harm) return { say: harm };
+  const silent = state.brokers.find(({ is_running }) => !is_running);
+  if (silent)
+    return {
+      say: [`Broker ${silent.id} does not answer this node.`, "The controller still counts on it, so its partitions may be waiting."],
+    };
   if (state.topics.length === 0) {
     const brokers = state.brokers.length === 1 ? "one broker waits" : `${spelled(state.brokers.length)} brokers wait`;
     return { say: ["Your cluster is running.", `${capital(brokers)} for a first record.`], isHealthy: true };
