@@ -141,6 +141,7 @@ test.describe.serial("three nodes with a real client", () => {
   });
 
   test("without the node the picture stays and says its age, until the feed is back", async ({ page }) => {
+    await expect(thing(page, /^Broker \d/)).toHaveCount(3);
     const colour = await story(page).evaluate((heading) => getComputedStyle(heading).color);
     cluster.signal("SIGSTOP");
     await expect(page.getByRole("alert")).toContainText("Live feed lost.");

@@ -1,0 +1,106 @@
+import { readFileSync } from "node:fs";
+import type { Page } from "@playwright/test";
+import type { Spec } from "../src/contract";
+import { actLink, ACTS } from "../src/guide/acts";
+import type { CHAPTERS } from "../src/pages/learn/chapters";
+import { caption, captionsOf, chooseIn, figure } from "./harness/figure";
+import { expectAccessible, expectTidy } from "./harness/looks";
+import { open, story } from "./harness/scene";
+import { expect, test } from "./harness/test";
+
+/** What the text of a chapter claims, as its figure must say it of a real run. */
+const CLAIMS: Record<Exclude<(typeof CHAPTERS)[number]["slug"], "misconceptions">, RegExp> = {
+  "what-is-kafka": /Audit has read the same six/,
+  topics: /offset 5 in P2.*younger, yet gets offset 2/,
+  keys: /points to P2.*goes to P0.*goes to P2, behind her first/,
+  replication: /leader alone.*watermark moves/,
+  "broker-crash": /No heartbeat for 9 s.*Broker 2 was in sync.*records lost: 0/,
+  groups: /C2 joins and is given P2\./,
+  offsets: /falls to 5.*still 5.*committed offset, 3.* 2 records have now been processed twice.*lag is 0/,
+  rebalancing: /C2 reads P2/,
+  retention: /starts at offset 3.*goes on at 6/,
+  glossary: /put billing 4 behind/,
+};
+
+test.describe("on a phone", () => {
+  test.use({ viewport: { width: 390, height: 844 } });
+
+  for (const [slug, claim] of Object.entries(CLAIMS)) {
+    test(`the figure of "${slug}" bears out its text, and is tidy at each step`, async ({ page }) => {
+      await page.goto(`learn/${slug}`);
+      expect(await captionsOf(await figure(page))).toMatch(claim);
+    });
+  }
+
+  test("the key is tidy and accessible", async ({ page }) => {
+    await page.goto("explore/key");
+    await expect(page.getByRole("heading", { name: "High watermark" })).toBeVisible();
+    await expectTidy(page);
+    await expectAccessible(page);
+  });
+});
+
+test("each half-truth ends otherwise with its setting, and only figures in view take a world", async ({ page }) => {
+  const worlds = countWorlds(page);
+  await page.goto("learn/misconceptions");
+  await figure(page, "acks=all with one copy");
+  await expect.poll(() => worlds).toEqual({ opened: 1, closed: 1 });
+  for (const [name, before, value, after] of [
+    ["acks=all with one copy", /There is one copy.*lost: [1-9]/, "2", /NOT_ENOUGH_REPLICAS.*lost: 0/],
+    ["Where a consumer reads", /from the leader too/, "east", /from Broker 3/],
+    ["An unclean election", /offline.*saved every record/, "true", /lost: 3.*cut off 3 records/],
+    ["What a rebalance costs", /consumers stand still/, "cooperative-sticky", /consumers work on/],
+  ] as const) {
+    const shown = await figure(page, name);
+    expect(await captionsOf(shown)).toMatch(before);
+    await chooseIn(shown, value);
+    expect(await captionsOf(shown)).toMatch(after);
+  }
+});
+
+test("a figure plays by itself, and follows the keyboard", async ({ page }) => {
+  await page.emulateMedia({ colorScheme: "dark" });
+  await page.goto("learn/replication");
+  const shown = await figure(page);
+  await expect(caption(shown)).not.toContainText("Every record is on all three");
+  await page.keyboard.press("Space");
+  await expect(shown.getByRole("button", { name: "Play" })).toBeVisible();
+  await shown.getByRole("radio").nth(1).click();
+  await page.keyboard.press("ArrowRight");
+  await expect(caption(shown)).toContainText("One follower has it");
+  await page.getByRole("term").getByText("high watermark").focus();
+  await expect(shown.locator(".now")).toContainText(["high watermark"]);
+  await expectAccessible(page);
+});
+
+test("a figure without a world says why, and can try again", async ({ page }) => {
+  let isFull = true;
+  await page.routeWebSocket(/sim$/, (socket) => (isFull ? socket.close({ code: 1013, reason: "No room." }) : socket.connectToServer()));
+  await page.goto("learn/topics");
+  const shown = await figure(page);
+  await expect(shown.getByRole("alert")).toContainText("This figure cannot run. No room.");
+  isFull = false;
+  await shown.getByRole("button", { name: "Try again" }).click();
+  await expect(shown.getByRole("img", { name: "P0 on Broker 1, 4 records" })).toBeVisible();
+});
+
+test("every watch link reaches its act", async ({ page }) => {
+  for (const place of Object.values(ACTS)) {
+    const [scenario, id, variant] = place;
+    const { acts = [] } = JSON.parse(readFileSync(`../crates/explorer/scenarios/${scenario}.json`, "utf8")) as Spec;
+    const sentence = acts.find((act) => act.id === id && (!act.only || act.only.includes(variant ?? "")))?.say?.[0];
+    if (!sentence) throw new Error(`${actLink(place)} names no act that says something.`);
+    // With a time in it, a link opens paused.
+    await open(page, `${actLink(place)}&t=0`);
+    for (const words of sentence.split(/{.*?}/)) await expect(story(page), actLink(place)).toContainText(words);
+  }
+});
+
+function countWorlds(page: Page) {
+  const worlds = { opened: 0, closed: 0 };
+  page.on("websocket", (socket) => {
+    worlds.opened++;
+    socket.on("close", () => worlds.closed++);
+  });
+  return worlds;
+}
