@@ -1,7 +1,7 @@
+import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { gzipSync } from "node:zlib";
 import type { Plugin } from "vite";
 import { CHAPTERS } from "./src/pages/learn/chapters";
 
@@ -14,9 +14,9 @@ const POLICY = "default-src 'self'; object-src 'none'; base-uri 'self'; form-act
 
 /** Makes the bundle a static site: it adds the engine, and a document for each route. */
 export function site(): Plugin {
-  const engine = gzipSync(readFileSync(ENGINE), { level: 9 });
-  // Not `.gz`: some hosts have the browser unpack such a file, and some do not.
-  const name = `engine-${createHash("sha256").update(engine).digest("hex").slice(0, 8)}.bin`;
+  // With gzip it would be half as large again, and Brotli needs the help of the host.
+  const engine = execFileSync("xz", ["--check=crc32", "--lzma2=preset=6e,pb=0,lc=4", "--stdout", ENGINE], { maxBuffer: Infinity });
+  const name = `engine-${createHash("sha256").update(engine).digest("hex").slice(0, 8)}.xz`;
   return {
     name: "site",
     config: () => ({ define: { "import.meta.env.ENGINE_FILE": JSON.stringify(name) }, build: { outDir: SITE, emptyOutDir: true } }),

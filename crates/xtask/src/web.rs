@@ -44,6 +44,7 @@ pub(crate) fn site(root: &Path) -> Result<()> {
     install(root)?;
     // The codecs zstd and LZ4 are C.
     require("clang")?;
+    output("xz", &["--version"]).context("xz is not installed: its package is called xz or xz-utils")?;
     if !output("rustc", &["--print", "target-libdir", "--target", WASM_TARGET])
         .is_some_and(|it| Path::new(&it).exists())
     {

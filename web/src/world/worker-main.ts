@@ -1,5 +1,6 @@
 // The Web Worker in which all worlds of a page run. It is sent one message port for each.
 
+import { XzReadableStream } from "xz-decompress";
 import { instantiate, type Handle } from "./wasm";
 
 export type FromWorld = { reply: string } | { failure: string };
@@ -10,7 +11,7 @@ const engine = load();
 async function load() {
   const response = await fetch(new URL(import.meta.env.ENGINE_FILE, location.href));
   if (!response.ok || !response.body) throw new Error(`${response.url} answers ${response.status}.`);
-  const unpacked = response.body.pipeThrough(new DecompressionStream("gzip"));
+  const unpacked = new XzReadableStream(response.body);
   return WebAssembly.compileStreaming(new Response(unpacked, { headers: { "Content-Type": "application/wasm" } }));
 }
 
