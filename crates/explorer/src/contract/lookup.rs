@@ -85,7 +85,11 @@ impl State {
     }
 
     /// The faults that stand between two things, those of the first one first. A cut towards others does not.
-    pub(crate) fn faults_between(&self, one: &Id, other: &Id) -> impl Iterator<Item = (Id, &ActiveFault)> {
+    pub(crate) fn faults_between<'a>(
+        &'a self,
+        one: &'a Id,
+        other: &'a Id,
+    ) -> impl Iterator<Item = (Id, &'a ActiveFault)> {
         [(one, other), (other, one)].into_iter().flat_map(|(here, there)| {
             self.faults().filter(move |(of, it)| of == here && it.from.as_ref().is_none_or(|from| from.contains(there)))
         })
