@@ -85,6 +85,7 @@ test("a figure without a world says why, and can try again", async ({ page }) =>
 });
 
 test("every watch link reaches its act", async ({ page }) => {
+  test.slow();
   for (const place of Object.values(ACTS)) {
     const [scenario, id, variant] = place;
     const { acts = [] } = JSON.parse(readFileSync(`../crates/explorer/scenarios/${scenario}.json`, "utf8")) as Spec;

@@ -134,7 +134,7 @@ function Misconception({ heard, children }: { heard: string; children: Component
 export function Misconceptions() {
   return (
     <>
-      <p>Each of these four is true on a good day. Each figure shows the bad day, and has the one setting that changes how it ends.</p>
+      <p>Each of these four leaves out a condition. Each figure has the one setting that decides how it ends: try both values.</p>
       <Misconception heard="With acks=all, nothing can be lost.">
         <p>
           “All” means all copies that are in sync right now, and that can be the leader alone. If it never comes back, neither do the
