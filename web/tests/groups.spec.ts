@@ -29,7 +29,8 @@ test("a fourth consumer is idle, and one of two holds two partitions", async ({ 
 test("the newer protocols pause nobody when nothing moves", async ({ page }) => {
   for (const [index, protocol] of ["cooperative", "run by the broker"].entries()) {
     await choose(page, "Protocol", protocol);
-    await advance(page, 20);
+    await stepUntil(page, "back, with the new setting");
+    await advance(page, 10);
     await click(page, "Add a consumer");
     await advance(page, 10);
     await expectReadouts(page, { idle: String(index + 1), paused: "0 ms paused" });

@@ -15,6 +15,7 @@ test("with acks=1, a leader that stops loses what it had acknowledged", async ({
 });
 
 test("with acks=all, the next copy in sync leads and nothing is lost", async ({ page }) => {
+  await expect(thing(page, "Controller")).toContainText("hears all 3 brokers");
   await expect(page.getByRole("row", { name: "Broker 2 in sync next" })).toBeVisible();
   await choose(page, "Break something", "Stop the leader before it is copied");
   await stepUntil(page, "Broker 1 stopped, so Broker 2 leads P0 now");

@@ -19,6 +19,8 @@ interface MembersProps extends CloseUpProps {
 const WANTED_HEIGHT = 380;
 /** A lag bar is at full length for the worst lag, and never for less than this. */
 const FULL_LAG = 20;
+/** Below this width a column has room for its number only. */
+const NARROW_COLUMN = 34;
 
 /** Every group: a row for each consumer, a column for each partition. One partition is shown close up below. */
 export function Members(props: MembersProps) {
@@ -143,7 +145,7 @@ function ColumnName({ log, ...board }: Board & { log: TopicPartition }) {
 type HeadingProps = Board & { id: string; font: "name" | "strong"; names: string[]; words: string[]; x: number; room: number };
 
 function Heading({ id, font, names, words, x, room, top, isSmall, ink }: HeadingProps) {
-  const name = fit(names, room - 4, font);
+  const name = room < NARROW_COLUMN ? (names.at(-1) ?? "") : fit(names, room - 4, font);
   const indent = isSmall ? 0 : textWidth(name, font) + 6;
   return (
     <Pick id={id} label={`${names[0]}, ${words[0]}`} box={{ x: x - 6, y: top, width: room, height: isSmall ? 42 : 28 }}>
@@ -151,7 +153,7 @@ function Heading({ id, font, names, words, x, room, top, isSmall, ink }: Heading
         {name}
       </text>
       <text x={x + indent} y={top + (isSmall ? 35 : 19)}>
-        {fit([...words, ""], room - indent - 8)}
+        {room >= NARROW_COLUMN && fit([...words, ""], room - indent - 8)}
       </text>
     </Pick>
   );
@@ -208,7 +210,7 @@ function Held({
         x={x}
         y={y}
         {...chip}
-        name={fit([`P${partition}`, `${partition}`], chip.width - 1, "strong")}
+        name={column < NARROW_COLUMN ? partition : `P${partition}`}
       />
       {bar > 0 && <rect class={isInk ? "lag told-fill" : "lag"} x={x + chip.width + 12} y={y - 4} width={bar} height={8} rx={1} />}
       {lag > 0 && (

@@ -45,6 +45,7 @@ export function Progress(props: ProgressProps) {
       <LagBracket from={axis.x(base) - 1} to={endX} y={y + 19} lag={offsets.lag} />
       {isTall && <OffsetNumbers axis={axis} y={y + 44} />}
       {isTall && <SegmentEdges {...lane} partition={partition} />}
+      {isTall && <Unwritten {...lane} from={endX + 64} to={right} isEmpty={leo === 0} />}
       <Absent {...lane} from={0} to={start} />
       <Cells {...lane} from={start} to={filled} isLeader ink={isInk ? axis.offsets.filter((offset) => offset >= base) : []} />
       <Cells {...lane} from={filled} to={hw} isLeader={false} />
@@ -69,6 +70,21 @@ export function Progress(props: ProgressProps) {
 function SegmentEdges({ axis, y, height, partition }: Lane & { partition: Partition }) {
   const bases = segmentsOf(partition).filter((base) => base > 0 && axis.offsets.includes(base));
   return <path class="mark" d={bases.map((base) => `M${axis.x(base) - 1} ${y + height / 2}v${-height - 20}`).join("")} />;
+}
+
+/** The room that a short log will grow into. */
+function Unwritten({ y, height, from, to, isEmpty }: Lane & { from: number; to: number; isEmpty: boolean }) {
+  if (to - from < 24) return null;
+  return (
+    <>
+      <path class="cut" stroke-dasharray="3 4" d={`M${from} ${y - height / 2 + 0.5}H${to}m0 ${height - 1}H${from}`} />
+      {isEmpty && (
+        <text x={from + 12} y={y + 4}>
+          {fit(["the first record will get offset 0", ""], to - from - 12)}
+        </text>
+      )}
+    </>
+  );
 }
 
 function LagBracket({ from, to, y, lag }: { from: number; to: number; y: number; lag: number }) {

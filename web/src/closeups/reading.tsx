@@ -62,7 +62,7 @@ function Picture(props: ReadingProps & TopicPartition & { group: Group | undefin
   const segments = segmentsOf(partition).length;
   const remark =
     start > 0 || segments > 1
-      ? `log start ${number(start)}, ${count(segments, "segment")}`
+      ? `${count(segments, "segment")}, log start ${number(start)}`
       : leo === 0
         ? "no records yet"
         : "only grows at its end";

@@ -1,13 +1,13 @@
 import { freshMoves } from "../../closeups/member-facts";
 import { memberId } from "../../cluster/things";
-import type { Event, Group } from "../../contract";
+import type { Event, Group, Spec } from "../../contract";
 import { Buttons } from "../../controls/action";
 import { Facts, Section, type Fact } from "../../panel/facts";
 import { capital, count, duration } from "../../words/format";
 import { change } from "../../world/change";
 import type { Player } from "../../world/player";
 import { ofKind } from "../../world/view";
-import { protocolOf, PROTOCOLS } from "./protocols";
+import { isRestart, protocolOf, PROTOCOLS } from "./protocols";
 
 /** Who reads each partition, and who did before the last rebalance. */
 export function Owners({ group, t_us, player }: { group: Group; t_us: number; player: Player }) {
@@ -46,16 +46,16 @@ export function Owners({ group, t_us, player }: { group: Group; t_us: number; pl
 }
 
 /** The last rebalances side by side, so that protocols can be compared. */
-export function Costs({ group, past }: { group: Group; past: Event[] }) {
-  const finished = ofKind(past, "rebalance.finished").filter(({ d, t_us }) => d.group === group.id && t_us > 0);
+export function Costs({ group, past, spec }: { group: Group; past: Event[]; spec: Spec | undefined }) {
+  const finished = ofKind(past, "rebalance.finished").filter(({ d }) => d.group === group.id);
   const rows = finished
     .slice(-4)
     .reverse()
     .map(({ seq, d }, index): Fact => {
       const configured = ofKind(past, "group.configured").findLast((event) => event.d.spec.id === group.id && event.seq < seq);
-      const name = configured ? capital(PROTOCOLS[protocolOf(configured.d.spec.config)].label) : `Generation ${d.gen}`;
+      const name = capital(PROTOCOLS[protocolOf((configured?.d.spec ?? spec?.groups?.find(({ id }) => id === group.id))?.config)].label);
       return {
-        name,
+        name: isRestart(past, seq) ? "Restart" : name,
         note: `${d.moved.length} moved`,
         value: `${duration(d.paused_us)} paused`,
         testId: index === 0 ? "paused" : undefined,

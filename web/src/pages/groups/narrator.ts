@@ -4,9 +4,9 @@ import { isRebalancing, MOVES_SHOWN_US } from "../../closeups/member-facts";
 import { tellIncident, telling, type Telling } from "../../cluster/incidents";
 import { memberId } from "../../cluster/things";
 import type { EventOf, Group, State } from "../../contract";
-import { capital, duration, list, number, SECOND, some } from "../../words/format";
+import { capital, count, duration, list, number, SECOND, some } from "../../words/format";
 import { lastOf, ofKind, type Director, type View } from "../../world/view";
-import { protocolOf, PROTOCOLS } from "./protocols";
+import { isRestart, protocolOf, PROTOCOLS } from "./protocols";
 
 const NEWS = ["fault.injected", "command.refused", "consumer.stalled", "rebalance.finished"] as const;
 const MEMBERSHIP = ["member.joined", "member.left", "member.expired"] as const;
@@ -14,7 +14,8 @@ const BEATS = [{ kinds: [...NEWS, "rebalance.started"] }, { kinds: ["group.state
 
 export const DIRECTOR: Director = {
   recall: [
-    { list: [{ kinds: [...NEWS, "command.given", "group.configured"] }], limit: 40 },
+    { list: [{ kinds: [...NEWS, "command.given"] }], limit: 40 },
+    { list: [{ kinds: ["group.configured"] }], limit: 200 },
     { list: [{ kinds: [...MEMBERSHIP, "part.created"] }], limit: 24 },
     { list: [{ kinds: ["consumer.polled"] }], limit: 64 },
     { list: [{ kinds: ["lag.sampled"] }], limit: 600 },
@@ -43,6 +44,7 @@ const partitions = (ids: number[]) => (ids.length > 3 ? some(ids.length, "partit
 function ofRebalancing(group: Group, { recalled }: View): Telling | null {
   if (!isRebalancing(group)) return null;
   const ink = `coordinator:${group.id}`;
+  if (isRestart(recalled)) return telling(ink, `The consumers of ${group.id} restart.`, "A client reads its settings only when it starts.");
   if (isStandingStill(group))
     return telling(
       ink,
@@ -71,6 +73,12 @@ function ofNews(view: View): Telling | null {
   if (news.kind !== "rebalance.finished") return age_us < 2 * SECOND ? tellIncident(news, view.state) : null;
   const group = view.state.groups.find(({ id }) => id === news.d.group);
   if (!group?.rebalance || group.members.length === 0 || age_us >= MOVES_SHOWN_US) return null;
+  if (isRestart(view.recalled, news.seq))
+    return telling(
+      `group:${group.id}`,
+      "The consumers are back, with the new setting.",
+      "Add or remove one, and compare what moves and who pauses.",
+    );
   return ofNewGroup(group, news) ?? ofTakeover(group, news, view) ?? ofIdle(group) ?? ofCost(group, news);
 }
 
@@ -138,7 +146,7 @@ function ofLag(group: Group, state: State): Telling | null {
     if (arriving > handled)
       return lagGrows(
         "cannot keep up",
-        `Each second it gets ${number(arriving)} and finishes ${number(handled)}. Add ${member.assigned.length > 1 ? "" : "partitions and "}consumers.`,
+        `It gets ${count(arriving, "record")} a second and does ${number(handled)}. Add ${member.assigned.length > 1 ? "" : "partitions and "}consumers.`,
       );
   }
   return group.members.every(({ state }) => state === "dead")
@@ -160,6 +168,9 @@ function ofIdle(group: Group): Telling | null {
 function ofRule({ groups }: State): Telling {
   const [group] = groups;
   if (!group) return telling(null, "This run has no group.", "Its records wait in the log.");
+  const unread = group.offsets.filter(({ owner }) => owner === null).map(({ id }) => id);
+  if (unread.length > 0)
+    return telling(null, `Nobody reads ${partitions(unread)} yet.`, "The group rebalances as soon as its consumers notice.");
   if (groups.length > 1)
     return telling(
       null,

@@ -18,7 +18,7 @@ const SPEC: Spec = {
   stage: "groups",
   seed: 1,
   duration_us: 90 * SECOND,
-  cluster: { brokers: 3 },
+  cluster: { brokers: 3, config: { "group.initial.rebalance.delay.ms": "500" } },
   topics: [{ id: "orders", partitions: 3, rf: 3 }],
   // Records go round, so that lag tells of the consumers and not of the keys.
   producers: [{ id: "Orders", topic: "orders", rate: 3, keys: { dist: "none" }, config: { partitioner: "round_robin" } }],
@@ -53,7 +53,7 @@ export default function Page() {
       panel={(view) => (
         <>
           {group && <Owners group={group} t_us={view.t_us} player={player} />}
-          {group && <Costs group={group} past={view.recalled} />}
+          {group && <Costs group={group} past={view.recalled} spec={player.setup?.spec} />}
           <LagOfGroups view={view} length_us={player.length_us.value} />
         </>
       )}

@@ -1,6 +1,7 @@
 // The three ways in which a group rebalances, and the assignors of each.
 
-import type { Config } from "../../contract";
+import type { Config, Event } from "../../contract";
+import { ofKind } from "../../world/view";
 
 const STRATEGY = "partition.assignment.strategy";
 const RANGE = { value: "range", note: "neighbouring partitions stay together" };
@@ -34,6 +35,12 @@ export const PROTOCOLS = {
 };
 
 export type Protocol = keyof typeof PROTOCOLS;
+
+/** Whether the rebalance that ends at `seq` follows a new config. All consumers restart for that, so its pause says nothing of the protocol. */
+export function isRestart(past: Event[], seq = Infinity): boolean {
+  const cause = ofKind(past, "command.given", "fault.injected", "rebalance.finished").findLast((event) => event.seq < seq);
+  return cause?.kind === "command.given" && cause.d.cmd.type === "set" && cause.d.cmd.key.includes(".");
+}
 
 export function protocolOf(config: Config = {}): Protocol {
   if (config["group.protocol"] === "consumer") return "consumer";

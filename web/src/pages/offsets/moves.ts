@@ -43,7 +43,12 @@ export function keys(player: Player, { commit, members, offsets: [offsets] }: Gr
       "consumer.polled",
       unless(offsets?.position === hw, "Nothing is left to read. Send a record."),
     ),
-    key("Process", { type: "process", target: CONSUMER, count: 1 }, "consumer.processed", unless(false, "")),
+    key(
+      "Process",
+      { type: "process", target: CONSUMER, count: 1 },
+      "consumer.processed",
+      unless(offsets?.position === 0, "C1 holds no record. Poll first."),
+    ),
     key(
       "Commit",
       { type: "commit", target: CONSUMER },

@@ -34,7 +34,7 @@ export default function Page() {
       controls={() =>
         read && (
           <span class="scene-keys">
-            <Buttons actions={keys(player, group, partition)} />
+            <Buttons key={group.commit} actions={keys(player, group, partition)} />
           </span>
         )
       }

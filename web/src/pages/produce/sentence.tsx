@@ -49,7 +49,7 @@ export function RecordFields({ draft, send }: { draft: Signal<Draft>; send(): Ou
   return (
     <p class="produce-record">
       The next record has the key {field("key")} and the value {field("value")} in{" "}
-      <Setting name="Serializer" value="text" choices={SERIALIZERS} onChange={() => null} />. Empty the key to send without one.{refusal}
+      <Setting name="Serializer" value="text" choices={SERIALIZERS} onChange={() => null} />. An empty key is no key.{refusal}
     </p>
   );
 }

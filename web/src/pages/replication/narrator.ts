@@ -33,7 +33,8 @@ export function tell(view: View): Telling {
 }
 
 function incidentOf({ recalled, t_us }: View): Event | undefined {
-  const incident = leadingIncident(recalled.filter((event) => !isOfGroup(event)));
+  // The end of a session is told by what it causes: an election, or a smaller ISR.
+  const incident = leadingIncident(recalled.filter((event) => !isOfGroup(event) && event.kind !== "heartbeat.missed"));
   return incident && t_us - incident.t_us < STAYS_US[incident.kind === "fault.injected" ? "fault" : "incident"] ? incident : undefined;
 }
 
@@ -42,6 +43,9 @@ const acksOf = ({ state }: View) => state.producers[0]?.config.acks;
 function ofIncident(event: Event, view: View, log: TopicPartition): Telling | null {
   const { state } = view;
   const { part, topic, partition } = log;
+  const stopped = state.brokers.filter(({ is_running, is_fenced }) => !is_running && !is_fenced).map(({ id }) => `Broker ${id}`);
+  if (event.kind === "fault.injected" && stopped.length > 1)
+    return telling(null, `${list(stopped)} have stopped.`, "Nobody knows yet: only their missing heartbeats will tell.");
   if (event.kind === "leader.elected" && event.d.clean) return ofElection(event, view);
   if (event.kind === "loss.detected" && event.d.acked) {
     const why =
@@ -80,7 +84,7 @@ function ofHoldUp(view: View, log: TopicPartition): Telling | null {
   const { part, partition } = log;
   const [leader, replica] = [brokerOf(view.state, partition.leader), partition.replicas.find(({ id }) => id === partition.leader)];
   if (!leader || !replica)
-    return telling(null, "P0 is offline: nobody may lead it.", "Restart the last leader, or allow any copy and risk a loss.");
+    return telling(null, "P0 is offline: nobody may lead it.", "Restart the stopped brokers, or allow any copy and risk a loss.");
   if (!leader.is_running) {
     const alone = stranded(partition, replica, leader).length;
     const fact =
