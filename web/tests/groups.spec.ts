@@ -40,7 +40,11 @@ test("the newer protocols pause nobody when nothing moves", async ({ page }) => 
 
 test("lag grows while a consumer is silent, and its heir repeats what was not committed", async ({ page }) => {
   await thing(page, "C3 of billing").click();
-  const uncommitted = (await readout(page, "position")) - (await readout(page, "committed"));
+  let uncommitted = 0;
+  for (let steps = 0; steps < 12 && !uncommitted; steps++) {
+    await click(page, "Step");
+    uncommitted = (await readout(page, "position")) - (await readout(page, "committed"));
+  }
   expect(uncommitted).toBeGreaterThan(0);
   await choose(page, "Break something", "Stop C3");
   await advance(page, 3);

@@ -210,7 +210,7 @@ function Held({
         x={x}
         y={y}
         {...chip}
-        name={column < NARROW_COLUMN ? partition : `P${partition}`}
+        name={column < NARROW_COLUMN ? `${partition}` : `P${partition}`}
       />
       {bar > 0 && <rect class={isInk ? "lag told-fill" : "lag"} x={x + chip.width + 12} y={y - 4} width={bar} height={8} rx={1} />}
       {lag > 0 && (
