@@ -54,7 +54,7 @@ impl Client for Admin {
                 self.connected = false;
                 self.done(Outcome::Unknown, 0, None, io);
             }
-            ClientEvent::Wake => {}
+            ClientEvent::Wake | ClientEvent::Frame { .. } | ClientEvent::Broken(_) => {}
             ClientEvent::Answer(correlation, body) => {
                 if let ResponseBody::DeleteRecords(answer) = *body
                     && self.asked.as_ref().is_some_and(|(id, ..)| *id == correlation)

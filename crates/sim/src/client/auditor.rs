@@ -4,13 +4,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, ConsumerGroupDescribeRequest, RequestBody, ResponseBody};
 
-use super::offsets::{self, Sender};
+use super::offsets;
 use super::reader::list_offsets;
 use super::{Client, ClientEvent, ClientIo};
-use crate::history::{Outcome, Tp, What};
+use crate::history::{Tp, What};
 
 #[derive(Debug)]
 enum Question {
@@ -62,15 +61,7 @@ impl Auditor {
             let version = io.version(ApiKey::ConsumerGroupDescribe, 0);
             (io.ask(version, RequestBody::ConsumerGroupDescribe(body)), Question::Epochs)
         } else {
-            let sender = Sender {
-                group: &self.group,
-                member: "",
-                instance: None,
-                epoch: -1,
-                is_by_id: self.is_by_id,
-                has_epochs: false,
-            };
-            let (correlation, is_by_id) = offsets::fetch(sender, &all, io);
+            let (correlation, is_by_id) = offsets::fetch(&self.group, self.is_by_id, &all, io);
             (correlation, Question::Committed(all, is_by_id))
         };
         self.asked = Some((correlation, io.now, question));
@@ -86,7 +77,7 @@ impl Auditor {
                 if let Some(end) = offset {
                     self.ends.insert(tp.clone(), end);
                 }
-                self.note(invoked, code, What::EndOffset { tp: Tp { id: None, ..tp }, offset }, io);
+                io.record_answer(self.process, invoked, code, What::EndOffset { tp: Tp { id: None, ..tp }, offset });
             }
             (Question::Committed(tps, is_by_id), ResponseBody::OffsetFetch(answer)) => {
                 let told = offsets::fetched(answer, &tps);
@@ -100,7 +91,7 @@ impl Auditor {
                 for offsets::PartitionAnswer { tp, code, offset } in told {
                     let tp = if is_by_id { tp } else { Tp { id: None, ..tp } };
                     let offset = (code == 0).then_some(offset);
-                    self.note(invoked, code, What::Committed { group: group(), tp, offset }, io);
+                    io.record_answer(self.process, invoked, code, What::Committed { group: group(), tp, offset });
                 }
             }
             (Question::Epochs, ResponseBody::ConsumerGroupDescribe(answer)) => {
@@ -111,16 +102,10 @@ impl Auditor {
                 };
                 let members = described.members.iter().map(member).collect();
                 let epoch = (code == 0).then_some(described.group_epoch);
-                self.note(invoked, code, What::DescribeGroup { group: group(), epoch, members }, io);
+                io.record_answer(self.process, invoked, code, What::DescribeGroup { group: group(), epoch, members });
             }
             _ => {}
         }
-    }
-
-    fn note(&self, invoked: u64, code: i16, what: What, io: &mut ClientIo<'_>) {
-        let outcome = if code == 0 { Outcome::Ok } else { Outcome::Fail };
-        let error = (code != 0).then(|| ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError).name());
-        io.record(self.process, invoked, outcome, error, what);
     }
 }
 
@@ -133,7 +118,7 @@ impl Client for Auditor {
                 self.asked = None;
                 return;
             }
-            ClientEvent::Wake => {}
+            ClientEvent::Wake | ClientEvent::Frame { .. } | ClientEvent::Broken(_) => {}
             ClientEvent::Answer(correlation, body) => {
                 if let Some((_, invoked, question)) = self.asked.take_if(|(id, ..)| *id == correlation) {
                     self.answered(invoked, question, &body, io);

@@ -1,7 +1,10 @@
-//! The clients of a world: state machines of their own, that ask over the wire format and write down what they were told.
+//! The clients of a world: they ask over the wire format, and write down what they were told.
+//!
+//! Producers and group members are applications on `client-core`. The others are made by hand, to ask what no such client would.
 
 mod admin;
 mod auditor;
+mod link;
 mod member;
 mod offsets;
 mod producer;
@@ -12,7 +15,10 @@ pub mod value;
 
 use std::sync::Arc;
 
-use ottla_protocol::ids::TopicId;
+use bytes::Bytes;
+use ottla_client_core::{ConnectionId, Effect, Now};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{Timestamp, TopicId};
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 
 use crate::history::{Incarnation, Operation, Outcome, Server, Tp, What};
@@ -21,7 +27,7 @@ use crate::random::Random;
 pub(crate) use admin::Admin;
 pub(crate) use auditor::Auditor;
 pub(crate) use member::{Member, MemberSetup, SESSION_MS};
-pub(crate) use producer::{Producer, ProducerKind};
+pub(crate) use producer::Producer;
 pub(crate) use reader::Reader;
 pub(crate) use recreator::Recreator;
 pub(crate) use routes::{Route, Routes};
@@ -45,6 +51,10 @@ pub(crate) enum ClientEvent {
     Wake,
     /// An answer, by the request's correlation id.
     Answer(i32, Box<ResponseBody>),
+    /// An answer on a connection that the client has opened itself, as a frame and decoded.
+    Frame { connection: ConnectionId, frame: Bytes, correlation: i32, body: Box<ResponseBody> },
+    /// Such a connection is gone.
+    Broken(ConnectionId),
 }
 
 /// What a client works with, for one event.
@@ -67,6 +77,7 @@ pub(crate) struct ClientIo<'a> {
     pub(crate) next_value: &'a mut u64,
     pub(crate) next_correlation: &'a mut i32,
     pub(crate) sends: Vec<(i32, i16, RequestBody)>,
+    pub(crate) effects: Vec<Effect>,
     pub(crate) wake_at: Option<u64>,
     pub(crate) operations: &'a mut Vec<Operation>,
 }
@@ -75,6 +86,11 @@ pub(crate) struct ClientIo<'a> {
 pub(crate) trait Client {
     /// Takes one event.
     fn on(&mut self, event: ClientEvent, io: &mut ClientIo<'_>);
+
+    /// Whether it finds its own way to the nodes. Otherwise the world routes its requests.
+    fn opens_connections(&self) -> bool {
+        false
+    }
 
     /// While draining: nothing is left to do.
     fn is_done(&self) -> bool;
@@ -99,14 +115,13 @@ impl ClientIo<'_> {
 
     /// Some version that is served, at or above the first that the caller can do with.
     pub(crate) fn version(&mut self, api: ApiKey, at_least: i16) -> i16 {
-        self.version_in(api, at_least, i16::MAX)
+        let served = api.served().expect("clients ask for what is served");
+        let (from, to) = (at_least.max(*served.start()), *served.end());
+        from + i16::try_from(self.random.below(u64::from((to - from + 1).unsigned_abs()))).unwrap_or(0)
     }
 
-    /// The same, at or below the last.
-    pub(crate) fn version_in(&mut self, api: ApiKey, at_least: i16, at_most: i16) -> i16 {
-        let served = api.served().expect("clients ask for what is served");
-        let (from, to) = (at_least.max(*served.start()), at_most.min(*served.end()));
-        from + i16::try_from(self.random.below(u64::from((to - from + 1).unsigned_abs()))).unwrap_or(0)
+    pub(crate) const fn clock(&self) -> Now {
+        Now { mono_us: self.now, wall: Timestamp::new(self.wall) }
     }
 
     pub(crate) fn wake_in(&mut self, us: u64) {
@@ -133,6 +148,20 @@ impl ClientIo<'_> {
         }
         let one = self.random.pick(&gone);
         Some(Tp { topic: Arc::clone(&one.topic), partition: 0, id: Some(one.id) })
+    }
+
+    /// Writes down an operation that was answered with this error code.
+    pub(crate) fn record_answer(&mut self, process: u32, invoked: u64, code: i16, what: What) {
+        let error = (code != 0).then(|| ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError));
+        let outcome = match (error, &what) {
+            (None, _) => Outcome::Ok,
+            // The commit may be in the log all the same.
+            (Some(ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable), What::Commit { .. }) => {
+                Outcome::Unknown
+            }
+            (Some(_), _) => Outcome::Fail,
+        };
+        self.record(process, invoked, outcome, error.map(ErrorCode::name), what);
     }
 
     /// Writes an operation down.

@@ -1,258 +1,177 @@
-//! A producer: idempotent with several batches in flight and retries in order, or plain, which sends everything once.
-//!
-//! | event | idempotent | plain |
-//! |---|---|---|
-//! | answered | done | done |
-//! | retriable error | again, a while after everything in flight is answered, in order | done, unknown |
-//! | connection lost | all in flight again, in order | all in flight done, unknown |
-//! | out of order at the head, or the topic is gone | all done, unknown; a new producer id | done, unknown |
+//! An application that writes with the producer of `client-core`, and writes down how each batch ended. Now and then it closes the producer,
+//! and starts one with other settings.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_client_core::{
+    self as client, Acks, Address, BatchId, BatchInfo, Client as _, ProduceError, ProducerConfig, ProducerEvent,
+    ProducerRecord,
+};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence};
-use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_protocol::messages::{ApiKey, InitProducerIdRequest, ProduceRequest, RequestBody, ResponseBody};
-use ottla_protocol::records::{Compression, ProducerBatch, Records};
+use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId};
+use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
+use ottla_protocol::records::Compression;
 
+use super::link::{Link, draw_config};
 use super::{Client, ClientEvent, ClientIo, value};
 use crate::history::{Outcome, Tp, What};
 
-const IN_FLIGHT_MAX: usize = 5;
-/// From here on Produce names topics by their ids only.
-const FIRST_VERSION_WITH_ID: i16 = 13;
+/// The application waits while so many records have not ended.
+const PENDING_MAX: usize = 20;
+/// From here on Produce carries zstd.
+const FIRST_VERSION_WITH_ZSTD: i16 = 7;
 
-/// How a producer works.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ProducerKind {
-    /// With a producer id, sequences, acks=all and retries.
-    Idempotent,
-    /// Without; every batch is sent once, with these acks.
-    Plain {
-        /// 0, 1 or -1.
-        acks: i16,
-    },
-}
-
-/// A batch on its way.
+/// A batch that was sent and has not ended.
 #[derive(Debug)]
 struct Pending {
     tp: Tp,
     values: Vec<(u64, i64)>,
-    bytes: Bytes,
     invoked: u64,
-    /// The request it is out with; `None` while it waits to be sent again.
-    correlation: Option<i32>,
 }
 
 #[derive(Debug)]
 pub(crate) struct Producer {
     process: u32,
-    kind: ProducerKind,
-    connected: bool,
-    id: Option<(ProducerId, ProducerEpoch)>,
-    init_correlation: Option<i32>,
-    /// By topic's name and partition: a producer's sequence goes on in a topic that was created again.
-    sequences: BTreeMap<(Arc<str>, i32), Sequence>,
-    pending: VecDeque<Pending>,
+    /// With all acks it is idempotent. Otherwise it sends each batch once. So no record may be stored twice.
+    acks: Acks,
+    bootstrap: Vec<Address>,
+    client: Option<client::Producer>,
+    link: Link,
+    write_at: u64,
+    /// The timestamps of the values that have not ended.
+    timestamps: BTreeMap<u64, i64>,
+    batches: BTreeMap<BatchId, Pending>,
 }
 
 impl Producer {
-    pub(crate) const fn new(process: u32, kind: ProducerKind) -> Self {
-        Self {
-            process,
-            kind,
-            connected: false,
-            id: None,
-            init_correlation: None,
-            sequences: BTreeMap::new(),
-            pending: VecDeque::new(),
-        }
+    pub(crate) fn new(process: u32, acks: Acks, bootstrap: Vec<Address>) -> Self {
+        let (timestamps, batches) = (BTreeMap::new(), BTreeMap::new());
+        Self { process, acks, bootstrap, client: None, link: Link::default(), write_at: 0, timestamps, batches }
     }
 
-    const fn acks(&self) -> i16 {
-        match self.kind {
-            ProducerKind::Idempotent => -1,
-            ProducerKind::Plain { acks } => acks,
-        }
-    }
-
-    fn is_idempotent(&self) -> bool {
-        self.kind == ProducerKind::Idempotent
-    }
-
-    /// Sends what may be sent.
-    fn go_on(&mut self, woken: bool, io: &mut ClientIo<'_>) {
-        if !self.connected {
-            return;
-        }
-        if self.is_idempotent() && self.id.is_none() {
-            if self.init_correlation.is_none() && !(io.is_draining && self.pending.is_empty()) {
-                let version = io.version(ApiKey::InitProducerId, 0);
-                let body = InitProducerIdRequest { transactional_id: None, ..Default::default() };
-                self.init_correlation = Some(io.ask(version, RequestBody::InitProducerId(body)));
-            }
-            return;
-        }
-        let waits_for_retry = self.pending.iter().any(|p| p.correlation.is_none());
-        let is_any_out = self.pending.iter().any(|p| p.correlation.is_some());
-        // Not before the clock says so: what is refused now may be refused for a while.
-        if waits_for_retry && !is_any_out && woken {
-            for at in 0..self.pending.len() {
-                self.send(at, io);
-            }
-        } else if !waits_for_retry && !io.is_draining && woken && self.pending.len() < IN_FLIGHT_MAX {
-            self.begin(io);
-        }
-        if woken {
-            let pause = if io.random.chance(1, 3) { io.random.below(2_000) } else { io.random.below(200_000) };
-            io.wake_in(500 + pause);
-        }
-    }
-
-    fn begin(&mut self, io: &mut ClientIo<'_>) {
-        let mut tp = io.any_partition();
-        // All attempts of a batch name the topic the same way: by its id, which its namesakes do not have, or by its name.
-        tp.id = io.random.chance(1, 2).then(|| io.topic_id(&tp.topic));
-        let count = 1 + io.random.below(6);
-        let values: Vec<(u64, i64)> = (0..count)
-            .map(|_| {
-                *io.next_value += 1;
-                (*io.next_value, io.wall - i64::try_from(io.random.below(50)).unwrap_or(0))
-            })
-            .collect();
-        let padding = usize::try_from(io.random.below(1500)).unwrap_or(0);
+    fn start(&self, io: &mut ClientIo<'_>) -> client::Producer {
         let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
         // Compression took a seventh of a world's time when every codec was as frequent as none.
-        let codec = if io.random.chance(1, 2) { Compression::None } else { *io.random.pick(&codecs) };
-        let producer = self.id.map(|(id, epoch)| {
-            let next = self.sequences.entry((Arc::clone(&tp.topic), tp.partition)).or_insert(Sequence::new(0));
-            let base_sequence = Some(*next);
-            *next = next.advance_wrapping(i32::try_from(count).unwrap_or(1));
-            ProducerBatch { id, epoch, base_sequence }
-        });
-        let bytes = value::batch(&tp, &values, padding, codec, producer);
-        self.pending.push_back(Pending { tp, values, bytes, invoked: io.now, correlation: None });
-        self.send(self.pending.len() - 1, io);
-        if self.acks() == 0
-            && let Some(pending) = self.pending.pop_back()
-        {
-            self.done(pending, Outcome::Unknown, None, None, io);
-        }
-    }
-
-    fn send(&mut self, at: usize, io: &mut ClientIo<'_>) {
-        let acks = self.acks();
-        let Some(pending) = self.pending.get_mut(at) else { return };
-        // Version 7 is the first that carries zstd.
-        let (first, last) =
-            if pending.tp.id.is_some() { (FIRST_VERSION_WITH_ID, i16::MAX) } else { (7, FIRST_VERSION_WITH_ID - 1) };
-        let version = io.version_in(ApiKey::Produce, first, last);
-        let topic = TopicProduceData {
-            name: if pending.tp.id.is_none() { pending.tp.topic.to_string() } else { String::new() },
-            topic_id: pending.tp.id.unwrap_or_default(),
-            partition_data: vec![PartitionProduceData {
-                index: pending.tp.partition,
-                records: Some(Records::Memory(pending.bytes.clone())),
-                ..Default::default()
-            }],
-            ..Default::default()
+        let compression = if io.random.chance(1, 2) { Compression::None } else { *io.random.pick(&codecs) };
+        let oldest = [(ApiKey::Produce, FIRST_VERSION_WITH_ZSTD), (ApiKey::InitProducerId, 0)];
+        let config = ProducerConfig {
+            client: draw_config(self.process, &self.bootstrap, &oldest, io),
+            acks: self.acks,
+            retries: if self.acks == Acks::All { *io.random.pick(&[3, 1_000, 1_000]) } else { 0 },
+            linger_ms: *io.random.pick(&[1, 1, 5, 40]),
+            batch_size: *io.random.pick(&[3_000, 16_384]),
+            // The long one outlasts the world, so that a partition that never takes writes again is noticed.
+            delivery_timeout_ms: *io.random.pick(&[1_500, 300_000, 300_000]),
+            compression,
+            ..ProducerConfig::default()
         };
-        let body = ProduceRequest { acks, timeout_ms: 10_000, topic_data: vec![topic], ..Default::default() };
-        pending.correlation = Some(io.ask(version, RequestBody::Produce(body)));
+        client::Producer::new(config, io.random.next()).expect("the settings that are drawn fit together")
     }
 
-    fn answered(&mut self, correlation: i32, body: &ResponseBody, io: &mut ClientIo<'_>) {
-        if self.init_correlation == Some(correlation) {
-            self.init_correlation = None;
-            if let ResponseBody::InitProducerId(answer) = body
-                && answer.error_code == 0
-            {
-                self.id = Some((ProducerId::new(answer.producer_id), ProducerEpoch::new(answer.producer_epoch)));
-                self.sequences.clear();
-            }
+    fn write(&mut self, client: &mut client::Producer, io: &mut ClientIo<'_>) {
+        let pause = if io.random.chance(1, 3) { io.random.below(2_000) } else { io.random.below(250_000) };
+        self.write_at = io.now + 500 + pause;
+        if self.timestamps.len() >= PENDING_MAX {
             return;
         }
-        let Some(at) = self.pending.iter().position(|p| p.correlation == Some(correlation)) else { return };
-        let ResponseBody::Produce(answer) = body else { return };
-        let partition = answer.responses.first().and_then(|topic| topic.partition_responses.first());
-        let (code, base) = partition.map_or((-1, -1), |p| (p.error_code, p.base_offset));
-        let error = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError);
-        if code == 0 {
-            if let Some(pending) = self.pending.remove(at) {
-                self.done(pending, Outcome::Ok, Some(base), None, io);
-            }
-        } else if self.is_idempotent() {
-            self.failed(at, error, io);
-        } else if let Some(pending) = self.pending.remove(at) {
-            self.done(pending, Outcome::Unknown, None, Some(error), io);
+        let (tp, padding) = (io.any_partition(), usize::try_from(io.random.below(1500)).unwrap_or(0));
+        for _ in 0..=io.random.below(6) {
+            *io.next_value += 1;
+            let (id, timestamp) = (*io.next_value, io.wall - io.random.below(50).cast_signed());
+            self.timestamps.insert(id, timestamp);
+            let record = ProducerRecord {
+                partition: Some(PartitionId::new(tp.partition)),
+                timestamp: Some(Timestamp::new(timestamp)),
+                ..ProducerRecord::new(Arc::clone(&tp.topic))
+            };
+            let record =
+                record.key(value::key_of(id).cast_signed()).value(Bytes::from(value::encode(id, &tp, padding)));
+            client.send(io.clock(), id, record);
+        }
+        if io.random.chance(1, 150) {
+            client.close(io.clock());
         }
     }
 
-    fn failed(&mut self, at: usize, error: ErrorCode, io: &mut ClientIo<'_>) {
-        let Some(tp) = self.pending.get(at).map(|p| p.tp.clone()) else { return };
-        let is_head = !self.pending.iter().take(at).any(|p| p.tp.is_namesake(&tp));
-        let follows_another = error == ErrorCode::OutOfOrderSequenceNumber && !is_head;
-        // A topic that is gone does not come back: its namesake has another id.
-        let is_gone = error == ErrorCode::UnknownTopicId;
-        if (error.is_retriable() && !is_gone) || follows_another {
-            if let Some(pending) = self.pending.get_mut(at) {
-                pending.correlation = None;
+    fn follow(&mut self, client: &mut client::Producer, cause: &ClientEvent, io: &mut ClientIo<'_>) {
+        let mut topic_ids = BTreeMap::new();
+        for sent in self.link.carry_out(client, io) {
+            let RequestBody::Produce(request) = sent.body else { continue };
+            let named = request.topic_data.iter().map(|topic| self.link.tp(&topic.name, topic.topic_id, 0));
+            topic_ids.extend(named.filter_map(|tp| Some((tp.topic, tp.id?))));
+        }
+        while let Some(event) = client.poll_event() {
+            match event {
+                ProducerEvent::Sent { batch, .. } => {
+                    self.sent(&batch, topic_ids.get(&batch.partition.topic).copied(), io)
+                }
+                ProducerEvent::Acked { batch, base_offset, .. } => {
+                    self.ended(&batch.tokens, Some(batch.id), base_offset, None, io)
+                }
+                ProducerEvent::Failed { tokens, batch, error } => {
+                    self.ended(&tokens, batch, None, self.refusal(error, cause), io)
+                }
+                _ => {}
             }
-            return;
         }
-        // The sequence of this producer id is broken: everything on its way ends, and a new id begins.
-        for (i, pending) in std::mem::take(&mut self.pending).into_iter().enumerate() {
-            // The other batches have no answer.
-            self.done(pending, Outcome::Unknown, None, (i == at).then_some(error), io);
-        }
-        self.id = None;
     }
 
-    fn done(
-        &self,
-        pending: Pending,
-        outcome: Outcome,
-        base_offset: Option<i64>,
+    fn sent(&mut self, batch: &BatchInfo, id: Option<TopicId>, io: &ClientIo<'_>) {
+        let pending = self.batches.entry(batch.id).or_insert_with(|| Pending {
+            tp: Tp { topic: Arc::clone(&batch.partition.topic), partition: batch.partition.partition.get(), id },
+            values: batch.tokens.iter().map(|token| (*token, self.timestamps[token])).collect(),
+            invoked: io.now,
+        });
+        // A retry follows the name to a topic that was created again. Then either topic may hold the batch.
+        pending.tp.id = pending.tp.id.filter(|first| Some(*first) == id);
+    }
+
+    fn ended(
+        &mut self,
+        tokens: &[u64],
+        batch: Option<BatchId>,
+        base_offset: Option<Offset>,
         error: Option<ErrorCode>,
         io: &mut ClientIo<'_>,
     ) {
-        let what = What::Send {
-            tp: pending.tp,
-            values: pending.values,
-            acks: self.acks(),
-            is_exactly_once: true,
-            base_offset,
-        };
-        io.record(self.process, pending.invoked, outcome, error.map(ErrorCode::name), what);
+        for token in tokens {
+            self.timestamps.remove(token).expect("the producer ends each record once");
+        }
+        let Some(Pending { tp, values, invoked }) = batch.and_then(|batch| self.batches.remove(&batch)) else { return };
+        let outcome = if base_offset.is_some() { Outcome::Ok } else { Outcome::Unknown };
+        let base_offset = base_offset.map(Offset::get);
+        let what = What::Send { tp, values, acks: self.acks as i16, is_exactly_once: true, base_offset };
+        io.record(self.process, invoked, outcome, error.map(ErrorCode::name), what);
+    }
+
+    /// The error of a node that ended a batch. That the producer has run out of time or retries is no answer.
+    fn refusal(&self, error: ProduceError, cause: &ClientEvent) -> Option<ErrorCode> {
+        let (ProduceError::Request(error), ClientEvent::Frame { body, .. }) = (error, cause) else { return None };
+        let ResponseBody::Produce(answer) = &**body else { return None };
+        let mut told = answer.responses.iter().flat_map(|topic| &topic.partition_responses);
+        let is_final = self.acks != Acks::All || !error.is_retriable();
+        (is_final && told.any(|it| it.error_code == error.code())).then_some(error)
     }
 }
 
 impl Client for Producer {
     fn on(&mut self, event: ClientEvent, io: &mut ClientIo<'_>) {
-        let had_id = self.id.is_some();
-        let woken = matches!(event, ClientEvent::Connected | ClientEvent::Wake);
-        match event {
-            ClientEvent::Connected => self.connected = true,
-            ClientEvent::Closed => {
-                self.connected = false;
-                self.init_correlation = None;
-                if self.is_idempotent() {
-                    self.pending.iter_mut().for_each(|pending| pending.correlation = None);
-                } else {
-                    for pending in std::mem::take(&mut self.pending) {
-                        self.done(pending, Outcome::Unknown, None, None, io);
-                    }
-                }
-            }
-            ClientEvent::Wake => {}
-            ClientEvent::Answer(correlation, body) => self.answered(correlation, &body, io),
+        let Some(mut client) = self.client.take().or_else(|| (!io.is_draining).then(|| self.start(io))) else { return };
+        client.step(io.clock(), self.link.input(&event));
+        if io.is_draining {
+            client.close(io.clock());
+        } else if io.now >= self.write_at {
+            self.write(&mut client, io);
         }
-        // It has waited for its id, and nothing else will wake it.
-        let may_begin = !had_id && self.id.is_some();
-        self.go_on(woken || may_begin, io);
+        self.follow(&mut client, &event, io);
+        io.wake_at = client.next_deadline().into_iter().chain((!io.is_draining).then_some(self.write_at)).min();
+        self.client = Some(client).filter(|client| !client.is_closed());
+    }
+
+    fn opens_connections(&self) -> bool {
+        true
     }
 
     fn is_writing(&self) -> bool {
@@ -260,6 +179,6 @@ impl Client for Producer {
     }
 
     fn is_done(&self) -> bool {
-        self.pending.is_empty()
+        self.timestamps.is_empty()
     }
 }

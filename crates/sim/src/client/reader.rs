@@ -9,10 +9,10 @@ use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use ottla_protocol::messages::{ApiKey, FetchRequest, ListOffsetsRequest, RequestBody, ResponseBody};
 
 use super::{Client, ClientEvent, ClientIo, value};
-use crate::history::{Outcome, PollAnswer, Tp, What};
+use crate::history::{PollAnswer, ReadRecord, Tp, What};
 
 /// From here on Fetch names topics by their ids only.
-pub(super) const FIRST_VERSION_WITH_ID: i16 = 13;
+const FIRST_VERSION_WITH_ID: i16 = 13;
 /// From here on answers to Fetch have the log start offset.
 const FIRST_VERSION_WITH_STARTS: i16 = 5;
 
@@ -124,7 +124,7 @@ impl Reader {
 
     fn ask(&mut self, question: Question, io: &mut ClientIo<'_>) {
         let (correlation, is_by_id) = match &question {
-            Question::Poll { tp, from } => fetch(tp, *from, FIRST_VERSION_WITH_STARTS, io),
+            Question::Poll { tp, from } => fetch(tp, *from, io),
             Question::End(tp) => (list_offsets(tp, -1, io), false),
             Question::Start(tp) => (list_offsets(tp, -2, io), false),
             Question::Time(tp, timestamp) => (list_offsets(tp, *timestamp, io), false),
@@ -153,7 +153,7 @@ impl Reader {
                     // As an operator would have it do: what is damaged stays so.
                     self.positions.insert(tp.clone(), from + 1);
                 }
-                self.note(invoked, code, What::Poll { tp: named(tp), from, answer: poll }, io);
+                io.record_answer(self.process, invoked, code, What::Poll { tp: named(tp), from, answer: poll });
             }
             ResponseBody::ListOffsets(answer) => {
                 let partition = answer.topics.first().and_then(|topic| topic.partitions.first());
@@ -178,31 +178,28 @@ impl Reader {
                     }
                     Question::Poll { .. } => return,
                 };
-                self.note(invoked, code, what, io);
+                io.record_answer(self.process, invoked, code, what);
             }
             _ => {}
         }
     }
-
-    fn note(&self, invoked: u64, code: i16, what: What, io: &mut ClientIo<'_>) {
-        let outcome = if code == 0 { Outcome::Ok } else { Outcome::Fail };
-        let error = (code != 0).then(|| ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError).name());
-        io.record(self.process, invoked, outcome, error, what);
-    }
 }
 
 /// What came from a position, and the next one.
-pub(super) fn polled(partition: &PartitionData, from: i64) -> (PollAnswer, i64) {
+fn polled(partition: &PartitionData, from: i64) -> (PollAnswer, i64) {
     let bytes = partition.records.as_ref().and_then(|records| records.in_memory()).cloned().unwrap_or_default();
     let (mut records, next) = value::read(&bytes);
     records.retain(|record| record.offset >= from || record.value.is_err());
-    let answer = PollAnswer {
+    (poll_answer(partition, records), next.unwrap_or(from).max(from))
+}
+
+pub(super) const fn poll_answer(partition: &PartitionData, records: Vec<ReadRecord>) -> PollAnswer {
+    PollAnswer {
         records,
         high_watermark: partition.high_watermark,
         last_stable_offset: partition.last_stable_offset,
         log_start_offset: partition.log_start_offset,
-    };
-    (answer, next.unwrap_or(from).max(from))
+    }
 }
 
 /// The topic that a client believes to bear the name.
@@ -211,10 +208,10 @@ fn known(tp: Tp, io: &ClientIo<'_>) -> Tp {
 }
 
 /// Returns whether the request names the topic by its id.
-pub(super) fn fetch(tp: &Tp, from: i64, at_least: i16, io: &mut ClientIo<'_>) -> (i32, bool) {
+fn fetch(tp: &Tp, from: i64, io: &mut ClientIo<'_>) -> (i32, bool) {
     // A topic that is not the last of its name is asked for by its id only.
     let is_former = tp.id != Some(io.topic_id(&tp.topic));
-    let version = io.version(ApiKey::Fetch, if is_former { FIRST_VERSION_WITH_ID } else { at_least });
+    let version = io.version(ApiKey::Fetch, if is_former { FIRST_VERSION_WITH_ID } else { FIRST_VERSION_WITH_STARTS });
     let is_by_id = version >= FIRST_VERSION_WITH_ID;
     let topic = FetchTopic {
         topic: if is_by_id { String::new() } else { tp.topic.to_string() },
@@ -255,7 +252,7 @@ impl Client for Reader {
                 self.connected = false;
                 self.asked = None;
             }
-            ClientEvent::Wake => {}
+            ClientEvent::Wake | ClientEvent::Frame { .. } | ClientEvent::Broken(_) => {}
             ClientEvent::Answer(correlation, body) => {
                 if let Some(asked) = self.asked.take_if(|asked| asked.correlation == correlation) {
                     self.answered(asked, &body, io);

@@ -6,7 +6,7 @@
 //! | `Gone` | a creation whose answer has the id: `There`; any other: `Unsure` |
 //! | `Unsure` | Metadata: `There` or `Gone` |
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_protocol::ErrorCode;
@@ -58,6 +58,8 @@ pub(crate) struct Recreator {
     unanswered: BTreeMap<usize, u64>,
     /// When the last deletion was asked for that nobody answered. It may still come to pass for a while.
     deletion_lost: Option<u64>,
+    /// The topics whose deletion was acknowledged. A node that lags behind may still tell of them.
+    deleted: BTreeSet<TopicId>,
 }
 
 impl Recreator {
@@ -73,6 +75,7 @@ impl Recreator {
             creation_asked: None,
             unanswered,
             deletion_lost: None,
+            deleted: BTreeSet::new(),
         }
     }
 
@@ -148,6 +151,7 @@ impl Recreator {
             (Question::Delete(id), ResponseBody::DeleteTopics(answer)) => {
                 let code = answer.responses.first().map_or(-1, |topic| topic.error_code);
                 if code == 0 {
+                    self.deleted.insert(id);
                     self.is_gone(id, io);
                 } else {
                     self.state = State::Unsure;
@@ -172,7 +176,7 @@ impl Recreator {
                 let code = if is_absent { 0 } else { told.error_code };
                 if is_absent {
                     self.is_gone(self.id(io), io);
-                } else if code == 0 {
+                } else if code == 0 && !self.deleted.contains(&told.topic_id) {
                     self.is_there(told.topic_id, io);
                 }
                 let id = (!is_absent && code == 0).then_some(told.topic_id);
@@ -242,7 +246,7 @@ impl Client for Recreator {
                     Some((_, _, Question::Describe)) | None => {}
                 }
             }
-            ClientEvent::Wake => {}
+            ClientEvent::Wake | ClientEvent::Frame { .. } | ClientEvent::Broken(_) => {}
             ClientEvent::Answer(correlation, body) => {
                 if let Some((_, invoked, question)) = self.asked.take_if(|(id, ..)| *id == correlation) {
                     self.answered(invoked, question, &body, io);

@@ -1,4 +1,4 @@
-//! What a client of a cluster knows of it: who leads which partition, and who coordinates its group.
+//! What a hand-made client of a cluster knows of it: who leads which partition, and who coordinates its group.
 //!
 //! | a request is about | it goes to | where that is not known |
 //! |---|---|---|
@@ -112,10 +112,6 @@ fn coordinator(answer: &FindCoordinatorResponse) -> Option<Endpoint> {
 /// Clients ask about one partition at a time, or one group.
 fn subject(body: &RequestBody) -> Subject<'_> {
     let partition = match body {
-        RequestBody::Produce(body) => body.topic_data.first().and_then(|topic| {
-            let partition = topic.partition_data.first()?.index;
-            Some((&topic.name, topic.topic_id, partition))
-        }),
         RequestBody::Fetch(body) => body.topics.first().and_then(|topic| {
             let partition = topic.partitions.first()?.partition;
             Some((&topic.topic, topic.topic_id, partition))
@@ -131,13 +127,7 @@ fn subject(body: &RequestBody) -> Subject<'_> {
         _ => None,
     };
     let group = match body {
-        RequestBody::JoinGroup(body) => Some(&body.group_id),
-        RequestBody::SyncGroup(body) => Some(&body.group_id),
-        RequestBody::Heartbeat(body) => Some(&body.group_id),
-        RequestBody::LeaveGroup(body) => Some(&body.group_id),
-        RequestBody::OffsetCommit(body) => Some(&body.group_id),
         RequestBody::OffsetFetch(body) => Some(body.groups.first().map_or(&body.group_id, |group| &group.group_id)),
-        RequestBody::ConsumerGroupHeartbeat(body) => Some(&body.group_id),
         RequestBody::ConsumerGroupDescribe(body) => body.group_ids.first(),
         _ => None,
     };
@@ -151,17 +141,10 @@ fn subject(body: &RequestBody) -> Subject<'_> {
 /// The first error of an answer about a partition or a group.
 fn refusal(body: &ResponseBody) -> Option<ErrorCode> {
     let code = match body {
-        ResponseBody::Produce(answer) => answer.responses.first()?.partition_responses.first()?.error_code,
         ResponseBody::Fetch(answer) => answer.responses.first()?.partitions.first()?.error_code,
         ResponseBody::ListOffsets(answer) => answer.topics.first()?.partitions.first()?.error_code,
         ResponseBody::DeleteRecords(answer) => answer.topics.first()?.partitions.first()?.error_code,
-        ResponseBody::JoinGroup(answer) => answer.error_code,
-        ResponseBody::SyncGroup(answer) => answer.error_code,
-        ResponseBody::Heartbeat(answer) => answer.error_code,
-        ResponseBody::LeaveGroup(answer) => answer.error_code,
-        ResponseBody::OffsetCommit(answer) => answer.topics.first()?.partitions.first()?.error_code,
         ResponseBody::OffsetFetch(answer) => answer.groups.first().map_or(answer.error_code, |group| group.error_code),
-        ResponseBody::ConsumerGroupHeartbeat(answer) => answer.error_code,
         ResponseBody::ConsumerGroupDescribe(answer) => answer.groups.first()?.error_code,
         _ => return None,
     };
@@ -170,11 +153,12 @@ fn refusal(body: &ResponseBody) -> Option<ErrorCode> {
 
 #[cfg(test)]
 mod tests {
-    use ottla_protocol::messages::heartbeat_response::HeartbeatResponse;
     use ottla_protocol::messages::metadata_response::{
         MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
     };
-    use ottla_protocol::messages::{DeleteTopicsRequest, FetchRequest, HeartbeatRequest, fetch_request};
+    use ottla_protocol::messages::{
+        DeleteTopicsRequest, FetchRequest, OffsetFetchRequest, OffsetFetchResponse, fetch_request,
+    };
 
     use super::*;
 
@@ -223,15 +207,16 @@ mod tests {
     #[test]
     fn a_group_is_asked_for_at_its_coordinator() {
         let mut routes = Routes::default();
-        let beat = HeartbeatRequest { group_id: "g".to_owned(), ..Default::default() }.into();
-        let Route::Unknown(question) = routes.find(&beat) else { panic!() };
+        let offsets = OffsetFetchRequest { group_id: "g".to_owned(), ..Default::default() }.into();
+        let Route::Unknown(question) = routes.find(&offsets) else { panic!() };
         let RequestBody::FindCoordinator(question) = *question else { panic!("{question:?}") };
         assert_eq!(question.coordinator_keys, ["g"]);
         let found = FindCoordinatorResponse { host: "node-3".to_owned(), ..Default::default() };
         routes.learn(&found.into());
-        assert_eq!(host(routes.find(&beat)), "node-3");
-        routes.learn(&HeartbeatResponse { error_code: ErrorCode::NotCoordinator.code(), ..Default::default() }.into());
-        assert!(matches!(routes.find(&beat), Route::Unknown(_)));
+        assert_eq!(host(routes.find(&offsets)), "node-3");
+        routes
+            .learn(&OffsetFetchResponse { error_code: ErrorCode::NotCoordinator.code(), ..Default::default() }.into());
+        assert!(matches!(routes.find(&offsets), Route::Unknown(_)));
         assert!(matches!(routes.find(&DeleteTopicsRequest::default().into()), Route::Anywhere));
     }
 }

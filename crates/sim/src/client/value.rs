@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
-use ottla_protocol::ids::Timestamp;
-use ottla_protocol::records::{BatchBuilder, BatchView, Compression, NewRecord, ProducerBatch, RecordIter, batches};
+use ottla_protocol::records::{BatchView, RecordIter, batches};
 
 use crate::history::{ReadRecord, Tp, Value};
 
@@ -55,28 +53,6 @@ fn checksum(bytes: &[u8]) -> u32 {
     let hash = words.iter().fold(bytes.len() as u64, |hash, word| mix(hash, u64::from_le_bytes(*word)));
     let hash = rest.iter().fold(hash, |hash, byte| mix(hash, (*byte).into()));
     u32::try_from(hash >> 32).expect("half of 64 bits are 32")
-}
-
-/// A batch of values.
-#[must_use]
-pub fn batch(
-    tp: &Tp,
-    values: &[(u64, i64)],
-    padding: usize,
-    codec: Compression,
-    producer: Option<ProducerBatch>,
-) -> Bytes {
-    let mut builder = BatchBuilder::new().compression(codec, None).producer(producer);
-    for (id, timestamp) in values {
-        let (key, value) = (key_of(*id).to_be_bytes(), encode(*id, tp, padding));
-        builder.push(&NewRecord {
-            timestamp: Timestamp::new(*timestamp),
-            key: Some(&key),
-            value: Some(&value),
-            headers: &[],
-        });
-    }
-    builder.build()
 }
 
 /// Every record of some batches, and the offset after the last batch. Batches that cannot be read are records of their own,

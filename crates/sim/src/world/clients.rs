@@ -1,20 +1,24 @@
 //! The world's clients: who they are, and to which machines they are connected.
 //!
-//! Where there is one machine, a client asks it everything. In a cluster it asks the one that its [`Routes`] tell, over a connection to each.
+//! A client on `client-core` opens and closes its own connections.
+//!
+//! Where there is one machine, a hand-made client asks it everything. In a cluster it asks the one that its [`Routes`] tell, over a connection to each.
 //! When one of them breaks it drops all, and begins anew a little later.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_client_core::{self as client_core, Acks, Address, Effect};
 use ottla_engine::input::ConnectionId;
+use ottla_engine::peer::Endpoint;
 use ottla_protocol::frame::{RequestHeader, encode_request};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::connections::{Caller, Packet};
-use super::machine::CLIENTS;
+use super::machine::{CLIENTS, Listener, host};
 use super::{GroupProtocol, Plan, PlannedGroup, ScheduledEvent, World};
 use crate::client::{
-    Admin, Auditor, Client, ClientEvent, Member, MemberSetup, Producer, ProducerKind, Reader, Recreator, Route, Routes,
+    Admin, Auditor, Client, ClientEvent, Member, MemberSetup, Producer, Reader, Recreator, Route, Routes,
 };
 use crate::history::Server;
 use crate::random::Random;
@@ -28,7 +32,9 @@ pub(super) struct SimClient {
     /// The machine that it asks what any node can answer; `None`: it is not connected.
     home: Option<usize>,
     /// Its connection to each machine.
-    pub(super) connections: BTreeMap<usize, ConnectionId>,
+    connections: BTreeMap<usize, ConnectionId>,
+    /// The connections that it has opened itself, with its own numbers for them.
+    pub(super) opened: BTreeMap<ConnectionId, client_core::ConnectionId>,
     routes: Routes,
     /// What it cannot send before it knows where to, and the correlation id of the request whose answer will tell.
     held: Vec<Request>,
@@ -41,15 +47,9 @@ pub(super) struct SimClient {
 
 /// The clients of a plan.
 pub(super) fn of(seed: u64, plan: &Plan) -> Vec<SimClient> {
-    let kinds = [
-        ProducerKind::Idempotent,
-        ProducerKind::Idempotent,
-        ProducerKind::Plain { acks: 1 },
-        ProducerKind::Plain { acks: 0 },
-    ];
     let mut clients: Vec<Box<dyn Client>> = Vec::new();
-    for (process, kind) in (1..).zip(kinds) {
-        clients.push(Box::new(Producer::new(process, kind)));
+    for (process, acks) in (1..).zip([Acks::All, Acks::All, Acks::Leader, Acks::None]) {
+        clients.push(Box::new(Producer::new(process, acks, bootstrap(plan))));
     }
     clients.push(Box::new(Reader::new(10)));
     clients.push(Box::new(Reader::new(11)));
@@ -65,6 +65,7 @@ pub(super) fn of(seed: u64, plan: &Plan) -> Vec<SimClient> {
         random: Random::stream(seed, &format!("client {at}")),
         home: None,
         connections: BTreeMap::new(),
+        opened: BTreeMap::new(),
         routes: Routes::default(),
         held: Vec::new(),
         asked: None,
@@ -72,6 +73,10 @@ pub(super) fn of(seed: u64, plan: &Plan) -> Vec<SimClient> {
         wake: 0,
     };
     clients.into_iter().enumerate().map(connected).collect()
+}
+
+fn bootstrap(plan: &Plan) -> Vec<Address> {
+    (0..plan.machines).map(|at| Address { host: host(at), port: CLIENTS.port }).collect()
 }
 
 /// The members of the world's group, and who watches it.
@@ -82,6 +87,8 @@ fn group_of(plan: &Plan) -> impl Iterator<Item = Box<dyn Client>> {
     let auditor: Box<dyn Client> = Box::new(Auditor::new(30, Arc::clone(&group), has_epochs, is_by_id));
     let member = move |at| -> Box<dyn Client> {
         let setup = MemberSetup {
+            bootstrap: bootstrap(plan),
+            assignor: planned.assignor,
             group: Arc::clone(&group),
             has_epochs: planned.has_epochs(at),
             owns_names: !has_epochs,
@@ -117,8 +124,10 @@ impl World {
         };
         if let Some(member) = self.clients.get_mut(client) {
             member.home = Some(home);
+            if !member.client.opens_connections() {
+                self.connection(client, home);
+            }
         }
-        self.connection(client, home);
         self.deliver(client, ClientEvent::Connected);
     }
 
@@ -128,13 +137,42 @@ impl World {
         if let Some(id) = member.connections.get(&to) {
             return Some(*id);
         }
+        let id = self.open_connection(Caller::Client(client), to, CLIENTS)?;
+        self.clients.get_mut(client)?.connections.insert(to, id);
+        Some(id)
+    }
+
+    /// Connects a client to a machine. One that does not run refuses.
+    pub(super) fn open_connection(&mut self, caller: Caller, to: usize, listener: Listener) -> Option<ConnectionId> {
         let machine = self.machines.get(to)?;
-        let id = self.connections.open(Caller::Client(client), to, machine.life(), CLIENTS);
-        member.connections.insert(to, id);
+        let id = self.connections.open(caller, to, machine.life(), listener);
         if !machine.is_running() {
             self.send_soon(id, Packet::Reset);
         }
         Some(id)
+    }
+
+    /// Does what a client with connections of its own wants done. Nothing happens on a connection that is gone.
+    pub(super) fn carry_out(&mut self, client: usize, effect: Effect) {
+        let find = |wanted| self.clients[client].opened.iter().find(|(_, own)| **own == wanted).map(|(id, _)| *id);
+        match effect {
+            Effect::Connect { connection, host, port } => {
+                let (to, listener) =
+                    self.resolve(&Endpoint { host, port }).expect("nodes advertise addresses of the world");
+                let id = self.open_connection(Caller::Client(client), to, listener);
+                self.clients[client].opened.extend(id.map(|id| (id, connection)));
+            }
+            Effect::Send { connection, frame } => {
+                let Some(id) = find(connection) else { return };
+                let delay = self.network.between(20, 3_000);
+                self.send(id, Packet::Request(frame.slice(4..)), delay);
+            }
+            Effect::Close { connection } => {
+                let Some(id) = find(connection) else { return };
+                self.clients[client].opened.remove(&id);
+                self.send_soon(id, Packet::Goodbye);
+            }
+        }
     }
 
     /// Sends what a client asks to whom it concerns. `is_told`: it has just heard all that can be known.
@@ -183,9 +221,12 @@ impl World {
         }
     }
 
-    /// A client hears that a connection is gone. It drops the others too, and hears no more of them.
+    /// A client hears that a connection is gone. A hand-made one drops the others too, and hears no more of them.
     pub(super) fn client_broken(&mut self, client: usize, id: ConnectionId) {
         let Some(member) = self.clients.get_mut(client) else { return };
+        if let Some(connection) = member.opened.remove(&id) {
+            return self.deliver(client, ClientEvent::Broken(connection));
+        }
         if !member.connections.values().any(|open| *open == id) {
             return;
         }

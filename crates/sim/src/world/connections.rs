@@ -11,7 +11,6 @@ use ottla_engine::input::{ConnectionId, Origin};
 use ottla_engine::peer::{CallId, Link};
 use ottla_protocol::messages::ApiKey;
 
-use super::clients::SimClient;
 use super::machine::{Listener, Task, host};
 use super::{CLOSED_WITHIN_US, EPOCH_MS, Observation, ScheduledEvent, World};
 
@@ -128,10 +127,10 @@ impl Connections {
         self.open.remove(&id)
     }
 
-    /// Those of the holder's clients that lead to a machine.
-    fn of_guests(&self, machine: usize) -> impl Iterator<Item = ConnectionId> {
+    /// Those of clients that lead to a machine.
+    fn of_clients(&self, machine: usize) -> impl Iterator<Item = ConnectionId> {
         let open =
-            self.open.iter().filter(move |(_, it)| it.machine == machine && matches!(it.caller, Caller::Guest(_)));
+            self.open.iter().filter(move |(_, it)| it.machine == machine && !matches!(it.caller, Caller::Node(_)));
         open.map(|(id, _)| *id)
     }
 
@@ -230,9 +229,7 @@ impl World {
 
     /// A machine is gone: everybody who is connected to it will hear of it, and everybody whom its node called.
     pub(super) fn close_all(&mut self, machine: usize) {
-        let to_machine = |member: &SimClient| member.connections.get(&machine).copied();
-        let mut clients: Vec<ConnectionId> = self.clients.iter().filter_map(to_machine).collect();
-        clients.extend(self.connections.of_guests(machine));
+        let clients: Vec<ConnectionId> = self.connections.of_clients(machine).collect();
         for id in clients {
             self.send_soon(id, Packet::Reset);
         }

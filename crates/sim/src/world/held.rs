@@ -141,12 +141,7 @@ impl HeldWorld {
     /// Connects a client, whose number the holder chooses. `None`: no machine has this address.
     pub fn connect(&mut self, client: usize, to: &Endpoint) -> Option<ConnectionId> {
         let (at, listener) = self.world.resolve(to)?;
-        let machine = self.world.machines.get(at)?;
-        let id = self.world.connections.open(Caller::Guest(client), at, machine.life(), listener);
-        if !machine.is_running() {
-            self.world.send_soon(id, Packet::Reset);
-        }
-        Some(id)
+        self.world.open_connection(Caller::Guest(client), at, listener)
     }
 
     /// Sends a client's request: a frame without its length.

@@ -31,11 +31,13 @@ struct Term {
     isr: Vec<NodeId>,
 }
 
-/// The partition that an answer is about, if there is one and it is no refusal.
+/// A partition that an answer is about, and does not refuse.
 struct Served<'a> {
     topic: &'a str,
     id: TopicId,
     partition: i32,
+    /// The first offset that a Produce request was given.
+    acknowledged: Option<Offset>,
 }
 
 impl Leaders {
@@ -52,14 +54,20 @@ impl Leaders {
 impl World {
     /// A machine answers a client. `acks_all`: the answer is to a Produce with acks=all.
     pub(super) fn check_leader(&mut self, at: usize, body: &ResponseBody, acks_all: bool) {
+        for served in served(body) {
+            self.check_served(at, &served, acks_all);
+        }
+    }
+
+    fn check_served(&mut self, at: usize, served: &Served<'_>, acks_all: bool) {
         let Some(leader) = self.machines.get(at) else { return };
-        let Some(term) = led(leader, body) else { return };
+        let Some(term) = led(leader, served) else { return };
         self.anomalies.extend(self.leaders.answered(term.log, term.epoch, at));
         if !self.history.is_replicated || self.decisions.was_unclean(term.log) {
             return;
         }
         let committed = leader.high_watermark(term.log);
-        let acknowledged = acknowledged(body).filter(|_| acks_all);
+        let acknowledged = served.acknowledged.filter(|_| acks_all);
         self.anomalies.extend(self.check_in_sync(at, &term, committed, acknowledged));
     }
 
@@ -110,8 +118,7 @@ impl World {
 }
 
 /// The partition that an answer is about, if the machine believes that it leads it.
-fn led(machine: &Machine, body: &ResponseBody) -> Option<Term> {
-    let served = served(body)?;
+fn led(machine: &Machine, served: &Served<'_>) -> Option<Term> {
     let topics = &machine.node()?.image().topics;
     let topic = if served.id.is_zero() { topics.by_name(served.topic) } else { topics.by_id(served.id) }?;
     let number = PartitionId::new(served.partition);
@@ -120,34 +127,36 @@ fn led(machine: &Machine, body: &ResponseBody) -> Option<Term> {
     Some(Term { log, epoch: partition.leader_epoch, isr: partition.isr.clone() })
 }
 
-/// The first offset that a Produce request was given.
-fn acknowledged(body: &ResponseBody) -> Option<Offset> {
-    let ResponseBody::Produce(answer) = body else { return None };
-    Offset::from_wire(answer.responses.first()?.partition_responses.first()?.base_offset)
-}
-
-fn served(body: &ResponseBody) -> Option<Served<'_>> {
-    let (served, code) = match body {
+fn served(body: &ResponseBody) -> Vec<Served<'_>> {
+    let mut all = Vec::new();
+    let mut add = |topic, id, partition, code, acknowledged| {
+        all.extend((code == 0).then_some(Served { topic, id, partition, acknowledged }));
+    };
+    match body {
         ResponseBody::Produce(answer) => {
-            let topic = answer.responses.first()?;
-            let partition = topic.partition_responses.first()?;
-            (Served { topic: &topic.name, id: topic.topic_id, partition: partition.index }, partition.error_code)
+            for topic in &answer.responses {
+                for it in &topic.partition_responses {
+                    add(&topic.name, topic.topic_id, it.index, it.error_code, Offset::from_wire(it.base_offset));
+                }
+            }
         }
         ResponseBody::Fetch(answer) => {
-            let topic = answer.responses.first()?;
-            let partition = topic.partitions.first()?;
-            let served = Served { topic: &topic.topic, id: topic.topic_id, partition: partition.partition_index };
-            (served, partition.error_code)
+            for topic in &answer.responses {
+                for it in &topic.partitions {
+                    add(&topic.topic, topic.topic_id, it.partition_index, it.error_code, None);
+                }
+            }
         }
         ResponseBody::ListOffsets(answer) => {
-            let topic = answer.topics.first()?;
-            let partition = topic.partitions.first()?;
-            let served = Served { topic: &topic.name, id: TopicId::ZERO, partition: partition.partition_index };
-            (served, partition.error_code)
+            for topic in &answer.topics {
+                for it in &topic.partitions {
+                    add(&topic.name, TopicId::ZERO, it.partition_index, it.error_code, None);
+                }
+            }
         }
-        _ => return None,
-    };
-    (code == 0).then_some(served)
+        _ => {}
+    }
+    all
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_client_core::Assignor;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_storage::{CrashKind, JournalPlan};
@@ -95,6 +96,8 @@ pub struct PlannedGroup {
     pub members: u32,
     /// How many of them are static (KIP-345).
     pub statics: u32,
+    /// How those of the classic protocol assign partitions.
+    pub assignor: Assignor,
 }
 
 impl PlannedGroup {
@@ -107,7 +110,12 @@ impl PlannedGroup {
         };
         let members = u32::try_from(random.between(2, 4)).unwrap_or(2);
         let statics = u32::try_from(random.below(3)).unwrap_or(0);
-        Self { protocol, members, statics }
+        // The sticky assignors have user data, and a group with user data cannot change its protocol.
+        let assignors: &[_] = match protocol {
+            GroupProtocol::Both => &[Assignor::Range, Assignor::RoundRobin],
+            _ => &[Assignor::Range, Assignor::RoundRobin, Assignor::Sticky, Assignor::CooperativeSticky],
+        };
+        Self { protocol, members, statics, assignor: *random.pick(assignors) }
     }
 
     /// Whether a member speaks the consumer protocol.

@@ -13,7 +13,8 @@ pub(super) struct Queue<T> {
 struct Due<T> {
     at: u64,
     number: u64,
-    item: T,
+    /// The heap moves its entries often, and events are large.
+    item: Box<T>,
 }
 
 impl<T> Due<T> {
@@ -50,7 +51,7 @@ impl<T> Default for Queue<T> {
 
 impl<T> Queue<T> {
     pub(super) fn push(&mut self, at: u64, item: T) {
-        self.items.push(Reverse(Due { at, number: self.next, item }));
+        self.items.push(Reverse(Due { at, number: self.next, item: Box::new(item) }));
         self.next += 1;
     }
 
@@ -59,6 +60,6 @@ impl<T> Queue<T> {
     }
 
     pub(super) fn pop(&mut self) -> Option<(u64, T)> {
-        self.items.pop().map(|Reverse(due)| (due.at, due.item))
+        self.items.pop().map(|Reverse(due)| (due.at, *due.item))
     }
 }

@@ -90,10 +90,14 @@ impl World {
         };
         let server = Server { machine: connection.machine, life: connection.life };
         let server = self.history.is_replicated.then_some(server);
-        match decode_response(api, version, frame) {
+        match decode_response(api, version, frame.clone()) {
             Ok((correlation_id, body)) => {
                 if let Some(member) = self.clients.get_mut(client) {
                     member.server = server;
+                    if let Some(&connection) = member.opened.get(&id) {
+                        let (correlation, body) = (correlation_id, Box::new(body));
+                        return self.deliver(client, ClientEvent::Frame { connection, frame, correlation, body });
+                    }
                 }
                 self.client_response(client, id, correlation_id, body);
             }
@@ -125,14 +129,18 @@ impl World {
             next_value: &mut self.next_value,
             next_correlation: &mut self.next_correlation,
             sends: Vec::new(),
+            effects: Vec::new(),
             wake_at: None,
             operations: &mut self.history.operations,
         };
         act(member.client.as_mut(), &mut io);
-        let (sends, wake_at) = (io.sends, io.wake_at);
-        if let Some(at) = wake_at {
+        let (sends, effects, wake_at) = (io.sends, io.effects, io.wake_at);
+        if let Some(at) = wake_at.filter(|at| *at != member.wake) {
             member.wake = at;
             self.queue.push(at, ScheduledEvent::Wake { client, set: at });
+        }
+        for effect in effects {
+            self.carry_out(client, effect);
         }
         for request in sends {
             self.dispatch(client, request, false);

@@ -1,195 +1,166 @@
-//! How a member reads what it owns, and notes how far it came.
+//! Writes down what a member read and committed.
+//!
+//! The records of a poll are those that the application got, so the checkers judge the consumer as well as the node. Its times and
+//! watermarks are those of the fetch that brought them.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_client_core::{ConsumerRecord, TopicPartition};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::ResponseBody;
+use ottla_protocol::ids::TopicId;
+use ottla_protocol::messages::{
+    FetchRequest, FetchResponse, OffsetCommitRequest, OffsetFetchRequest, RequestBody, ResponseBody,
+};
 
-use super::{Asked, COMMIT_US, Member, Question};
-use crate::client::ClientIo;
-use crate::client::offsets::{self, PartitionAnswer, Sender};
-use crate::client::reader::{FIRST_VERSION_WITH_ID, fetch, list_offsets, polled};
-use crate::history::{Outcome, Tp, What};
+use crate::client::link::{Link, Sent};
+use crate::client::offsets::{self, PartitionAnswer, is_it};
+use crate::client::reader::poll_answer;
+use crate::client::{ClientIo, value};
+use crate::history::{Operation, Outcome, ReadRecord, Tp, What};
 
-/// From here on Fetch brings every codec.
-const FIRST_VERSION_WITH_ZSTD: i16 = 10;
+#[derive(Debug)]
+pub(super) struct Reading {
+    process: u32,
+    group: Arc<str>,
+    /// The last fetch of each partition, which is the only one that the consumer takes records from: its correlation id, and its answer
+    /// without the records.
+    fetches: BTreeMap<TopicPartition, (i32, Option<Operation>)>,
+}
 
-impl Member {
-    /// What has been read and not committed, of some partitions.
-    pub(super) fn dirty(&self, of: impl Fn(&Tp) -> bool) -> Vec<(Tp, i64)> {
-        let held = self.held.iter().filter(|(tp, held)| of(tp) && held.position != held.committed);
-        held.filter_map(|(tp, held)| Some((tp.clone(), held.position?))).collect()
+impl Reading {
+    pub(super) const fn new(process: u32, group: Arc<str>) -> Self {
+        Self { process, group, fetches: BTreeMap::new() }
     }
 
-    pub(super) fn next_reading(&mut self, io: &mut ClientIo<'_>) -> Question {
-        self.follow_names(io);
-        let unknown: Vec<Tp> =
-            self.held.iter().filter(|(_, held)| held.position.is_none()).map(|(tp, _)| tp.clone()).collect();
-        if let Some(astray) = unknown.iter().find(|tp| self.held.get(tp).is_some_and(|held| held.is_astray)) {
-            return Question::Start(astray.clone());
+    pub(super) fn asked(&mut self, sent: &Sent, link: &Link) {
+        if let RequestBody::Fetch(request) = &sent.body {
+            self.fetches.extend(positions(request, link).map(|(tp, _)| (name_of(&tp), (sent.correlation, None))));
         }
-        if !unknown.is_empty() {
-            return Question::Position(unknown);
-        }
-        if io.now >= self.commit_at {
-            self.commit_at = io.now + COMMIT_US;
-            let dirty = self.dirty(|_| true);
-            if !dirty.is_empty() {
-                return Question::Commit(dirty);
+    }
+
+    /// Without an answer, the connection is gone.
+    pub(super) fn answered(&mut self, sent: &Sent, answer: Option<&ResponseBody>, link: &Link, io: &mut ClientIo<'_>) {
+        let (process, invoked, group) = (self.process, sent.invoked, || Arc::clone(&self.group));
+        match (&sent.body, answer) {
+            (RequestBody::Fetch(request), Some(ResponseBody::Fetch(answer))) => {
+                positions(request, link).for_each(|(tp, from)| self.fetched(sent, tp, from, answer, io));
             }
+            (RequestBody::OffsetFetch(request), Some(ResponseBody::OffsetFetch(answer))) => {
+                for PartitionAnswer { tp, code, offset } in offsets::fetched(answer, &partitions(request, link)) {
+                    let offset = (code == 0).then_some(offset);
+                    io.record_answer(process, invoked, code, What::Committed { group: group(), tp, offset });
+                }
+            }
+            (RequestBody::OffsetCommit(request), Some(ResponseBody::OffsetCommit(answer))) => {
+                for PartitionAnswer { tp, code, offset } in offsets::committed(answer, &commits(request, link)) {
+                    io.record_answer(process, invoked, code, What::Commit { group: group(), tp, offset });
+                }
+            }
+            (RequestBody::OffsetCommit(request), None) => {
+                for (tp, offset) in commits(request, link) {
+                    io.record(process, invoked, Outcome::Unknown, None, What::Commit { group: group(), tp, offset });
+                }
+            }
+            // Members reset to the earliest offset, and ask for no other.
+            (_, Some(ResponseBody::ListOffsets(answer))) => {
+                for (topic, told) in
+                    answer.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)))
+                {
+                    let tp = link.tp(&topic.name, TopicId::ZERO, told.partition_index);
+                    if is_about_epoch(sent, told.error_code) {
+                        continue;
+                    }
+                    let offset = (told.error_code == 0).then_some(told.offset);
+                    io.record_answer(process, invoked, told.error_code, What::StartOffset { tp, offset });
+                }
+            }
+            _ => {}
         }
-        // What has come to its end is asked for when nothing else is left.
-        let is_any_behind = self.held.values().any(|held| held.is_behind);
-        let next = self.held.iter().filter(|(_, held)| held.is_behind || !is_any_behind);
-        let next: Vec<(&Tp, i64)> = next.filter_map(|(tp, held)| Some((tp, held.position?))).collect();
-        if next.is_empty() {
-            return Question::Beat;
-        }
-        let (tp, from) = io.random.pick(&next);
-        Question::Poll((*tp).clone(), *from)
     }
 
-    /// By the classic protocol a member has whatever topic bears the name.
-    fn follow_names(&mut self, io: &ClientIo<'_>) {
-        if self.setup.has_epochs || !self.setup.is_by_id {
+    pub(super) fn polled(&mut self, records: &[ConsumerRecord], io: &mut ClientIo<'_>) {
+        for records in records.chunk_by(|a, b| a.partition == b.partition) {
+            let fetch = self.fetches.get_mut(&records[0].partition).and_then(|(_, fetch)| fetch.as_mut());
+            let fetch = fetch.expect("the consumer hands out records of a partition's last fetch only");
+            let mut poll = fetch.clone();
+            if let (What::Poll { answer: Some(answer), .. }, What::Poll { from, .. }) =
+                (&mut poll.what, &mut fetch.what)
+            {
+                answer.records = records.iter().map(read).collect();
+                *from = answer.records.last().map_or(*from, |last| last.offset + 1);
+            }
+            io.operations.push(poll);
+        }
+    }
+
+    /// The consumer has found that what a node served as sound is damaged.
+    pub(super) fn damaged(&mut self, partition: &TopicPartition, io: &mut ClientIo<'_>) {
+        if let Some((_, Some(Operation { invoked, what: What::Poll { tp, from, .. }, .. }))) =
+            self.fetches.remove(partition)
+        {
+            let what = What::Poll { tp, from, answer: None };
+            io.record_answer(self.process, invoked, ErrorCode::CorruptMessage.code(), what);
+        }
+    }
+
+    fn fetched(&mut self, sent: &Sent, tp: Tp, from: i64, answer: &FetchResponse, io: &mut ClientIo<'_>) {
+        let mut all = answer.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
+        let told =
+            all.find(|(topic, it)| is_it(&tp, &topic.topic, topic.topic_id, it.partition_index)).map(|(_, it)| it);
+        let code = told.map_or(answer.error_code, |it| it.error_code);
+        if is_about_epoch(sent, code) {
             return;
         }
-        let is_former = |tp: &Tp| tp.id != Some(io.topic_id(&tp.topic));
-        let former: Vec<Tp> = self.held.keys().filter(|tp| is_former(tp)).cloned().collect();
-        for tp in former {
-            let Some(held) = self.held.remove(&tp) else { continue };
-            let tp = Tp { id: Some(io.topic_id(&tp.topic)), ..tp };
-            self.held.insert(tp, super::Held { since: held.since, ..super::Held::default() });
+        let told = told.filter(|_| code == 0);
+        let last = self.fetches.get_mut(&name_of(&tp)).filter(|(correlation, _)| *correlation == sent.correlation);
+        let what = What::Poll { tp, from, answer: told.map(|it| poll_answer(it, Vec::new())) };
+        io.record_answer(self.process, sent.invoked, code, what);
+        if let Some((_, fetch)) = last
+            && told.and_then(|it| it.records.as_ref()).is_some_and(|records| records.size_bytes() > 0)
+        {
+            *fetch = io.operations.pop();
         }
     }
+}
 
-    pub(super) fn ask_about_logs(&self, question: &Question, io: &mut ClientIo<'_>) -> (i32, bool) {
-        let sender = Sender {
-            group: &self.setup.group,
-            member: &self.id,
-            instance: self.setup.instance.as_ref(),
-            epoch: self.epoch,
-            is_by_id: self.setup.is_by_id,
-            has_epochs: self.setup.has_epochs,
-        };
-        let first = if self.setup.is_by_id { FIRST_VERSION_WITH_ID } else { FIRST_VERSION_WITH_ZSTD };
-        match question {
-            Question::Position(tps) => offsets::fetch(sender, tps, io),
-            Question::Commit(all) => offsets::commit(sender, all, io),
-            Question::Start(tp) => (list_offsets(tp, -2, io), false),
-            Question::Poll(tp, from) => fetch(tp, *from, first, io),
-            Question::Find | Question::Join | Question::Sync | Question::Beat | Question::Leave => (0, false),
-        }
-    }
-
-    /// Returns whether there is more to be done at once.
-    pub(super) fn log_answered(&mut self, asked: Asked, body: &ResponseBody, io: &mut ClientIo<'_>) -> bool {
-        let Asked { invoked, is_by_id, question, .. } = asked;
-        let named = |tp: Tp| if is_by_id { tp } else { Tp { id: None, ..tp } };
-        match (question, body) {
-            (Question::Position(tps), ResponseBody::OffsetFetch(answer)) => {
-                let told = offsets::fetched(answer, &tps);
-                let refusal = answer.groups.first().map_or(answer.error_code, |group| group.error_code);
-                let is_fine = told.iter().all(|told| told.code == 0);
-                for PartitionAnswer { tp, code, offset } in told {
-                    if let Some(held) = self.held.get_mut(&tp).filter(|_| code == 0) {
-                        held.position = Some(offset).filter(|offset| *offset >= 0);
-                        // auto.offset.reset=earliest.
-                        held.is_astray = offset < 0;
-                        held.committed = held.position;
-                        held.is_behind = true;
-                    }
-                    let offset = (code == 0).then_some(offset);
-                    self.record_answer(
-                        invoked,
-                        code,
-                        What::Committed { group: Arc::clone(&self.setup.group), tp: named(tp), offset },
-                        io,
-                    );
-                }
-                if refusal != 0 {
-                    self.refused(invoked, refusal, io);
-                }
-                is_fine
+/// Whether a request names a leader epoch, and the node answers that it has another (KIP-320). That says nothing about the log.
+fn is_about_epoch(sent: &Sent, code: i16) -> bool {
+    [ErrorCode::FencedLeaderEpoch.code(), ErrorCode::UnknownLeaderEpoch.code()].contains(&code)
+        && match &sent.body {
+            RequestBody::Fetch(asked) => {
+                asked.topics.iter().flat_map(|it| &it.partitions).any(|it| it.current_leader_epoch >= 0)
             }
-            (Question::Commit(all), ResponseBody::OffsetCommit(answer)) => {
-                let told = offsets::committed(answer, &all);
-                let refusal = told.iter().map(|told| told.code).find(|code| *code != 0);
-                for PartitionAnswer { tp, code, offset } in told {
-                    if let Some(held) = self.held.get_mut(&tp).filter(|_| code == 0) {
-                        held.committed = Some(offset);
-                    }
-                    self.record_answer(
-                        invoked,
-                        code,
-                        What::Commit { group: Arc::clone(&self.setup.group), tp: named(tp), offset },
-                        io,
-                    );
-                }
-                // That a topic is gone is no matter between member and group.
-                let gone = [ErrorCode::UnknownTopicId.code(), ErrorCode::UnknownTopicOrPartition.code()];
-                if let Some(code) = refusal.filter(|code| !gone.contains(code)) {
-                    self.refused(invoked, code, io);
-                }
-                refusal.is_none()
-            }
-            (Question::Start(tp), ResponseBody::ListOffsets(answer)) => {
-                let partition = answer.topics.first().and_then(|topic| topic.partitions.first());
-                let code = partition.map_or(-1, |p| p.error_code);
-                let offset = partition.filter(|_| code == 0).map(|p| p.offset);
-                if let Some(held) = self.held.get_mut(&tp).filter(|_| code == 0) {
-                    (held.position, held.is_astray) = (offset, false);
-                }
-                self.record_answer(invoked, code, What::StartOffset { tp: Tp { id: None, ..tp }, offset }, io);
-                code == 0
-            }
-            (Question::Poll(tp, from), ResponseBody::Fetch(answer)) => {
-                let partition = answer.responses.first().and_then(|topic| topic.partitions.first());
-                let code = partition.map_or(answer.error_code, |p| p.error_code);
-                let polled = partition.filter(|_| code == 0).map(|p| polled(p, from));
-                // What is damaged stays so: it goes on behind it, as an operator would have it.
-                let skipped = from + i64::from(code == ErrorCode::CorruptMessage.code());
-                let next = polled.as_ref().map_or(skipped, |(_, next)| *next);
-                if let Some(held) = self.held.get_mut(&tp) {
-                    // An error says nothing about that.
-                    held.is_behind = polled.as_ref().is_none_or(|(answer, _)| next < answer.high_watermark);
-                    held.position = Some(next);
-                    if code == ErrorCode::OffsetOutOfRange.code() {
-                        (held.position, held.is_astray) = (None, true);
-                    }
-                }
-                let answer = polled.map(|(answer, _)| answer);
-                self.record_answer(invoked, code, What::Poll { tp: named(tp), from, answer }, io);
-                io.is_draining && next > from
+            RequestBody::ListOffsets(asked) => {
+                asked.topics.iter().flat_map(|it| &it.partitions).any(|it| it.current_leader_epoch >= 0)
             }
             _ => false,
         }
-    }
+}
 
-    /// The connection is gone, and with it the answer.
-    pub(super) fn record_unanswered(&self, asked: Asked, io: &mut ClientIo<'_>) {
-        let Asked { invoked, is_by_id, question, .. } = asked;
-        if let Question::Commit(all) = question {
-            for (tp, offset) in all {
-                let tp = if is_by_id { tp } else { Tp { id: None, ..tp } };
-                let what = What::Commit { group: Arc::clone(&self.setup.group), tp, offset };
-                io.record(self.process, invoked, Outcome::Unknown, None, what);
-            }
-        }
-    }
+fn read(record: &ConsumerRecord) -> ReadRecord {
+    let value = value::decode(record.value.as_deref().unwrap_or_default());
+    ReadRecord { offset: record.offset.get(), timestamp: record.timestamp.get(), value }
+}
 
-    fn record_answer(&self, invoked: u64, code: i16, what: What, io: &mut ClientIo<'_>) {
-        let error = (code != 0).then(|| ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError));
-        let outcome = match error {
-            None => Outcome::Ok,
-            // The commit may be in the log all the same.
-            Some(ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable)
-                if matches!(what, What::Commit { .. }) =>
-            {
-                Outcome::Unknown
-            }
-            Some(_) => Outcome::Fail,
-        };
-        io.record(self.process, invoked, outcome, error.map(ErrorCode::name), what);
-    }
+fn name_of(tp: &Tp) -> TopicPartition {
+    TopicPartition::new(Arc::clone(&tp.topic), tp.partition)
+}
+
+fn positions(request: &FetchRequest, link: &Link) -> impl Iterator<Item = (Tp, i64)> {
+    request.topics.iter().flat_map(|topic| {
+        topic.partitions.iter().map(|it| (link.tp(&topic.topic, topic.topic_id, it.partition), it.fetch_offset))
+    })
+}
+
+fn commits(request: &OffsetCommitRequest, link: &Link) -> Vec<(Tp, i64)> {
+    let all = request.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
+    all.map(|(topic, it)| (link.tp(&topic.name, topic.topic_id, it.partition_index), it.committed_offset)).collect()
+}
+
+fn partitions(request: &OffsetFetchRequest, link: &Link) -> Vec<Tp> {
+    let singles = request.topics.iter().flatten().map(|it| (&it.name, TopicId::ZERO, &it.partition_indexes));
+    let grouped = request.groups.iter().flat_map(|group| group.topics.iter().flatten());
+    let topics = singles.chain(grouped.map(|it| (&it.name, it.topic_id, &it.partition_indexes)));
+    topics.flat_map(|(name, id, indexes)| indexes.iter().map(move |index| link.tp(name, id, *index))).collect()
 }

@@ -1,0 +1,116 @@
+//! Connects a client of `client-core` to the world, and listens in: the history needs what each node answered, and when.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use ottla_client_core::{Address, Client, ClientConfig, ConnectionId, Effect, Input};
+use ottla_protocol::frame::decode_request;
+use ottla_protocol::ids::TopicId;
+use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
+
+use super::{ClientEvent, ClientIo};
+use crate::history::Tp;
+
+/// From here on Metadata can be kept from creating topics.
+const FIRST_METADATA_WITHOUT_CREATION: i16 = 4;
+
+/// A request that a client has sent.
+#[derive(Debug)]
+pub(super) struct Sent {
+    pub(super) connection: ConnectionId,
+    pub(super) correlation: i32,
+    pub(super) invoked: u64,
+    pub(super) body: RequestBody,
+}
+
+/// The connections of one process.
+#[derive(Debug, Default)]
+pub(super) struct Link {
+    open: BTreeSet<ConnectionId>,
+    /// The topics that the client was told of.
+    names: BTreeMap<TopicId, Arc<str>>,
+}
+
+impl Link {
+    /// What an event is to the client.
+    pub(super) fn input(&mut self, event: &ClientEvent) -> Input {
+        match event {
+            ClientEvent::Frame { connection, frame, body, .. } => {
+                if let ResponseBody::Metadata(answer) = &**body {
+                    self.names
+                        .extend(answer.topics.iter().filter_map(|it| Some((it.topic_id, it.name.as_deref()?.into()))));
+                }
+                Input::Frame { connection: *connection, frame: frame.clone() }
+            }
+            ClientEvent::Broken(connection) => {
+                self.open.remove(connection);
+                Input::Closed { connection: *connection }
+            }
+            _ => Input::Tick,
+        }
+    }
+
+    /// Hands the client's effects to the world, and returns the requests among them.
+    pub(super) fn carry_out(&mut self, client: &mut dyn Client, io: &mut ClientIo<'_>) -> Vec<Sent> {
+        let mut sent = Vec::new();
+        while let Some(effect) = client.poll_effect() {
+            match &effect {
+                Effect::Connect { connection, .. } => self.open.extend([connection]),
+                Effect::Close { connection } => self.open.retain(|open| open != connection),
+                // The node reports a request that cannot be read.
+                Effect::Send { connection, frame } => {
+                    sent.extend(decode_request(frame.slice(4..)).map(|request| Sent {
+                        connection: *connection,
+                        correlation: request.header.correlation_id,
+                        invoked: io.now,
+                        body: request.body,
+                    }))
+                }
+            }
+            io.effects.push(effect);
+        }
+        sent
+    }
+
+    pub(super) fn is_open(&self, connection: ConnectionId) -> bool {
+        self.open.contains(&connection)
+    }
+
+    /// The process is gone, and the system closes its sockets.
+    pub(super) fn close(&mut self, io: &mut ClientIo<'_>) {
+        io.effects.extend(std::mem::take(&mut self.open).into_iter().map(|connection| Effect::Close { connection }));
+    }
+
+    /// A partition as a message names it. It has an id only if the message has.
+    pub(super) fn tp(&self, name: &str, id: TopicId, partition: i32) -> Tp {
+        let id = Some(id).filter(|id| !id.is_zero());
+        let topic = id.and_then(|id| self.names.get(&id)).map_or_else(|| name.into(), Arc::clone);
+        Tp { topic, partition, id }
+    }
+}
+
+/// Draws the settings of a process. Its times are short, as those of the nodes are. Of each API it speaks the newest version, or some
+/// version from the one in `oldest` on.
+pub(super) fn draw_config(
+    process: u32,
+    bootstrap: &[Address],
+    oldest: &[(ApiKey, i16)],
+    io: &mut ClientIo<'_>,
+) -> ClientConfig {
+    let common = [(ApiKey::ApiVersions, 0), (ApiKey::Metadata, FIRST_METADATA_WITHOUT_CREATION)];
+    let oldest: BTreeMap<_, _> = common.iter().chain(oldest).copied().collect();
+    let caps =
+        oldest.into_iter().filter_map(|(api, first)| io.random.chance(2, 3).then(|| (api, io.version(api, first))));
+    ClientConfig {
+        max_versions: caps.collect(),
+        bootstrap_servers: bootstrap.to_vec(),
+        client_id: format!("process-{process}"),
+        request_timeout_ms: *io.random.pick(&[700, 2_500, 10_000]),
+        metadata_max_age_ms: *io.random.pick(&[2_000, 10_000]),
+        retry_backoff_ms: *io.random.pick(&[20, 100]),
+        retry_backoff_max_ms: 400,
+        reconnect_backoff_max_ms: 300,
+        allow_auto_create_topics: false,
+        ..ClientConfig::default()
+    }
+}

@@ -1,0 +1,96 @@
+//! Writes down what a member's coordinator told it, and when the member had which partition.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_client_core::{Consumer, TopicPartition};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::TopicId;
+use ottla_protocol::messages::{RequestBody, ResponseBody};
+
+use super::setup::{MemberSetup, SESSION_MS};
+use crate::client::ClientIo;
+use crate::client::link::Sent;
+use crate::history::{Operation, Outcome, Server, Tp, What};
+
+#[derive(Debug)]
+pub(super) struct Membership {
+    process: u32,
+    setup: MemberSetup,
+    /// Each partition with its topic's id, and since when the member has it.
+    owned: BTreeMap<TopicPartition, (Option<TopicId>, u64)>,
+    /// The last generation or member epoch that is written down.
+    epoch: Option<i32>,
+    /// When it last asked something that its coordinator took for a sign of life.
+    alive_at: u64,
+    /// Which node was its coordinator then, if that matters.
+    alive_for: Option<Server>,
+}
+
+impl Membership {
+    pub(super) const fn new(process: u32, setup: MemberSetup) -> Self {
+        Self { process, setup, owned: BTreeMap::new(), epoch: None, alive_at: 0, alive_for: None }
+    }
+
+    pub(super) fn answered(&mut self, sent: &Sent, answer: &ResponseBody, io: &mut ClientIo<'_>) {
+        let (member, code, epoch) = match (&sent.body, answer) {
+            (RequestBody::JoinGroup(asked), ResponseBody::JoinGroup(told)) => (&asked.member_id, told.error_code, None),
+            (RequestBody::Heartbeat(asked), ResponseBody::Heartbeat(told)) => (&asked.member_id, told.error_code, None),
+            (RequestBody::SyncGroup(asked), ResponseBody::SyncGroup(told)) => {
+                (&asked.member_id, told.error_code, Some(asked.generation_id))
+            }
+            (RequestBody::ConsumerGroupHeartbeat(asked), ResponseBody::ConsumerGroupHeartbeat(told))
+                if asked.member_epoch >= 0 =>
+            {
+                (&asked.member_id, told.error_code, Some(told.member_epoch))
+            }
+            _ => return,
+        };
+        // A coordinator that loads says yes to all heartbeats: from who was silent for longer than its session, that is no sign of life.
+        let is_late = matches!(answer, ResponseBody::Heartbeat(_)) && sent.invoked > self.session_end();
+        if code == 0 && !is_late && sent.invoked >= self.alive_at {
+            (self.alive_at, self.alive_for) = (sent.invoked, io.server);
+        }
+        let is_news =
+            if code == 0 { epoch.is_some() && epoch != self.epoch } else { code != ErrorCode::MemberIdRequired.code() };
+        if is_news {
+            self.epoch = epoch.filter(|_| code == 0);
+            let epoch = self.epoch.filter(|_| !self.setup.is_mixed);
+            let what = What::Attend { group: Arc::clone(&self.setup.group), member: member.as_str().into(), epoch };
+            io.record_answer(self.process, sent.invoked, code, what);
+        }
+    }
+
+    pub(super) fn acquire(&mut self, partitions: Vec<TopicPartition>, consumer: &Consumer, io: &ClientIo<'_>) {
+        for partition in partitions {
+            let id = consumer.topic_id(&partition).filter(|_| !self.setup.owns_names);
+            self.owned.entry(partition).or_insert((id, io.now));
+        }
+    }
+
+    /// Writes down that it had partitions up to now, or as long as it may have been thought alive.
+    pub(super) fn release(&mut self, partitions: &[TopicPartition], io: &mut ClientIo<'_>) {
+        let until = io.now.min(self.session_end());
+        for partition in partitions {
+            let Some((id, since)) = self.owned.remove(partition) else { continue };
+            let tp = Tp { topic: Arc::clone(&partition.topic), partition: partition.partition.get(), id };
+            io.operations.push(Operation {
+                process: self.process,
+                invoked: since,
+                completed: until.max(since),
+                outcome: Outcome::Ok,
+                error: None,
+                server: self.alive_for,
+                what: What::Own { group: Arc::clone(&self.setup.group), tp },
+            });
+        }
+    }
+
+    pub(super) fn release_all(&mut self, io: &mut ClientIo<'_>) {
+        self.release(&self.owned.keys().cloned().collect::<Vec<_>>(), io);
+    }
+
+    const fn session_end(&self) -> u64 {
+        self.alive_at + SESSION_MS as u64 * 1000
+    }
+}
