@@ -275,6 +275,18 @@ fn a33_told_of_a_storage_error_without_trouble() {
 }
 
 #[test]
+fn a33_a_replica_is_offline_only_after_a_loss_of_its_partition() {
+    let what = What::EndOffset { tp: tp(0), offset: None };
+    let op = Operation { error: Some("KAFKA_STORAGE_ERROR"), ..op(50, Outcome::Fail, what) };
+    let told = |is_replicated, partition, told_until| {
+        let losses = vec![Loss { tp: tp(partition), from: 0, told_until }];
+        codes(&History { is_replicated, losses, ..history(vec![op.clone()], vec![]) })
+    };
+    assert_eq!(told(true, 0, 40), [""; 0]);
+    assert_eq!([told(false, 0, 40), told(true, 1, 40), told(true, 0, 90)], [["A33"]; 3]);
+}
+
+#[test]
 fn a33_a_leader_need_not_wait_for_others() {
     let told = |what: What, error, (is_replicated, from)| {
         let op = Operation { error: Some(error), ..op(50, Outcome::Unknown, what) };

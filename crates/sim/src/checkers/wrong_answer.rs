@@ -45,7 +45,7 @@ fn rotten(history: &History) -> Vec<Anomaly> {
 
 fn failing(history: &History) -> Vec<Anomaly> {
     let told = history.operations.iter().filter(|op| match op.error {
-        Some("KAFKA_STORAGE_ERROR") => true,
+        Some("KAFKA_STORAGE_ERROR") => !may_be_offline(op, history),
         // Who waits for a group when the node stops is told the same, and who asks a node that does not coordinate it.
         Some("NOT_COORDINATOR") => !history.is_cluster && !matches!(op.what, What::Attend { .. }),
         _ => false,
@@ -57,6 +57,12 @@ fn failing(history: &History) -> Vec<Anomaly> {
             Anomaly { code: "A33", name: "wrong-answer", detail }
         })
         .collect()
+}
+
+/// A follower takes its log offline when it finds what a lie of the disk has damaged. A client with old metadata still asks it.
+fn may_be_offline(op: &Operation, history: &History) -> bool {
+    let mut losses = op.what.tp().into_iter().flat_map(|tp| history.losses_of(tp));
+    history.is_replicated && losses.any(|loss| loss.told_until <= op.completed)
 }
 
 /// Whether a disk's trouble is why an operation was told of a storage error.
