@@ -93,7 +93,10 @@ impl Recreator {
                 }
             }
             State::There => {
-                self.at = usize::try_from(io.random.below(io.topics.len() as u64)).unwrap_or(0);
+                // A deletion that is still on its way would go unnoticed once the administrator has turned to another topic.
+                if self.deletion_lost.is_none_or(|at| io.now >= at + LOST_US) {
+                    self.at = usize::try_from(io.random.below(io.topics.len() as u64)).unwrap_or(0);
+                }
                 let question = if io.random.chance(1, 4) { Question::Describe } else { Question::Delete(self.id(io)) };
                 self.ask(question, io);
             }
