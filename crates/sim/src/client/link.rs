@@ -99,10 +99,14 @@ pub(super) fn draw_config(
 ) -> ClientConfig {
     let common = [(ApiKey::ApiVersions, 0), (ApiKey::Metadata, FIRST_METADATA_WITHOUT_CREATION)];
     let oldest: BTreeMap<_, _> = common.iter().chain(oldest).copied().collect();
-    let caps =
-        oldest.into_iter().filter_map(|(api, first)| io.random.chance(2, 3).then(|| (api, io.version(api, first))));
+    let mut max_versions = BTreeMap::new();
+    for (api, first) in oldest {
+        if io.random.chance(2, 3) {
+            max_versions.insert(api, io.version(api, first));
+        }
+    }
     ClientConfig {
-        max_versions: caps.collect(),
+        max_versions,
         bootstrap_servers: bootstrap.to_vec(),
         client_id: format!("process-{process}"),
         request_timeout_ms: *io.random.pick(&[700, 2_500, 10_000]),
