@@ -8,7 +8,7 @@ test("with acks=1, a leader that stops loses what it had acknowledged", async ({
   await choose(page, "acks", "the leader alone");
   await choose(page, "Break something", "Stop the leader before it is copied");
   await expect(thing(page, "on Broker 1")).toContainText("never copied");
-  await stepUntil(page, "has lost three records");
+  await stepUntil(page, "three records are lost");
   await expectReadouts(page, { "ledger-lost-acked": "3" });
   await expect(thing(page, "on Broker 1")).toContainText("written, then lost");
   await expectPresentable(page);

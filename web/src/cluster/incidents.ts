@@ -22,6 +22,7 @@ const KINDS: (keyof Details)[] = [
   "isr.expanded",
   "rebalance.finished",
   "log.truncated",
+  "ctrl.resigned",
   "ctrl.elected",
   "leader.elected",
   "part.offline",
@@ -65,10 +66,16 @@ export function tellIncident(event: Event, state: State): Telling | null {
     case "heartbeat.missed":
       return telling(
         event.d.from,
-        `${fullName(event.d.from, state)} has been silent for ${duration(event.d.session_us)}.`,
+        `The last heartbeat of ${fullName(event.d.from, state)} is ${duration(event.d.session_us)} old.`,
         event.d.from.startsWith("broker:")
           ? "Its session is over, so the controller fences it."
           : "Its session is over, so the coordinator takes it out of the group.",
+      );
+    case "ctrl.resigned":
+      return telling(
+        `ctrl:${event.d.ctrl}`,
+        `Controller ${event.d.ctrl} has lost its majority, and steps down.`,
+        "It may choose leaders only while most controllers agree.",
       );
     case "ctrl.elected":
       return telling(
@@ -176,6 +183,6 @@ function consequence({ fault, target, from }: Details["fault.injected"], state: 
   if (fault !== "crash" && endsProcess(fault)) return "Its connections close, so the controller knows at once.";
   if (fault === "slow") return "While it is in sync, every write with acks=all waits for it.";
   if (from === "clients") return "The controller still hears it, so it keeps leading, out of reach.";
-  if (from?.startsWith("broker")) return "The controller still hears it, but copies fall behind and writes wait.";
+  if (from?.startsWith("broker")) return "The controller still hears it, but copies fall behind and acks=all waits.";
   return `Nobody knows yet: the controller waits ${duration(broker.session_us)} for a heartbeat.`;
 }

@@ -69,6 +69,7 @@ function trouble(state: State): Say | null {
   const short = logs.filter(({ partition, topic }) => partition.isr.length < Math.min(topic.min_isr, topic.rf));
   if (short.length > 0)
     return [`Too few replicas of ${names(short)} are in sync.`, "Writes with acks=all are rejected until a follower catches up."];
+  if (state.controller.active === null) return ["No controller is active.", "Leaders go on with their work, but none can be replaced."];
   const ill = state.brokers.find((broker) => broker.faults.length > 0);
   if (!ill) return null;
   return [
@@ -93,5 +94,8 @@ function overview(state: State, invitation: string): Say {
       `${capital(crowded.id)} has ${some(crowded.idle, "idle consumer")}.`,
       "Within a group a partition has one reader, and none is left over.",
     ];
+  const hot = state.producers.map(({ keys }) => keys).find((keys) => keys.dist === "hot");
+  if (hot && (hot.salts ?? 1) <= 1)
+    return [`The key ${hot.key} is hot.`, "All its records go to one partition, and so to one consumer of a group."];
   return [`Records flow into ${some(partitionsOf(state).length, "partition")} on ${some(state.brokers.length, "broker")}.`, invitation];
 }

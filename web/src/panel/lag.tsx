@@ -8,6 +8,8 @@ import { ofKind, type View } from "../world/view";
 interface Series {
   name: string;
   samples: Event[];
+  /** The lag at this moment, which may be above every sample. */
+  now?: number;
   isInk: boolean;
 }
 
@@ -15,8 +17,9 @@ const [TOP, BASE] = [26, 62];
 
 export function LagOfGroups({ view: { state, recalled }, length_us }: { view: View; length_us: number }) {
   const samples = ofKind(recalled, "lag.sampled");
-  const series = state.groups.map(({ id }) => ({
+  const series = state.groups.map(({ id, lag }) => ({
     name: id,
+    now: lag,
     samples: samples.filter(({ d }) => d.group === id),
     isInk: state.story?.ink === `group:${id}`,
   }));
@@ -29,10 +32,10 @@ export function LagOfGroups({ view: { state, recalled }, length_us }: { view: Vi
 
 /** A small chart for each series, all on one scale, so that their areas can be compared. */
 export function LagCharts({ series, length_us }: { series: Series[]; length_us?: number }) {
-  const charts = series.map(({ samples, ...rest }) => {
+  const charts = series.map(({ samples, now = 0, ...rest }) => {
     const lags = new Map<number, number>();
     for (const { t_us, d } of ofKind(samples, "lag.sampled")) lags.set(t_us, (lags.get(t_us) ?? 0) + d.lag);
-    return { ...rest, lags, peak: Math.max(0, ...lags.values()) };
+    return { ...rest, lags, peak: Math.max(now, ...lags.values()) };
   });
   // A lag of one or two records is noise, and must not fill the chart.
   const highest = Math.max(10, ...charts.map(({ peak }) => peak));

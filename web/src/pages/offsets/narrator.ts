@@ -31,13 +31,13 @@ export function tell({ state, recalled, t_us }: View): Say {
     return [
       "The log is empty, and C1 waits at offset 0.",
       group.commit === "manual"
-        ? "Send a few records. Then poll, process and commit in its place."
+        ? "Send a few records. Then poll, process and commit for C1."
         : "Send a few records, and crash it while it works.",
     ];
   switch (step.kind) {
     case "hw.advanced":
       return [
-        `The log grows by ${span(step.d.from, step.d.to)}.`,
+        `The log grows: it has ${span(step.d.from, step.d.to)} now.`,
         `Lag is ${number(offsets.lag)}: it grows with each record, and only a commit lowers it.`,
       ];
     case "consumer.polled":

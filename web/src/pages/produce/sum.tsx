@@ -64,8 +64,9 @@ function choiceLines({ partitioned }: Trip, partitions: number): Line[] {
       ["partition", partName(part), why],
     ];
   }
+  const hashed = how === "crc32" ? "CRC32 of these bytes" : hash < 0 ? `murmur2; ${masked} without sign bit` : "murmur2 of these bytes";
   return [
-    ["hash", String(hash).replace("-", "−"), how === "crc32" ? "CRC32 of these bytes" : `murmur2; & 0x7fffffff gives ${masked}`],
+    ["hash", String(hash).replace("-", "−"), hashed],
     ["partition", `${masked ?? hash} % ${n} = ${partitionOf(part)}`, `the remainder by ${count(n, "partition")}, so ${partName(part)}`],
   ];
 }

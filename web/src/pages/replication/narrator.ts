@@ -52,14 +52,14 @@ function ofIncident(event: Event, view: View, log: TopicPartition): Telling | nu
       acksOf(view) === "1"
         ? "With acks=1 the producer heard “written” before anybody had a copy."
         : "The producer had heard “written”, but the new leader had no copy.";
-    return telling(null, `Broker ${partition.leader} leads now, and has lost ${some(event.recs.length, "record")}.`, why);
+    return telling(null, `Broker ${partition.leader} leads now, and ${some(event.recs.length, "record is", "records are")} lost.`, why);
   }
   if (event.kind === "isr.shrunk") {
     const { broker } = event.d;
     const why = brokerOf(state, broker)?.is_fenced ? "Its heartbeats ended" : `It was behind for over ${duration(topic.lag_max_us)}`;
     return (
       ofFewCopies(view, log) ??
-      telling(`rep:${part}@${broker}`, `Broker ${broker} has left the ISR.`, `${why}. The high watermark moves on without it.`)
+      telling(`rep:${part}@${broker}`, `Broker ${broker} has left the ISR.`, `${why}. The leader no longer waits for it.`)
     );
   }
   return tellIncident(event, state);
