@@ -126,7 +126,7 @@ interface Remark {
 function remarkOn({ topic, partition, replica, broker, t_us }: RowProps): Remark | null {
   const alone = stranded(partition, replica, broker);
   if (alone.some((cell) => isLost(partition, cell))) return { words: ["written, then lost", "lost"], isBad: true };
-  if (alone.length > 0) return { words: ["never copied"], isBad: true };
+  if (alone.length > 0) return { words: ["never copied", "no copy", "alone"], isBad: true };
   if (partition.leader === replica.id) {
     if (partition.leo <= partition.hw) return null;
     const [wait, [first, second]] = [count(partition.leo - partition.hw, "waits", "wait"), awaited(partition)];
@@ -146,9 +146,11 @@ function RemarkText({ partition, replica, axis, box, y, isSmall, words, isBad, l
   const [start, hw, end] = [axis.x(0), axis.x(partition.hw), axis.x(Math.max(partition.leo, replica.leo ?? 0))];
   const own = axis.x(replica.leo ?? 0) + 12;
   const isAtOwnEnd = isBad && own + textWidth(words[0] ?? "") + 6 < hw;
+  // Records that nobody copied are named on their own side of the line.
+  const isAbove = isBad && (replica.leo ?? 0) > partition.hw;
   const [from, to] = !isSmall
     ? [isAtOwnEnd ? own : end + 12, box.width - 68]
-    : hw - start > box.width - hw
+    : !isAbove && hw - start > box.width - hw
       ? [start, hw - 4]
       : [hw + 6, box.width - 4];
   const [x, middle] = [from + (left === undefined ? 0 : 18), isSmall ? y + 28 : y];

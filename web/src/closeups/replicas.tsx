@@ -170,7 +170,9 @@ function InSync({ topic, partition, rows, right, width, top, bottom }: Laid) {
     const opening = isIn(rows[index - 1]) ? "" : `M${right + 6} ${row.box.y + 10}h5`;
     return !isIn(row) ? "" : isIn(rows[index + 1]) ? opening : `${opening}V${row.box.y + row.box.height - 10}h-5`;
   });
-  const middle = ((rows.find(isIn)?.y ?? top) + (rows.findLast(isIn)?.y ?? bottom)) / 2;
+  // The words stand at the first piece, never beside a row that is out.
+  const last = rows.find((row, index) => isIn(row) && !isIn(rows[index + 1]));
+  const middle = ((rows.find(isIn)?.y ?? top) + (last?.y ?? bottom)) / 2;
   const [x, y] = width - right > 50 ? [right + 19, middle - 3] : [0, top - 28];
   return (
     <>

@@ -24,6 +24,8 @@ interface FootPlan {
 }
 
 const DECIDER_WIDTH = 140;
+/** What a decider needs more in the wide drawing, whose names are larger. */
+const WIDE_EXTRA = 10;
 
 export function planFoot(plan: Plan, state: State, hide: Omission[], room: number): FootPlan {
   const all = hide.includes("deciders") ? [] : [...controllers(state), ...coordinator(plan)];
@@ -31,7 +33,7 @@ export function planFoot(plan: Plan, state: State, hide: Omission[], room: numbe
   const { matrix, isStacked, ringX } = plan;
   const top = plan.bottom + (isStacked ? 26 : Math.max(32, plan.rowGap + 9));
   const left = ringX ?? 8;
-  const across = Math.max(2, Math.floor(((isStacked ? room : matrix.width) - 16) / DECIDER_WIDTH));
+  const across = Math.max(2, Math.floor(((isStacked ? room : matrix.width) - 16) / (DECIDER_WIDTH + (isStacked ? 0 : WIDE_EXTRA))));
   const apart = Math.min(DECIDER_WIDTH + 24, (isStacked ? room : matrix.width) / across);
   const deciders = all.map((decider, index) => {
     const column = !isStacked && decider.id.startsWith("coordinator:") && plan.groups[0];
@@ -92,6 +94,7 @@ export function Foot({ plan, state, ink, foot: { deciders, unbuilt } }: Layer & 
   const isElected = subject.log && subject.log.partition.epoch > 0 && subject.log.partition.leader === subject.broker?.id;
   const elected = isElected ? rowOf(plan, subject.broker?.id) : undefined;
   const active = deciders.find(({ id }) => id === `ctrl:${state.controller.active}`) ?? deciders[0];
+  const width = DECIDER_WIDTH + 6 + (plan.isStacked ? 0 : WIDE_EXTRA);
   return (
     <>
       {active && !plan.isStacked && <path class="pulse" d={pulses(plan, active)} />}
@@ -100,7 +103,7 @@ export function Foot({ plan, state, ink, foot: { deciders, unbuilt } }: Layer & 
         const own = lookUp(state, id);
         const isInk = own.kind === subject.kind && own.voter === subject.voter;
         return (
-          <Pick key={id} id={id} label={`${name}, ${caption}`} box={{ x: x - 12, y: y - 15, width: DECIDER_WIDTH + 6, height: 46 }}>
+          <Pick key={id} id={id} label={`${name}, ${caption}`} box={{ x: x - 12, y: y - 15, width, height: 46 }}>
             <Diamond x={x} y={y} look={isBroken ? "ring-empty" : isInk ? "told-fill" : "decider"} />
             <text class={inked(plan.isStacked ? "label strong" : "name", isInk)} x={x + 14} y={y + 5}>
               {name}

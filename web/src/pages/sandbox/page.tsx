@@ -38,11 +38,11 @@ function Controls(bench: Bench) {
     return player.command({ type: "send", prod, value: SENT_BY_HAND }).finally(() => player.play());
   };
   return (
-    <>
-      <Menu look="quiet" items={additions(bench)}>
+    <div class="scene-keys">
+      <Menu look="button" items={additions(bench)}>
         Add or remove
       </Menu>
       {producer && <Buttons actions={[{ label: "Follow a record", run: () => follow(producer.id) }]} />}
-    </>
+    </div>
   );
 }
