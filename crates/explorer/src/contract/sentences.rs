@@ -71,10 +71,10 @@ impl Event {
                 format!("{who} resumed {it} at commit {}", thousands(*offset))
             }
             Positioned { offset, .. } => format!("{who} went to offset {} of {it}", thousands(*offset)),
-            Polled { again: 0, .. } => format!("{who} read {records} from {it}"),
+            Polled { group, again: 0, .. } => format!("{who} of {group} read {records}"),
             Polled { again, .. } if *again < self.recs.len() => format!("{who} read {records}, {again} of them again"),
             Polled { .. } => format!("{who} read {records} again"),
-            Processed { .. } => format!("{who} processed {records}"),
+            Processed { group, .. } => format!("{who} of {group} processed {records}"),
             CommitRequested { offset, .. } => format!("{who} asked to commit {} on {it}", thousands(*offset)),
             CommitFailed { code, .. } => format!("{who} could not commit: {code}"),
             CommitStored { part, offset, .. } => {

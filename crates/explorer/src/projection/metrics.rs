@@ -5,10 +5,10 @@ use crate::contract::{Event, Id, Level, Metric, Partition, State};
 
 /// Changes in one direction that follow each other within this time are one movement.
 const MOVEMENT_GAP_US: u64 = 3_000_000;
-/// Lag that changes by fewer records is at rest.
-const LAG_STEP: usize = 10;
-/// Brokers of Kafka do not tell lag: this is the name that the common exporter gives it. Here it is that of the worst partition.
-const LAG: &str = "kafka_consumergroup_lag";
+/// Records are always on their way. Lag is followed from so many on, until it is 0 again.
+const LAG_NOTICED: usize = 10;
+/// Brokers of Kafka do not tell lag: this is the name that the common exporter gives it. Here it is that of the group that is furthest behind.
+const LAG: &str = "kafka_consumergroup_lag_sum";
 
 impl State {
     /// The metrics that tell how a cluster is at one moment, under Kafka's names.
@@ -44,11 +44,9 @@ pub(super) fn apply(state: &mut State, event: &Event) {
             change(&mut state.metrics, "LogStartOffset", t_us, |old| old.max(usize::try_from(*new_start).unwrap_or(0)));
         }
         LagSampled { .. } => {
-            let worst = state.groups.iter().flat_map(|group| &group.offsets).map(|at| at.lag).max();
+            let worst = state.groups.iter().map(|group| group.lag).max();
             let worst = usize::try_from(worst.unwrap_or(0)).unwrap_or(0);
-            change(&mut state.metrics, LAG, t_us, |old| {
-                if worst == 0 || old.abs_diff(worst) >= LAG_STEP { worst } else { old }
-            });
+            change(&mut state.metrics, LAG, t_us, |old| if old > 0 || worst >= LAG_NOTICED { worst } else { old });
         }
         RunBegan {} => {
             state.metrics = state.gauges().map(|(id, value)| Metric { id, value, from: value, moved_us: None }).into()
