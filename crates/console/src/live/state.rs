@@ -22,7 +22,7 @@ use super::survey::Survey;
 /// So many offsets and members are shown, over all groups.
 const MAX_GROUP_ROWS: usize = 20_000;
 
-/// The body of `api/v1/state`: `Live` in `contract.ts`.
+/// The body of `api/v1/state`: `Live` in `web/src/contract`.
 #[derive(Debug, Serialize)]
 pub(super) struct Answer {
     v: u32,

@@ -1,4 +1,4 @@
-//! What the page and a world say to each other (`docs/explorer-contract.md`; in TypeScript: `web/src/contract.ts`).
+//! What the page and a world say to each other (`docs/explorer-contract.md`; in TypeScript: `web/src/contract/`).
 //!
 //! Times are µs since the run began. End offsets are exclusive.
 

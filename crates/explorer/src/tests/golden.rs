@@ -25,7 +25,7 @@ fn a_conversation_is_answered_as_it_is_written_down() {
 
 #[test]
 fn the_page_knows_the_same_kinds_of_events() {
-    let (_, details) = include_str!("../../../../web/src/contract.ts").split_once("interface Details").unwrap();
+    let (_, details) = include_str!("../../../../web/src/contract/events.ts").split_once("interface Details").unwrap();
     let known: BTreeSet<&str> =
         details.lines().filter_map(|line| line.strip_prefix("  \"")?.split('"').next()).collect();
     assert_eq!(known, Detail::KINDS.iter().copied().collect());
