@@ -106,6 +106,14 @@ impl Metadata {
         leader
     }
 
+    /// The leader epoch stays, so that the next response overrules this.
+    pub(crate) fn assume_leader(&mut self, partition: &TopicPartition, leader: NodeId) {
+        let topic = self.topics.get_mut(&partition.topic);
+        if let Some(known) = topic.and_then(|topic| topic.partitions.get_mut(&partition.partition)) {
+            known.leader = Some(leader);
+        }
+    }
+
     pub(crate) fn topics_to_request(&self) -> Vec<MetadataRequestTopic> {
         let names = self.topics.keys().filter(|name| has_valid_length(name));
         names.map(|name| MetadataRequestTopic { name: Some(name.to_string()), ..Default::default() }).collect()

@@ -9,7 +9,7 @@ use ottla_protocol::messages::ApiKey;
 
 use super::config::{AutoOffsetReset, ConsumerConfig};
 use super::event::{ConsumerEvent, PositionReason};
-use super::partition::{FetchState, LogEnd, Partition};
+use super::partition::{FetchState, OffsetSpec, Partition};
 use super::queries::{self, Answer};
 use super::record::{Fetched, Position};
 use super::{Consumer, Request};
@@ -120,8 +120,11 @@ impl Consumer {
                 self.set_position(name, position, PositionReason::Committed);
             }
             (Answer::Committed(None), ..) => self.reset(name, None),
+            (Answer::Listed(None), FetchState::Resetting(OffsetSpec::Time(_), reason), _) => {
+                partition.enter(FetchState::Resetting(OffsetSpec::Latest, reason));
+            }
             (Answer::Listed(position), FetchState::Resetting(_, reason), _) => {
-                self.set_position(name, position, reason)
+                self.set_position(name, position.ok_or(ErrorCode::OffsetNotAvailable)?, reason);
             }
             (Answer::EpochEnd(Some(end)), FetchState::Fetching(position), _) if end.offset < position.offset => {
                 self.set_position(name, end, PositionReason::Truncated);
@@ -168,9 +171,11 @@ impl Consumer {
     fn reset(&mut self, name: &TopicPartition, reason: Option<PositionReason>) {
         let state = match self.config.auto_offset_reset {
             AutoOffsetReset::Earliest => {
-                FetchState::Resetting(LogEnd::Earliest, reason.unwrap_or(PositionReason::Earliest))
+                FetchState::Resetting(OffsetSpec::Earliest, reason.unwrap_or(PositionReason::Earliest))
             }
-            AutoOffsetReset::Latest => FetchState::Resetting(LogEnd::Latest, reason.unwrap_or(PositionReason::Latest)),
+            AutoOffsetReset::Latest => {
+                FetchState::Resetting(OffsetSpec::Latest, reason.unwrap_or(PositionReason::Latest))
+            }
             AutoOffsetReset::None => {
                 self.events.push_back(ConsumerEvent::Error {
                     partition: Some(name.clone()),

@@ -28,7 +28,7 @@ use self::coordinator::Coordinator;
 pub use self::event::{CommitId, ConsumerEvent, PositionReason, WantsPoll};
 use self::member::{Leave, Member, Phase};
 pub use self::partition::SeekTo;
-use self::partition::{FetchState, LogEnd, Partition};
+use self::partition::{FetchState, OffsetSpec, Partition};
 pub use self::record::ConsumerRecord;
 use self::record::Position;
 use crate::config::{ConfigError, require};
@@ -166,14 +166,16 @@ impl Consumer {
 
     /// Moves a position, and drops what is buffered for it. Returns false if the partition is not assigned or the offset is negative.
     pub fn seek(&mut self, now: Now, partition: &TopicPartition, to: SeekTo) -> bool {
+        let asking_for = |spec| FetchState::Resetting(spec, PositionReason::Seek);
         match to {
             _ if !self.partitions.contains_key(partition) => return false,
             SeekTo::Offset(offset) if offset < Offset::ZERO => return false,
             SeekTo::Offset(offset) => {
                 self.set_position(partition, Position { offset, epoch: None }, PositionReason::Seek)
             }
-            SeekTo::Earliest => self.enter(partition, FetchState::Resetting(LogEnd::Earliest, PositionReason::Seek)),
-            SeekTo::Latest => self.enter(partition, FetchState::Resetting(LogEnd::Latest, PositionReason::Seek)),
+            SeekTo::Earliest => self.enter(partition, asking_for(OffsetSpec::Earliest)),
+            SeekTo::Latest => self.enter(partition, asking_for(OffsetSpec::Latest)),
+            SeekTo::Time(time) => self.enter(partition, asking_for(OffsetSpec::Time(time))),
         }
         self.step(now, Input::Tick);
         true
@@ -230,6 +232,12 @@ impl Consumer {
     #[must_use]
     pub const fn generation(&self) -> Option<i32> {
         self.member.generation
+    }
+
+    /// Whether it waits for its next generation. Commits wait with it, while a cooperative consumer reads on (KIP-429).
+    #[must_use]
+    pub const fn is_joining(&self) -> bool {
+        !matches!(self.member.phase, Phase::Out | Phase::Stable)
     }
 
     /// Its settings.

@@ -11,7 +11,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, TopicId};
 
 use super::event::PositionReason;
 use super::record::{ConsumerRecord, Fetched, Position};
@@ -26,20 +26,34 @@ pub enum SeekTo {
     Earliest,
     /// To the high watermark.
     Latest,
+    /// To the first record that is this new or newer; without one, to the high watermark (KIP-79).
+    Time(Timestamp),
 }
 
-/// An end of a log, as the timestamp by which ListOffsets asks for it.
+/// An offset that only the leader knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum LogEnd {
-    Earliest = -2,
-    Latest = -1,
+pub(super) enum OffsetSpec {
+    Earliest,
+    Latest,
+    Time(Timestamp),
+}
+
+impl OffsetSpec {
+    /// The timestamp by which ListOffsets asks for it.
+    pub(super) fn to_wire(self) -> i64 {
+        match self {
+            Self::Earliest => -2,
+            Self::Latest => -1,
+            Self::Time(time) => time.get().max(0),
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum FetchState {
     #[default]
     Initializing,
-    Resetting(LogEnd, PositionReason),
+    Resetting(OffsetSpec, PositionReason),
     Fetching(Position),
     AwaitingSeek,
 }

@@ -36,7 +36,8 @@ type Asked<'a> = [(&'a TopicPartition, &'a Partition)];
 /// What a response says of one partition.
 pub(super) enum Answer {
     Committed(Option<Position>),
-    Listed(Position),
+    /// `None` if the log has no such offset.
+    Listed(Option<Position>),
     /// Where the position's leader epoch ends in the leader's log; `None` if the log knows nothing of it.
     EpochEnd(Option<Position>),
     Records(Bytes),
@@ -72,11 +73,11 @@ pub(super) fn offset_fetch(
 
 pub(super) fn list_offsets(asked: &Asked<'_>, config: &ConsumerConfig) -> ListOffsetsRequest {
     let entries = asked.iter().filter_map(|(name, it)| {
-        let FetchState::Resetting(end, _) = it.state else { return None };
+        let FetchState::Resetting(spec, _) = it.state else { return None };
         let entry = ListOffsetsPartition {
             partition_index: name.index(),
             current_leader_epoch: epoch_to_wire(it.leader_epoch()),
-            timestamp: end as i64,
+            timestamp: spec.to_wire(),
             ..Default::default()
         };
         Some((*name, it.topic_id, entry))
@@ -142,10 +143,7 @@ pub(super) fn answer(body: &ResponseBody, partition: &TopicPartition, id: TopicI
         ResponseBody::ListOffsets(response) => {
             let mut all = response.topics.iter().filter(|it| it.name == name).flat_map(|it| &it.partitions);
             let found = all.find(|it| it.partition_index == index).ok_or(INCOMPLETE_RESPONSE)?;
-            check(found.error_code)?;
-            Position::from_wire(found.offset, found.leader_epoch)
-                .map(Answer::Listed)
-                .ok_or(ErrorCode::OffsetNotAvailable)
+            check(found.error_code).map(|()| Answer::Listed(Position::from_wire(found.offset, found.leader_epoch)))
         }
         ResponseBody::OffsetForLeaderEpoch(response) => {
             let mut all = response.topics.iter().filter(|it| it.topic == name).flat_map(|it| &it.partitions);

@@ -22,7 +22,7 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::{PartitionId, ProducerId, TopicId};
+use ottla_protocol::ids::{NodeId, PartitionId, ProducerId, TopicId};
 
 use self::batch::Accepted;
 pub use self::config::{Acks, ProducerConfig};
@@ -99,6 +99,11 @@ impl Producer {
         self.network.metadata.track(&topic.into());
         self.network.metadata.request_update();
         self.step(now, Input::Tick);
+    }
+
+    /// Takes a broker for the leader of a known partition, until fresh metadata comes. This shows what outdated metadata does.
+    pub fn assume_leader(&mut self, partition: &TopicPartition, leader: NodeId) {
+        self.network.metadata.assume_leader(partition, leader);
     }
 
     /// Whether the producer knows a topic's partitions, and has a producer id if it needs one.
