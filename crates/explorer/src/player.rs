@@ -172,7 +172,17 @@ impl Player {
 
     /// The events from the beginning to this moment that match one of the filters, oldest first.
     pub fn events<'a>(&'a self, filters: &'a [Filter]) -> impl DoubleEndedIterator<Item = EventView<'a>> {
-        let events = self.recording().between(self.recording().first() - 1, self.seq).iter();
+        self.events_before(Seq::MAX, filters)
+    }
+
+    /// Those of them that came before an event.
+    pub(crate) fn events_before<'a>(
+        &'a self,
+        before: Seq,
+        filters: &'a [Filter],
+    ) -> impl DoubleEndedIterator<Item = EventView<'a>> {
+        let last = self.seq.min(before.saturating_sub(1));
+        let events = self.recording().between(self.recording().first() - 1, last).iter();
         events.filter(|event| Filter::any(filters, event)).map(|event| self.recording().view(event))
     }
 

@@ -32,6 +32,7 @@ enum Request {
     Events {
         list: Vec<Filter>,
         limit: usize,
+        before: Option<Seq>,
     },
 }
 
@@ -113,9 +114,10 @@ impl Session {
                 (json!({}), Some((before, Stopped::Time)))
             }
             Request::Why { seq } => (json!({ "chain": player?.why(seq) }), None),
-            Request::Events { list, limit } => {
+            Request::Events { list, limit, before } => {
                 Filter::check(&list)?;
-                let mut events: Vec<_> = player?.events(&list).rev().take(limit.min(EVENTS_MAX)).collect();
+                let events = player?.events_before(before.unwrap_or(Seq::MAX), &list);
+                let mut events: Vec<_> = events.rev().take(limit.min(EVENTS_MAX)).collect();
                 events.reverse();
                 (json!({ "events": events }), None)
             }

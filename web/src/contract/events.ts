@@ -2,7 +2,7 @@
 
 import type { Config, Id, Part, Rec } from "./names";
 import type { Command, Fault, GroupSpec, ProducerSpec } from "./spec";
-import type { Cell, CommitRecord, Ending, MetadataRecord, Move } from "./state";
+import type { Cell, Ending, MetadataRecord, Move } from "./state";
 
 /** Heartbeats and samples; the way of each record; changes of roles; faults and losses. */
 export type Level = "trace" | "info" | "notice" | "alarm";
@@ -103,13 +103,13 @@ export interface Details {
 
   /** A leader stores records. `twice` of them were in its log already. */
   "log.appended": OfReplica & { base: number; leo: number; epoch: number; twice: number };
-  /** A follower copies them. */
-  "log.copied": OfReplica & { from: number; base: number; leo: number; epoch: number };
+  /** A follower copies them. Compaction has emptied the offsets `gaps`. */
+  "log.copied": OfReplica & { from: number; base: number; leo: number; epoch: number; gaps: number[] };
   "log.rolled": OfReplica & { segment: number };
   "log.truncated": OfReplica & { from: number; to: number; tail: Cell[] };
   "log.expired": OfReplica & { new_start: number; reason: string };
-  /** The log cleaner has removed `recs`, since newer records have their keys. */
-  "log.compacted": OfReplica & { tail: Cell[] };
+  /** The log cleaner has removed `recs`, since newer records have their keys. All below `to` is one segment now. */
+  "log.compacted": OfReplica & { to: number; tail: Cell[] };
   "follower.caught_up": OfReplica & { at_us: number };
   "hw.advanced": { part: Part; from: number; to: number };
   /** Records are in no leader's log any more, or never got there. */
@@ -139,9 +139,9 @@ export interface Details {
   "consumer.processed": OfMember & { part: Part; offset: number; is_again: boolean; is_out_of_order: boolean; is_overtaken: boolean };
   "commit.requested": OfMember & { part: Part; offset: number };
   "commit.failed": OfMember & { code: string };
-  "commit.stored": { group: string; part: Part; offset: number };
-  /** The coordinator's log of `__consumer_offsets` has changed. */
-  "offsets.appended": { group: string; record: CommitRecord };
+  /** `log_offset` is its place in `__consumer_offsets`; unknown if the coordinator was replaced meanwhile. */
+  "commit.stored": { group: string; part: Part; offset: number; log_offset: number | null };
+  /** The coordinator's log cleaner has removed these of the group's `commits`. */
   "offsets.compacted": { group: string; offsets: number[] };
   /** Every second. `processed` counts since the beginning. */
   "lag.sampled": { group: string; lag: number; processed: number };

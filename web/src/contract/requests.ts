@@ -22,8 +22,8 @@ export interface Operations {
   watch: [{ list?: Filter[]; rec?: Rec | null }, { frame: Frame }];
   /** An event, its first cause, that one's first cause, and so on to a root. */
   why: [{ seq: number }, { chain: Event[] }];
-  /** The newest matching events up to now (at most 2,000), oldest first. */
-  events: [{ list: Filter[]; limit: number }, { events: Event[] }];
+  /** The newest matching events up to now or to before the event `before` (at most 2,000), oldest first. */
+  events: [{ list: Filter[]; limit: number; before?: number }, { events: Event[] }];
 }
 
 export interface Refusal {
@@ -88,6 +88,7 @@ export interface Frame {
   recorded_us: number;
   /** Of all events up to `seq`. */
   digest: string;
+  /** After the event `seq`. One decision of the controller may be several events: the state has all of it. */
   state: State;
   /** The last 200 events that a move forward or a command passed, oldest first. */
   events: Event[];

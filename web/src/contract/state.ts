@@ -38,7 +38,7 @@ export interface State {
 /** A committed record of the metadata log. Those about internal topics, and those that change nothing, are left out. */
 export interface MetadataRecord {
   offset: number;
-  /** Kafka's name: `PartitionChangeRecord`. */
+  /** Kafka's name: `PARTITION_CHANGE_RECORD`. */
   name: string;
   /** What it is about, if that is on the stage. */
   about: Id | null;

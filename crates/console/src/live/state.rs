@@ -57,7 +57,7 @@ impl Answer {
         let voters = quorum.voters.iter().map(|&id| Voter { id, ..Voter::default() }).collect();
         let state = State {
             src: Source::Live,
-            controller: Controller { active: quorum.leader, epoch: metadata.epoch, voters },
+            controller: Controller { active: quorum.leader, epoch: metadata.epoch, voters, log: Vec::new() },
             brokers: brokers(survey, &node.config),
             topics: metadata.topics.iter().map(|shown| topic(shown, survey, &node.config)).collect(),
             groups,

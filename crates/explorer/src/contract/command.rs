@@ -29,8 +29,12 @@ pub enum Command {
         count: u32,
         #[serde(skip_serializing_if = "Option::is_none")]
         partition: Option<i32>,
+        /// The producer takes this broker for the leader of `partition`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        to: Option<i32>,
     },
-    /// Changes a field of the spec of a topic, producer or group, or one of its settings. A client starts anew for a new setting.
+    /// Changes a field of the spec of a topic, producer or group, one of its settings, or the cluster's `latency_us`.
+    /// A client starts anew for a new setting.
     Set {
         target: Target,
         key: String,
@@ -78,6 +82,10 @@ pub enum Command {
         partition: Option<i32>,
         to: SeekTo,
     },
+    /// Every calendar jumps ahead, so that records age. Time-outs do not notice.
+    Skip {
+        days: u32,
+    },
     /// Has the preferred replicas of a partition or topic lead; or any replica, where nobody leads (KIP-460).
     Elect {
         target: Target,
@@ -89,7 +97,7 @@ pub enum Command {
 impl Command {
     pub(crate) const fn target(&self) -> Option<&Target> {
         match self {
-            Self::Send { .. } | Self::Add(_) => None,
+            Self::Send { .. } | Self::Add(_) | Self::Skip { .. } => None,
             Self::Set { target, .. }
             | Self::Remove { target }
             | Self::Fault { target, .. }
@@ -171,6 +179,16 @@ pub enum SeekTo {
     Latest,
     #[serde(untagged)]
     Offset(u32),
+    /// At the first record that was sent since this time of the run.
+    #[serde(untagged)]
+    Time {
+        t_us: u64,
+    },
+    /// So many offsets before its position, or at the log start offset.
+    #[serde(untagged)]
+    Back {
+        back: u32,
+    },
 }
 
 /// Who gave a command.

@@ -88,11 +88,15 @@ details! {
     "thing.removed" Notice Removed { target: Id }
     /// A node or a consumer cannot go on, or an invariant does not hold.
     "node.failed" Alarm NodeFailed { reason: String }
+    "network.configured" Trace NetworkConfigured { latency_us: u64 }
+    "days.skipped" Notice DaysSkipped { days: u32 }
 
     "ctrl.added" Trace ControllerAdded { ctrl: i32 }
     "ctrl.elected" Notice ControllerElected { ctrl: i32, epoch: i32 }
     /// The active controller has lost its majority.
     "ctrl.resigned" Alarm ControllerResigned { ctrl: i32 }
+    /// A record of the metadata log is committed. Those about internal topics, and those that change nothing, are left out.
+    "metadata.appended" Trace MetadataAppended { offset: i64, name: &'static str, about: Option<Id> }
     "broker.added" Trace BrokerAdded { broker: i32, rack: Option<Name>, session_us: u64 }
     "broker.started" Notice BrokerStarted { broker: i32 }
     "broker.stopped" Notice BrokerStopped { broker: i32 }
@@ -126,18 +130,22 @@ details! {
     /// With acks=0 there is no `base_offset`, and nobody has promised anything.
     "producer.acked" Info Acked { prod: Name, batch: Rec, part: Part, from: i32, base_offset: Option<i64>, latency_us: u64 }
     "producer.retry" Info Retry { prod: Name, batch: Rec, part: Part, code: &'static str }
+    /// Fresh metadata names another leader than the one that the producer last sent to.
+    "producer.redirected" Info Redirected { prod: Name, part: Part, from: i32, to: i32 }
     "producer.failed" Alarm Failed { prod: Name, batch: Option<Rec>, code: &'static str }
     /// A leader knew a batch by its sequence number, and did not store it again.
     "log.deduplicated" Notice Deduplicated { part: Part, broker: i32, base: i64 }
 
     /// A leader stores records. `twice` of them were in its log already.
     "log.appended" Info Appended { part: Part, broker: i32, base: i64, leo: i64, epoch: i32, twice: usize }
-    /// A follower copies them.
-    "log.copied" Info Copied { part: Part, broker: i32, from: i32, base: i64, leo: i64, epoch: i32 }
+    /// A follower copies them. Compaction has emptied the offsets `gaps`.
+    "log.copied" Info Copied { part: Part, broker: i32, from: i32, base: i64, leo: i64, epoch: i32, gaps: Box<[i64]> }
     "log.rolled" Info Rolled { part: Part, broker: i32, segment: i64 }
     /// The log ends at `to` now, with the records `tail`.
     "log.truncated" Alarm Truncated { part: Part, broker: i32, from: i64, to: i64, tail: Vec<Cell> }
     "log.expired" Notice Expired { part: Part, broker: i32, new_start: i64, reason: &'static str }
+    /// The log cleaner has removed records, since newer ones have their keys. All below `to` is one segment now.
+    "log.compacted" Notice Compacted { part: Part, broker: i32, to: i64, tail: Vec<Cell> }
     "follower.caught_up" Trace CaughtUp { part: Part, broker: i32, at_us: u64 }
     "hw.advanced" Info HighWatermarkAdvanced { part: Part, from: i64, to: i64 }
     /// Records are in no leader's log any more, or never got there.
@@ -164,10 +172,15 @@ details! {
     "consumer.positioned" Notice Positioned { group: Name, member: Name, part: Part, offset: i64, why: &'static str }
     /// A poll gave it the records from `offset` to before `next`. The group had `again` of them before.
     "consumer.polled" Info Polled { group: Name, member: Name, part: Part, from: i32, offset: i64, next: i64, again: usize }
-    "consumer.processed" Info Processed { group: Name, member: Name, part: Part, offset: i64, is_out_of_order: bool }
+    "consumer.processed" Info Processed {
+        group: Name, member: Name, part: Part, offset: i64, is_again: bool, is_out_of_order: bool, is_overtaken: bool,
+    }
     "commit.requested" Info CommitRequested { group: Name, member: Name, part: Part, offset: i64 }
     "commit.failed" Notice CommitFailed { group: Name, member: Name, code: &'static str }
-    "commit.stored" Info CommitStored { group: Name, part: Part, offset: i64 }
+    /// `log_offset` is its place in `__consumer_offsets`; unknown if the coordinator was replaced meanwhile.
+    "commit.stored" Info CommitStored { group: Name, part: Part, offset: i64, log_offset: Option<i64> }
+    /// The coordinator's log cleaner has removed these of the group's last commits.
+    "offsets.compacted" Info CommitsCompacted { group: Name, offsets: Vec<i64> }
     /// Every second. `processed` counts since the beginning.
     "lag.sampled" Trace LagSampled { group: Name, lag: i64, processed: usize }
 
@@ -193,6 +206,7 @@ impl Event {
             | Rolled { part, broker, .. }
             | Truncated { part, broker, .. }
             | Expired { part, broker, .. }
+            | Compacted { part, broker, .. }
             | CaughtUp { part, broker, .. } => Id::Replica(part.clone(), *broker),
             PartitionCreated { part, .. }
             | LeaderElected { part, .. }
@@ -202,6 +216,7 @@ impl Event {
             | Batched { part, .. }
             | Request { part, .. }
             | Acked { part, .. }
+            | Redirected { part, .. }
             | Retry { part, .. }
             | HighWatermarkAdvanced { part, .. }
             | Lost { part, .. }
@@ -213,12 +228,29 @@ impl Event {
             | GroupState { group, .. }
             | RebalanceStarted { group, .. }
             | RebalanceFinished { group, .. }
+            | CommitsCompacted { group, .. }
             | CommitStored { group, .. } => Id::Group(group.clone()),
             MemberJoined { group, member } | MemberLeft { group, member, .. } | MemberExpired { group, member, .. } => {
                 Id::Consumer(group.clone(), member.clone())
             }
             _ => self.node.clone(),
         }
+    }
+
+    /// Whether the controller may have decided it together with other events.
+    pub(crate) const fn is_part_of_decision(&self) -> bool {
+        use Detail::*;
+        matches!(
+            self.detail,
+            PartitionCreated { .. }
+                | LeaderElected { .. }
+                | PartitionOffline { .. }
+                | IsrShrunk { .. }
+                | IsrExpanded { .. }
+                | ElrChanged { .. }
+                | CoordinatorMoved { .. }
+                | MetadataAppended { .. }
+        )
     }
 
     /// Whether it concerns this thing, or a part of it.

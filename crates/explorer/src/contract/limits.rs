@@ -49,6 +49,9 @@ pub const LIMITS: Limits = Limits {
     events: 200_000,
 };
 
+/// Every frame names every segment.
+const SEGMENT_MS_MIN: i64 = 500;
+
 /// The settings of nodes that a spec may change. Others could ask for any amount of memory.
 const CLUSTER_KEYS: &[&str] = &[
     "auto.leader.rebalance.enable",
@@ -59,7 +62,10 @@ const CLUSTER_KEYS: &[&str] = &[
     "group.consumer.session.timeout.ms",
     "group.initial.rebalance.delay.ms",
     "leader.imbalance.check.interval.seconds",
+    "log.cleaner.backoff.ms",
+    "log.cleaner.min.cleanable.ratio",
     "log.retention.check.interval.ms",
+    "log.roll.ms",
     "replica.fetch.wait.max.ms",
     "replica.lag.time.max.ms",
     "replica.selector.class",
@@ -68,8 +74,10 @@ const CLUSTER_KEYS: &[&str] = &[
 
 /// The settings of topics whose effect the explorer can show.
 const TOPIC_KEYS: &[&str] = &[
+    "cleanup.policy",
     "flush.messages",
     "max.message.bytes",
+    "min.cleanable.dirty.ratio",
     "min.insync.replicas",
     "retention.bytes",
     "retention.ms",
@@ -107,8 +115,12 @@ impl ClusterSpec {
         for (key, value) in &self.config {
             check_key(key, CLUSTER_KEYS)?;
             if let Some(ms) = value.trim().parse::<i64>().ok().filter(|_| key.ends_with(".ms")) {
-                let may_be_zero = key.ends_with("delay.ms") || key.ends_with("assignment.interval.ms");
-                within(key, ms, if may_be_zero { 0 } else { 100 }..=3_600_000)?;
+                let least = match key.as_str() {
+                    "group.initial.rebalance.delay.ms" | "group.consumer.assignment.interval.ms" => 0,
+                    "log.roll.ms" => SEGMENT_MS_MIN,
+                    _ => 100,
+                };
+                within(key, ms, least..=3_600_000)?;
             }
         }
         Ok(())
@@ -179,7 +191,7 @@ pub(crate) fn check_topic_config(key: &str, value: &str) -> Result<(), Refusal> 
     check_key(key, TOPIC_KEYS)?;
     check_text("a setting", value)?;
     if let ("segment.ms", Ok(ms)) = (key, value.trim().parse()) {
-        within(key, ms, 500..=i64::MAX)?;
+        within(key, ms, SEGMENT_MS_MIN..=i64::MAX)?;
     }
     topic::check(key, value).map_err(|why| Code::Refused.because(format!("{why}.")))
 }

@@ -27,8 +27,9 @@ pub use refusal::{Code, Refusal};
 pub(crate) use sentences::thousands;
 pub use spec::{ClusterSpec, CommitMode, Config, GroupSpec, Keys, ProducerSpec, TopicSpec};
 pub use state::{
-    ActiveFault, Batch, Broker, Cell, Controller, Ending, Group, GroupOffset, Ledger, Member, MemberState, Metric,
-    Moved, Partition, Producer, Reading, Rebalance, Replica, Source, State, Story, Topic, Verdict, Voter,
+    ActiveFault, Batch, Broker, Cell, CommitRecord, Controller, Ending, Group, GroupOffset, Ledger, Member,
+    MemberState, MetadataRecord, Metric, Moved, Partition, Producer, Reading, Rebalance, Replica, Source, State, Story,
+    Topic, Verdict, Voter,
 };
 pub use story::{Act, Expectation, Spec, Stage, Variant, When};
 

@@ -37,6 +37,7 @@ impl Event {
             Acked { base_offset: None, .. } => format!("{who} waits for no answer"),
             Acked { .. } => format!("{who} heard “written” for {records}"),
             Retry { code, .. } => format!("{who} will retry after {code}"),
+            Redirected { to, .. } => format!("{who} learned that Broker {to} leads {it}"),
             Failed { code, .. } => format!("{who} gave up on {records}: {code}"),
             Deduplicated { .. } => format!("{who} had {records} already"),
             Appended { base, .. } => format!("{who} stored {records} at offset {}", thousands(*base)),
@@ -44,6 +45,8 @@ impl Event {
             Rolled { .. } => format!("{it} began a new segment"),
             Truncated { .. } => format!("{it} dropped {records}"),
             Expired { new_start, .. } => format!("{it} deleted all below {}", thousands(*new_start)),
+            Compacted { .. } if self.recs.is_empty() => format!("{it} had nothing to compact"),
+            Compacted { .. } => format!("{it} compacted {records} away"),
             CaughtUp { .. } => format!("{it} had everything"),
             HighWatermarkAdvanced { to, .. } => format!("The high watermark of {it} reached {}", thousands(*to)),
             Lost { acked: true, .. } => format!("{it} lost {records}, though acknowledged"),
@@ -80,6 +83,7 @@ impl Event {
             CommitStored { part, offset, .. } => {
                 format!("{it} committed {} on P{}", thousands(*offset), part.partition)
             }
+            CommitsCompacted { .. } => format!("{who} compacted the commits of {it}"),
             LagSampled { lag, .. } => format!("{it} is {} behind", thousands(*lag)),
             _ => return None,
         })
@@ -94,6 +98,9 @@ impl Event {
             FaultCleared { by, .. } => format!("{} brought {it} back", by.label()),
             Removed { .. } => format!("{it} is gone"),
             NodeFailed { reason } => format!("{who} failed: {reason}"),
+            NetworkConfigured { latency_us } => format!("The network adds {} ms", latency_us / 1000),
+            DaysSkipped { days } => format!("{} went by", in_days(*days)),
+            MetadataAppended { name, .. } => format!("The controller wrote a {name}"),
             ControllerAdded { .. } | BrokerAdded { .. } => format!("{who} was added"),
             ControllerResigned { .. } => format!("{who} lost its majority"),
             ControllerElected { .. } => format!("{who} leads the quorum"),
@@ -163,6 +170,7 @@ impl Fault {
 impl Command {
     fn in_words(&self) -> String {
         match self {
+            Self::Send { prod, to: Some(to), .. } => format!("told {prod} to send to Broker {to}"),
             Self::Send { prod, .. } => format!("told {prod} to send"),
             Self::Set { target, key, value } if value.is_object() => format!("changed the {key} of {}", target.label()),
             Self::Set { key, value, .. } => format!("set {key} to {}", value.to_string().trim_matches('"')),
@@ -178,6 +186,7 @@ impl Command {
             Self::Process { target, .. } => format!("told {} to process", target.label()),
             Self::Commit { target } => format!("told {} to commit", target.label()),
             Self::Seek { target, .. } => format!("told {} to seek", target.label()),
+            Self::Skip { days } => format!("skipped {}", in_days(*days)),
             Self::Elect { target, .. } => format!("asked for an election of {}", target.label()),
         }
     }
@@ -193,6 +202,10 @@ impl Target {
             Self::ActiveController => "the active controller".to_owned(),
         }
     }
+}
+
+fn in_days(days: u32) -> String {
+    if days == 1 { "1 day".to_owned() } else { format!("{days} days") }
 }
 
 fn listed(partitions: &[i32]) -> String {

@@ -94,6 +94,9 @@ pub struct GroupSpec {
     /// Members have a `group.instance.id` (KIP-345).
     #[serde(default)]
     pub is_static: bool,
+    /// The group's sink knows each record by its id, and ignores one that it has had.
+    #[serde(default)]
+    pub is_idempotent: bool,
     #[serde(default)]
     pub config: Config,
 }
@@ -109,6 +112,8 @@ pub enum CommitMode {
     Before,
     /// Every `auto.commit.interval.ms`.
     Auto,
+    /// The same, but another thread processes. Polls go on, and commit records that still wait for it.
+    Background,
     /// It polls, processes and commits on command only.
     Manual,
 }

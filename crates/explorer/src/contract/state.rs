@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::command::{Fault, Peers};
-use super::id::{Name, Part, Rec};
+use super::id::{Id, Name, Part, Rec};
 use super::spec::{CommitMode, Config, Keys};
 
 /// All that the page draws.
@@ -11,6 +11,9 @@ use super::spec::{CommitMode, Config, Keys};
 pub struct State {
     pub src: Source,
     pub controller: Controller,
+    /// What the network adds to every message.
+    pub latency_us: u64,
+    pub skipped_days: u32,
     pub brokers: Vec<Broker>,
     /// Without internal topics.
     pub topics: Vec<Topic>,
@@ -39,6 +42,17 @@ pub struct Controller {
     pub active: Option<i32>,
     pub epoch: i32,
     pub voters: Vec<Voter>,
+    /// The last records of the metadata log, oldest first.
+    pub log: Vec<MetadataRecord>,
+}
+
+/// A committed record of the metadata log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct MetadataRecord {
+    pub offset: i64,
+    /// Kafka's name, such as `PARTITION_CHANGE_RECORD`.
+    pub name: &'static str,
+    pub about: Option<Id>,
 }
 
 /// A member of the quorum.
@@ -195,6 +209,7 @@ pub struct Group {
     pub commit: Option<CommitMode>,
     pub process_us: Option<u64>,
     pub is_static: bool,
+    pub is_idempotent: bool,
     /// Every setting, defaults too.
     pub config: Config,
     pub coordinator: Option<i32>,
@@ -204,6 +219,8 @@ pub struct Group {
     pub members: Vec<Member>,
     /// One for each partition of the topic.
     pub offsets: Vec<GroupOffset>,
+    /// Its last records in `__consumer_offsets`, oldest first.
+    pub commits: Vec<CommitRecord>,
     /// The sum over the partitions.
     pub lag: i64,
     /// The lag of every second so far, added up, without records that were processed and only waited for their commit.
@@ -214,13 +231,30 @@ pub struct Group {
     pub processed: usize,
     /// Records that were delivered to the group again.
     pub duplicates: usize,
+    /// Records that were processed again, and took effect again.
+    pub applied_twice: usize,
+    /// Records that were processed again, and that an idempotent sink ignored.
+    pub absorbed: usize,
     /// Records that were committed, and lost with a consumer before it had processed them.
     pub skipped: usize,
     /// Records that were processed after a later one with the same key.
     pub out_of_order: usize,
+    /// Records that were processed after a later one of another partition.
+    pub overtaken: usize,
     pub rebalances: usize,
     /// The last one.
     pub rebalance: Option<Rebalance>,
+}
+
+/// A commit in `__consumer_offsets`. Its key is the group, the topic and the partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct CommitRecord {
+    /// Its own place in that log.
+    pub offset: i64,
+    pub partition: i32,
+    pub committed: i64,
+    /// The coordinator's log cleaner has removed it.
+    pub is_compacted: bool,
 }
 
 /// A rebalance, until every partition has its reader again.

@@ -9,8 +9,11 @@
 //! | out | `member.joined` | joining |
 //! | anything | `consumer.stopped` | dead |
 
+use super::extend_tail;
 use crate::contract::Detail::*;
-use crate::contract::{Event, Group, GroupOffset, Id, Member, MemberState, Moved, Name, Rebalance, State};
+use crate::contract::{
+    CommitRecord, Event, Group, GroupOffset, Id, Member, MemberState, Moved, Name, Rebalance, State,
+};
 
 pub(super) fn apply(state: &mut State, event: &Event) {
     match &event.detail {
@@ -40,6 +43,7 @@ fn apply_to_group(group: &mut Group, event: &Event) {
         GroupConfigured { spec, offsets_partition, session_us } => {
             (group.topic, group.config, group.is_static) = (spec.topic.clone(), spec.config.clone(), spec.is_static);
             (group.commit, group.process_us) = (Some(spec.commit), Some(spec.process_us));
+            group.is_idempotent = spec.is_idempotent;
             (group.offsets_partition, group.session_us) = (*offsets_partition, *session_us);
         }
         CoordinatorMoved { to, .. } => {
@@ -65,9 +69,21 @@ fn apply_to_group(group: &mut Group, event: &Event) {
             group.delivered += event.recs.len();
             group.duplicates += again;
         }
-        Processed { is_out_of_order, .. } => {
+        Processed { is_again, is_out_of_order, is_overtaken, .. } => {
             group.processed += 1;
             group.out_of_order += usize::from(*is_out_of_order);
+            group.overtaken += usize::from(*is_overtaken);
+            group.absorbed += usize::from(*is_again && group.is_idempotent);
+            group.applied_twice += usize::from(*is_again && !group.is_idempotent);
+        }
+        &CommitStored { ref part, offset: committed, log_offset: Some(offset), .. } => {
+            // After an unclean election the log may be shorter.
+            group.commits.retain(|earlier| earlier.offset < offset);
+            let record = CommitRecord { offset, partition: part.partition, committed, is_compacted: false };
+            extend_tail(&mut group.commits, [record]);
+        }
+        CommitsCompacted { offsets, .. } => {
+            group.commits.iter_mut().for_each(|commit| commit.is_compacted |= offsets.contains(&commit.offset));
         }
         LagSampled { .. } => group.lag_area += group.offsets.iter().map(unprocessed).sum::<i64>(),
         _ => {}

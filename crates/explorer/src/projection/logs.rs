@@ -1,6 +1,6 @@
 //! Topics, partitions and their replicas.
 
-use super::TAIL_LEN;
+use super::extend_tail;
 use crate::contract::Detail::*;
 use crate::contract::{Cell, Event, Id, Name, Partition, Rec, Replica, State, Topic};
 
@@ -57,7 +57,9 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, key_of: impl Fn(Rec) -
     match &event.detail {
         Appended { base, leo, epoch, .. } | Copied { base, leo, epoch, .. } => {
             let cell = |(offset, rec): (i64, &Rec)| Cell { offset, rec: *rec, key: key_of(*rec), epoch: *epoch };
-            extend_tail(&mut replica.tail, (*base..).zip(&event.recs).map(cell));
+            let is_gap =
+                |offset: &i64| matches!(&event.detail, Copied { gaps, .. } if gaps.binary_search(offset).is_ok());
+            extend_tail(&mut replica.tail, (*base..).filter(|it| !is_gap(it)).zip(&event.recs).map(cell));
             replica.leo = Some(*leo);
         }
         Rolled { segment, .. } if !replica.segments.contains(segment) => replica.segments.push(*segment),
@@ -71,15 +73,14 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, key_of: impl Fn(Rec) -
             replica.tail.retain(|cell| cell.offset >= *new_start);
             replica.segments.retain(|base| base >= new_start);
         }
+        Compacted { to, tail, .. } => {
+            replica.tail.clone_from(tail);
+            replica.segments.retain(|base| base >= to);
+        }
         CaughtUp { at_us, .. } => replica.caught_up_us = Some(*at_us),
         _ => {}
     }
     if replica.segments.first() != Some(&replica.start) {
         replica.segments.insert(0, replica.start);
     }
-}
-
-fn extend_tail(tail: &mut Vec<Cell>, cells: impl Iterator<Item = Cell>) {
-    tail.extend(cells);
-    tail.drain(..tail.len().saturating_sub(TAIL_LEN));
 }

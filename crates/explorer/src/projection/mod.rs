@@ -8,7 +8,9 @@ mod metrics;
 mod producers;
 
 use crate::contract::Detail::*;
-use crate::contract::{ActiveFault, Broker, Cell, Ending, Event, Fault, Id, Name, Rec, State, Story, Voter};
+use crate::contract::{
+    ActiveFault, Broker, Cell, Ending, Event, Fault, Id, MetadataRecord, Name, Rec, State, Story, Voter,
+};
 
 /// How many of a log's last records the state has.
 const TAIL_LEN: usize = 12;
@@ -27,6 +29,11 @@ pub(crate) fn tail(cells: &[Cell]) -> Vec<Cell> {
     cells[cells.len().saturating_sub(TAIL_LEN)..].to_vec()
 }
 
+fn extend_tail<T>(tail: &mut Vec<T>, records: impl IntoIterator<Item = T>) {
+    tail.extend(records);
+    tail.drain(..tail.len().saturating_sub(TAIL_LEN));
+}
+
 fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
     let t_us = event.t_us;
     match &event.detail {
@@ -40,6 +47,11 @@ fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
         }
         FaultCleared { target, .. } => state.faults_mut(target)?.clear(),
         Removed { target: Id::Broker(id) } => state.brokers.retain(|broker| broker.id != *id),
+        NetworkConfigured { latency_us } => state.latency_us = *latency_us,
+        DaysSkipped { days } => state.skipped_days += days,
+        MetadataAppended { offset, name, about } => {
+            extend_tail(&mut state.controller.log, [MetadataRecord { offset: *offset, name, about: about.clone() }]);
+        }
         ControllerAdded { ctrl } => state.controller.voters.push(Voter { id: *ctrl, faults: Vec::new() }),
         ControllerElected { ctrl, epoch } => {
             (state.controller.active, state.controller.epoch) = (Some(*ctrl), *epoch);

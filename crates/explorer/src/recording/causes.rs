@@ -32,7 +32,8 @@ impl Recording {
         match &event.detail {
             Serialized { .. } | Partitioned { .. } => before(&is!(Send)),
             Batched { .. } => before(&is!(Partitioned)),
-            Request { .. } => before(&is!(Batched | Retry)),
+            Request { .. } => before(&is!(Batched | Retry | Redirected)),
+            Redirected { .. } => before(&is!(Retry)),
             Appended { .. } | Deduplicated { .. } | Retry { .. } => before(&is!(Request)),
             Failed { .. } => before(&is!(Send | Batched | Request | Retry)),
             Copied { .. } => before(&is!(Appended)),
@@ -94,6 +95,22 @@ impl Recording {
                 later.find(|it| is!(IsrShrunk | IsrExpanded)(&it.detail) && it.is_about(&whole(part))).map(|it| it.seq)
             }
             Retry { .. } | Failed { .. } | Lost { .. } => self.obstacle(event),
+            Redirected { .. } if self.step_before(event).is_none() => self.latest(&it, is!(LeaderElected)),
+            MetadataAppended { about: Some(about), .. } => {
+                self.notable(|it| it.t_us == event.t_us && about.contains(&it.subject()))
+            }
+            Compacted { to, .. } => {
+                let mut earlier = self.events.iter().rev().take(LOOK_BACK);
+                earlier
+                    .find(|roll| {
+                        matches!(roll.detail, Rolled { segment, .. } if segment == *to) && roll.subject() == it
+                    })
+                    .map(|roll| roll.seq)
+            }
+            Expired { reason: "time", .. } => {
+                let written = self.of_record(*event.recs.last()?).next()?.seq;
+                self.notable(|it| it.seq > written && is!(DaysSkipped)(&it.detail))
+            }
             CoordinatorMoved { group, to } if self.command.is_none() => {
                 let gone = self.state.group(group)?.coordinator.and_then(|from| self.absence_of(from));
                 gone.or_else(|| self.latest(&Id::Broker((*to)?), is!(BrokerUnfenced)))
@@ -149,6 +166,15 @@ impl Recording {
     /// What kept a batch from being written.
     fn obstacle(&self, event: &Event) -> Option<Seq> {
         let last = self.of_record(*event.recs.last()?).rfind(|it| is!(Request | Batched)(&it.detail))?;
+        let command = self.of_record(*event.recs.last()?).next().and_then(|send| self.get(*send.cause.first()?));
+        if let (Request { to, part, .. }, Some(Event { detail: CommandGiven { cmd, .. }, .. })) =
+            (&last.detail, command)
+            && matches!(**cmd, Command::Send { to: Some(told), .. } if told == *to)
+            && self.state.partition(part)?.leader != Some(*to)
+        {
+            // It went to a follower on purpose: its own way tells why.
+            return None;
+        }
         let of_broker =
             if let Request { to, .. } = last.detail { self.fault_between(&Id::Broker(to), &last.node) } else { None };
         let of_partition = self.latest(&last.subject(), is!(IsrShrunk | LeaderElected | PartitionOffline));

@@ -32,6 +32,8 @@ pub(crate) struct Recording {
     mentions: usize,
     /// The event `run.began`.
     began: Option<Seq>,
+    /// When the calendar jumped, and by how many days.
+    skips: Vec<(u64, u32)>,
     timeline: Timeline,
 }
 
@@ -63,6 +65,9 @@ impl Recording {
         }
         if event.detail.level() >= Level::Notice {
             self.notable.push(seq);
+        }
+        if let Detail::DaysSkipped { days } = event.detail {
+            self.skips.push((self.now, days));
         }
         if self.began.is_some() {
             self.timeline.add(&event, &self.state);
@@ -122,6 +127,10 @@ impl Recording {
         self.records.get(index(rec)).into_iter().flat_map(|record| &record.events).filter_map(|seq| self.get(*seq))
     }
 
+    pub(crate) fn days_skipped_since(&self, t_us: u64) -> u32 {
+        self.skips.iter().filter(|(at_us, _)| *at_us >= t_us).map(|(_, days)| days).sum()
+    }
+
     pub(crate) fn view<'a>(&self, event: &'a Event) -> EventView<'a> {
         event.view(event.recs.first().and_then(|rec| self.key_of(*rec)).as_deref())
     }
@@ -136,7 +145,8 @@ impl Recording {
     }
 
     /// Makes the state after one event that after another.
-    pub(crate) fn move_state(&self, state: &mut State, mut from: Seq, to: Seq) {
+    pub(crate) fn move_state(&self, state: &mut State, from: Seq, to: Seq) {
+        let (mut from, to) = (self.end_of_decision(from), self.end_of_decision(to));
         let checkpoint = to.saturating_sub(1) / CHECKPOINT_EVERY;
         if !(checkpoint * CHECKPOINT_EVERY..=to).contains(&from) {
             state.clone_from(&self.checkpoints[checkpoint as usize]);
@@ -145,6 +155,13 @@ impl Recording {
         for event in self.between(from, to) {
             projection::apply(state, event, |rec| self.key_of(rec));
         }
+    }
+
+    /// The last event of the controller's decision that this one belongs to, or this one. No node ever sees half a decision.
+    fn end_of_decision(&self, seq: Seq) -> Seq {
+        let rest = self.events.get(index(seq)..).unwrap_or_default();
+        let decision = rest.iter().take_while(|it| it.is_part_of_decision() && it.t_us == rest[0].t_us);
+        decision.last().map_or(seq, |last| last.seq)
     }
 }
 

@@ -21,6 +21,7 @@ impl Timeline {
             FaultInjected { fault, target, .. } => (fault.befalls(target), true),
             FaultCleared { .. } => (format!("{} returns", it()), false),
             Removed { .. } => (format!("{} goes", it()), false),
+            DaysSkipped { .. } => (event.view(None).text, false),
             ControllerElected { .. } => ("New controller".to_owned(), false),
             LeaderElected { .. } => (format!("{} gets a new leader", it()), false),
             PartitionOffline { .. } => (format!("{} is offline", it()), true),

@@ -10,7 +10,7 @@ use ottla_sim::world::HeldWorld;
 use super::consumer::{Afterwards, Reader};
 use super::processes::OPERATOR;
 use super::producer::{Order, Workload, Writer};
-use super::program::Program as _;
+use super::program::{DAY_MS, Program as _};
 use super::settings::{OFFSETS_PARTITIONS, shown};
 use super::{Simulation, admin};
 use crate::contract::{
@@ -38,6 +38,8 @@ pub(super) enum Action {
     Process(Id, usize),
     Commit(Id),
     Seek(Id, Option<i32>, SeekTo),
+    Skip(u32),
+    Latency(u64),
 }
 
 impl Simulation {
@@ -67,7 +69,15 @@ impl Simulation {
             Action::Poll(id, count) => self.with_readers(&id, |it, cx| it.ask_for(count, cx.now)),
             Action::Process(id, count) => self.with_readers(&id, |it, cx| (0..count).for_each(|_| it.process(cx))),
             Action::Commit(id) => self.with_readers(&id, |it, cx| it.commit(cx.now)),
-            Action::Seek(id, partition, to) => self.with_readers(&id, |it, cx| it.seek(partition, to, cx.now)),
+            Action::Seek(id, partition, to) => self.with_readers(&id, |it, cx| it.seek(partition, to, cx)),
+            Action::Skip(days) => {
+                self.recording.record(Id::Cluster, Detail::DaysSkipped { days });
+                self.world.skip_wall_ms(i64::from(days) * DAY_MS);
+            }
+            Action::Latency(latency_us) => {
+                self.recording.record(Id::Cluster, Detail::NetworkConfigured { latency_us });
+                self.world.set_latency(latency_us);
+            }
         }
         self.recording.command = None;
         self.update_network();
@@ -168,7 +178,11 @@ impl Simulation {
     pub(super) fn reader_ended(&mut self, reader: &Reader) {
         let (id, group, member) = (reader.id(), reader.group.clone(), reader.member.clone());
         let skipped = reader.committed_in_hand(self.recording.state());
-        self.recording.record(id.clone(), Detail::ConsumerStopped { group, member, skipped });
+        self.recording.record_about(
+            id.clone(),
+            &skipped,
+            Detail::ConsumerStopped { group, member, skipped: skipped.len() },
+        );
         let stays_down =
             self.recording.state().faults().any(|(of, it)| of == id && matches!(it.fault, Fault::Crash | Fault::Stop));
         match reader.afterwards {

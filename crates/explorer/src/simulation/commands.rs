@@ -18,6 +18,10 @@ const NEVER_REMOVED: &str = "Partitions can be added, never removed.";
 const MACHINES_MAX: usize = 20;
 /// Clients that were replaced may wait for a broker for minutes.
 const PROCESSES_MAX: usize = 120;
+/// Of one jump.
+const DAYS_MAX: u32 = 366;
+/// Half way round the earth. A fault makes single nodes slower.
+const LATENCY_MAX_US: u64 = 200_000;
 
 impl Simulation {
     pub(super) fn decide(&self, command: &Command) -> Result<Action, Refusal> {
@@ -28,13 +32,17 @@ impl Simulation {
         let count_of =
             |count: &u32| within("The number of records", *count, 1..=LIMITS.send_count).map(|()| *count as usize);
         Ok(match command {
-            Command::Send { prod, key, value, count, partition } => {
+            Command::Send { prod, key, value, count, partition, to } => {
                 let topic = &self.producer_spec(prod)?.topic;
                 key.iter().flatten().chain(value).try_for_each(|text| check_text("a key or value", text))?;
                 partition.iter().try_for_each(|number| self.require(Id::Partition(Part::of(topic, *number))))?;
+                to.iter().try_for_each(|broker| self.require(Id::Broker(*broker)))?;
+                if to.is_some() && partition.is_none() {
+                    return Err(Code::Refused.because("To send to one broker, name the partition too."));
+                }
                 Action::Send(
                     prod.clone(),
-                    Order { key: key.clone(), value: value.clone(), partition: *partition },
+                    Order { key: key.clone(), value: value.clone(), partition: *partition, to: *to },
                     count_of(count)?,
                 )
             }
@@ -57,6 +65,9 @@ impl Simulation {
             }
             Command::Commit { target } => Action::Commit(self.by_hand(target)?),
             Command::Seek { target, partition, to } => Action::Seek(self.running_consumers(target)?.0, *partition, *to),
+            Command::Skip { days } => {
+                within("The number of days", *days, 1..=DAYS_MAX).map(|()| Action::Skip(*days))?
+            }
             Command::Elect { target, unclean } => match state.resolve(target)? {
                 id @ (Id::Cluster | Id::Topic(_) | Id::Partition(_)) => {
                     Action::Ask(admin::elect_leaders(&id, *unclean, state).into())
@@ -70,6 +81,10 @@ impl Simulation {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         within("The length of a value in bytes", text.len(), 0..=1024)?;
         match id {
+            Id::Cluster if key == "latency_us" => {
+                let latency_us = parse(key, &text)?;
+                within("The latency in µs", latency_us, 0..=LATENCY_MAX_US).map(|()| Action::Latency(latency_us))
+            }
             Id::Topic(topic) if key == "partitions" => self.decide_growth(topic, parse(key, &text)?),
             Id::Topic(topic) => {
                 check_topic_config(key, &text).map(|()| Action::Ask(admin::alter_config(topic, key, text).into()))
@@ -94,11 +109,12 @@ impl Simulation {
                     "commit" => spec.commit = parse(key, &value.to_string())?,
                     "process_us" => spec.process_us = parse(key, &text)?,
                     "is_static" => spec.is_static = parse(key, &text)?,
+                    "is_idempotent" => spec.is_idempotent = parse(key, &text)?,
                     _ => spec.config.extend([(key.to_owned(), text)]),
                 }
                 self.decide_group(spec)
             }
-            _ => Err(Code::InvalidTarget.because("Only topics, producers and groups have settings that can change.")),
+            _ => Err(Code::InvalidTarget.because(format!("{} has no setting {key:.40} that can change.", id.label()))),
         }
     }
 

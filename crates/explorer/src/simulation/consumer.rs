@@ -3,7 +3,7 @@
 //! | it has | it does |
 //! |---|---|
 //! | a commit under way | waits, as in `commitSync()` |
-//! | records in its hands | processes the first, which takes its time |
+//! | records in its hands | processes the first, which takes its time; with a thread for that, it polls meanwhile |
 //! | processed records that it is to commit | commits |
 //! | been told to stop | closes, and so leaves its group |
 //! | nothing | polls, and waits there |
@@ -11,11 +11,12 @@
 use std::collections::VecDeque;
 
 use ottla_client_core::{
-    Client, CommitId, Consumer, ConsumerEvent, ConsumerRecord, Now, PositionReason, TopicPartition,
+    Client, CommitId, Consumer, ConsumerEvent, ConsumerRecord, Now, PositionReason, SeekTo as Place, TopicPartition,
 };
 use ottla_protocol::ids::Offset;
 
 use super::program::{Context, Program, part_of};
+use super::sink::Arrival;
 use crate::contract::{
     ActiveFault, CommitMode, Detail, Fault, GroupSpec, Id, MemberState, Name, Part, Rec, SeekTo, State,
 };
@@ -23,6 +24,8 @@ use crate::witness::{finish_rebalance, rec_of};
 
 /// How long a poll on command waits for its records.
 const POLL_TIMEOUT_US: u64 = 200_000;
+/// How many records may wait for a thread in the background.
+const QUEUED_MAX: usize = 500;
 
 pub(super) struct Reader {
     pub(super) group: Name,
@@ -82,10 +85,10 @@ impl Reader {
         !self.in_hand.is_empty()
     }
 
-    /// How many records in its hands are committed: nobody processes them if it dies.
-    pub(super) fn committed_in_hand(&self, state: &State) -> usize {
+    /// The records in its hands that are committed: nobody processes them if it dies.
+    pub(super) fn committed_in_hand(&self, state: &State) -> Vec<Rec> {
         let committed = |part: &Part| state.group(&self.group)?.offset(part.partition)?.committed;
-        self.in_hand.iter().filter(|(part, offset, _)| Some(*offset) < committed(part)).count()
+        self.in_hand.iter().filter(|(part, offset, _)| Some(*offset) < committed(part)).map(|(.., rec)| *rec).collect()
     }
 
     /// Polls on command.
@@ -97,68 +100,85 @@ impl Reader {
     /// Processes the first record in its hands.
     pub(super) fn process(&mut self, cx: &mut Context<'_>) {
         let Some((part, offset, rec)) = self.in_hand.pop_front() else { return };
-        let is_again = cx
-            .recording
-            .of_record(rec)
-            .any(|it| matches!(&it.detail, Detail::Processed { group, .. } if *group == self.group));
-        let is_overtaken = cx.recording.key_of(rec).is_some_and(|key| {
-            let newest = cx.newest.entry((self.group.clone(), key)).or_default();
-            std::mem::replace(newest, rec.max(*newest)) > rec
-        });
-        let (group, member, is_out_of_order) = (self.group.clone(), self.member.clone(), is_overtaken && !is_again);
-        cx.recording.record_about(
-            self.id(),
-            &[rec],
-            Detail::Processed { group, member, part, offset, is_out_of_order },
-        );
+        let (group, member) = (self.group.clone(), self.member.clone());
+        let Arrival { is_again, is_out_of_order, is_overtaken } =
+            cx.sinks.entry(group.clone()).or_default().take(rec, cx.recording.key_of(rec), part.partition);
+        let detail = Detail::Processed { group, member, part, offset, is_again, is_out_of_order, is_overtaken };
+        cx.recording.record_about(self.id(), &[rec], detail);
     }
 
     pub(super) fn commit(&mut self, now: Now) {
         self.commit = Some(self.consumer.commit(now));
     }
 
-    pub(super) fn seek(&mut self, partition: Option<i32>, to: SeekTo, now: Now) {
-        let to = match to {
-            SeekTo::Earliest => ottla_client_core::SeekTo::Earliest,
-            SeekTo::Latest => ottla_client_core::SeekTo::Latest,
-            SeekTo::Offset(offset) => ottla_client_core::SeekTo::Offset(Offset::new(offset.into())),
-        };
+    pub(super) fn seek(&mut self, partition: Option<i32>, to: SeekTo, cx: &Context<'_>) {
         let is_meant = |number| partition.is_none_or(|meant| meant == number);
         let meant: Vec<_> = self.consumer.assignment().filter(|it| is_meant(it.partition.get())).cloned().collect();
         for partition in &meant {
-            self.consumer.seek(now, partition, to);
+            if let Some(to) = self.place_of(to, partition, cx) {
+                self.consumer.seek(cx.now, partition, to);
+            }
         }
         self.in_hand.retain(|(part, ..)| !is_meant(part.partition));
+    }
+
+    /// `None`: it has no position yet to go back from.
+    fn place_of(&self, to: SeekTo, partition: &TopicPartition, cx: &Context<'_>) -> Option<Place> {
+        Some(match to {
+            SeekTo::Earliest => Place::Earliest,
+            SeekTo::Latest => Place::Latest,
+            SeekTo::Offset(offset) => Place::Offset(Offset::new(offset.into())),
+            SeekTo::Time { t_us } => Place::Time(cx.wall_at(t_us)),
+            SeekTo::Back { back } => {
+                let part = part_of(partition);
+                let wanted = self.consumer.position(partition)?.get() - i64::from(back);
+                // The records in its hands are dropped, so they must come again.
+                let in_hand = self.in_hand.iter().filter(|(of, ..)| *of == part).map(|(_, offset, _)| *offset);
+                let start = cx.recording.state().partition(&part)?.start;
+                Place::Offset(Offset::new(in_hand.fold(wanted, i64::min).max(start)))
+            }
+        })
     }
 
     /// One turn of the loop. Returns whether it can go on at once.
     fn turn(&mut self, process_us: u64, cx: &mut Context<'_>) -> bool {
         let now = cx.now.mono_us;
-        let is_manual = self.mode == CommitMode::Manual;
-        if self.is_closing || (self.commit.is_some() && !is_manual) {
-            return false;
-        }
-        if self.has_records() && !is_manual {
-            if now < *self.busy_since.get_or_insert(now) + process_us {
-                return false;
-            }
+        let is_waiting = self.is_closing || self.awaits_commit();
+        let is_busy = self.has_records() && self.mode != CommitMode::Manual && !is_waiting;
+        self.busy_since = is_busy.then(|| self.busy_since.unwrap_or(now));
+        if self.busy_since.take_if(|since| now >= *since + process_us).is_some() {
             self.process(cx);
-        } else if std::mem::take(&mut self.must_commit) {
+        } else if is_waiting || (is_busy && (self.mode != CommitMode::Background || self.afterwards.is_some())) {
+            return false;
+        } else if self.commit.is_none() && std::mem::take(&mut self.must_commit) {
             self.commit(cx.now);
         } else if self.afterwards.is_some() {
             self.is_closing = true;
             self.consumer.close(cx.now);
         } else {
-            let (owed, until) = self.asked_for;
-            let most = if is_manual { owed * usize::from(now <= until) } else { usize::MAX };
-            let wants = self.consumer.wants_poll();
-            if self.is_polling && !wants.rebalance && !(wants.records && most > 0) {
+            let (room, wants) = (self.room(now), self.consumer.wants_poll());
+            if self.is_polling && !wants.rebalance && !(wants.records && room > 0) {
                 return false;
             }
-            self.poll(most, cx);
+            self.poll(room, cx);
         }
-        self.busy_since = None;
         true
+    }
+
+    /// During a cooperative rebalance no commit can end. A program that commits afterwards reads on, and commits that too.
+    fn awaits_commit(&self) -> bool {
+        let reads_on = self.mode == CommitMode::Sync && self.consumer.is_joining() && self.afterwards.is_none();
+        self.commit.is_some() && self.mode != CommitMode::Manual && !reads_on
+    }
+
+    /// How many records its next poll may bring.
+    fn room(&self, now: u64) -> usize {
+        let (owed, until) = self.asked_for;
+        match self.mode {
+            CommitMode::Manual => owed * usize::from(now <= until),
+            CommitMode::Background => QUEUED_MAX.saturating_sub(self.in_hand.len()),
+            CommitMode::Sync | CommitMode::Before | CommitMode::Auto => usize::MAX,
+        }
     }
 
     fn poll(&mut self, most: usize, cx: &mut Context<'_>) {
@@ -210,7 +230,10 @@ impl Reader {
             }
             ConsumerEvent::Revoked { partitions, is_lost } => {
                 let partitions = numbers(&partitions);
-                self.in_hand.retain(|(part, ..)| !partitions.contains(&part.partition));
+                // A thread in the background knows nothing of rebalances.
+                if self.mode != CommitMode::Background {
+                    self.in_hand.retain(|(part, ..)| !partitions.contains(&part.partition));
+                }
                 Some(Detail::Revoked { group, member, partitions, is_lost })
             }
             ConsumerEvent::Positioned { partition, offset, reason } => Some(Detail::Positioned {

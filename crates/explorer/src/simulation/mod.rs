@@ -12,6 +12,7 @@ mod producer;
 mod program;
 mod settings;
 mod setup;
+mod sink;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -20,9 +21,8 @@ use ottla_sim::random::Random;
 use ottla_sim::world::{HeldWorld, Observation, Place};
 
 use self::processes::Processes;
-use crate::contract::{
-    Author, ClusterSpec, Command, Detail, GroupSpec, Id, LIMITS, Name, Rec, Refusal, Seq, TimedCommand,
-};
+use self::sink::Sink;
+use crate::contract::{Author, ClusterSpec, Command, Detail, GroupSpec, Id, LIMITS, Name, Refusal, Seq, TimedCommand};
 use crate::recording::Recording;
 use crate::story::Story;
 use crate::witness::{Witness, node_of};
@@ -33,6 +33,8 @@ const TICK_US: u64 = 50_000;
 const SAMPLE_US: u64 = 1_000_000;
 /// The most steps of a run. It bounds the time of a replay.
 const WORK_MAX: u64 = 3_000_000;
+/// Compaction reads a whole log. So much of that takes as long as one step.
+const CLEANED_BYTES_A_STEP: u64 = 256;
 /// The most that all disks of a run take. They are in memory, and a producer that retries can fill them fast.
 const STORED_BYTES_MAX: usize = 16 << 20;
 /// The most batches that wait at once. Every frame carries them.
@@ -49,8 +51,8 @@ pub(crate) struct Simulation {
     /// Every topic that was asked for, also if it is not there yet.
     topics: BTreeSet<Name>,
     groups: BTreeMap<Name, GroupSpec>,
-    /// The newest record that each group has processed of each key.
-    newest: BTreeMap<(Name, Name), Rec>,
+    /// Of each group.
+    sinks: BTreeMap<Name, Sink>,
     /// Machines that were healed while they stopped.
     restarts: BTreeSet<usize>,
     /// The time of the world at which the run began; `None` while it is set up.
@@ -192,6 +194,10 @@ impl Simulation {
             }
             Observation::Opened(machine, log, offsets) => {
                 self.witness.opened(self.world.node_id(machine).get(), log, offsets, &mut self.recording);
+            }
+            Observation::Cleaned(machine, log, to, batches) => {
+                self.steps += batches.len() as u64 / CLEANED_BYTES_A_STEP;
+                self.witness.cleaned(self.world.node_id(machine).get(), log, to, &batches, &mut self.recording);
             }
             Observation::Heartbeat { machine, from } => self.heartbeat(machine, from),
             Observation::Failed(machine, reason) => {

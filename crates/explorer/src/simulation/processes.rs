@@ -172,7 +172,7 @@ impl Simulation {
 
     fn context(&mut self) -> (&mut Processes, Context<'_>) {
         let (now, has_begun) = (self.clock(), self.began.is_some());
-        let Self { processes, recording, witness, newest, .. } = self;
-        (processes, Context { now, has_begun, recording, witness, newest })
+        let Self { processes, recording, witness, sinks, .. } = self;
+        (processes, Context { now, has_begun, recording, witness, sinks })
     }
 }

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use ottla_client_core::{
     Acks, BatchId, BatchInfo, Client, Header, Now, PartitionedBy, Producer, ProducerEvent, ProducerRecord, SendReason,
+    TopicPartition,
 };
-use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::ids::{NodeId, Offset, PartitionId};
 use ottla_sim::random::Random;
 
 use super::program::{Context, Program, part_of};
@@ -20,6 +21,8 @@ pub(super) struct Writer {
     is_closing: bool,
     /// The first record of each batch that has not ended.
     batches: BTreeMap<BatchId, Rec>,
+    /// Whom it last took for the leader of each partition.
+    leaders: BTreeMap<i32, i32>,
 }
 
 /// What a program sends by itself. It outlasts a restart of the client.
@@ -40,6 +43,8 @@ pub(super) struct Order {
     pub(super) key: Option<Option<Name>>,
     pub(super) value: Option<Name>,
     pub(super) partition: Option<i32>,
+    /// The broker to take for the leader of that partition.
+    pub(super) to: Option<i32>,
 }
 
 impl Workload {
@@ -77,7 +82,7 @@ impl Workload {
 impl Writer {
     pub(super) fn new(mut producer: Producer, acks: Acks, workload: Workload, now: Now) -> Self {
         producer.load_metadata(now, &workload.spec.topic);
-        Self { producer, acks, workload, is_closing: false, batches: BTreeMap::new() }
+        Self { producer, acks, workload, is_closing: false, batches: BTreeMap::new(), leaders: BTreeMap::new() }
     }
 
     pub(super) const fn spec(&self) -> &ProducerSpec {
@@ -105,6 +110,11 @@ impl Writer {
     }
 
     pub(super) fn send(&mut self, order: &Order, cx: &mut Context<'_>) {
+        if let Some((partition, broker)) = order.partition.zip(order.to) {
+            self.producer
+                .assume_leader(&TopicPartition::new(self.spec().topic.clone(), partition), NodeId::new(broker));
+            self.leaders.insert(partition, broker);
+        }
         let key = order.key.clone().unwrap_or_else(|| self.workload.next_key());
         let rec = cx.recording.new_record(key.clone());
         let value = order.value.clone().unwrap_or_else(|| format!("{{\"n\":{rec}}}").into());
@@ -120,8 +130,15 @@ impl Writer {
     fn listen(&mut self, cx: &mut Context<'_>) {
         while let Some(event) = self.producer.poll_event() {
             let Some((recs, detail)) = self.translate(event) else { continue };
+            if let Detail::Request { prod, part, to, .. } = &detail
+                && let Some(from) = self.leaders.insert(part.partition, *to).filter(|from| from != to)
+            {
+                let redirected = Detail::Redirected { prod: prod.clone(), part: part.clone(), from, to: *to };
+                cx.recording.record_about(self.id(), &recs, redirected);
+            }
             if let Detail::Acked { part, from, base_offset, .. } = &detail {
-                let (part, recs, t_us) = (part.clone(), recs.clone(), cx.recording.now);
+                let (part, recs) = (part.clone(), recs.clone());
+                let t_us = cx.recording.now + cx.recording.state().latency_us;
                 let sent =
                     Sent { producer: self.id(), broker: *from, part, recs, is_acked: base_offset.is_some(), t_us };
                 cx.witness.promised(sent, cx.recording);

@@ -3,10 +3,14 @@
 use std::collections::BTreeMap;
 
 use ottla_client_core::{Client, Now, TopicPartition};
+use ottla_protocol::ids::Timestamp;
 
-use crate::contract::{Id, Name, Part, Rec};
+use super::sink::Sink;
+use crate::contract::{Id, Name, Part};
 use crate::recording::Recording;
 use crate::witness::Witness;
+
+pub(super) const DAY_MS: i64 = 86_400_000;
 
 /// An application around one client.
 pub(super) trait Program {
@@ -27,8 +31,16 @@ pub(super) struct Context<'a> {
     pub(super) has_begun: bool,
     pub(super) recording: &'a mut Recording,
     pub(super) witness: &'a mut Witness,
-    /// The newest record that each group has processed of each key.
-    pub(super) newest: &'a mut BTreeMap<(Name, Name), Rec>,
+    /// Of each group.
+    pub(super) sinks: &'a mut BTreeMap<Name, Sink>,
+}
+
+impl Context<'_> {
+    /// What wall clocks showed at a time of the run that has passed.
+    pub(super) fn wall_at(&self, t_us: u64) -> Timestamp {
+        let passed_ms = self.recording.now.saturating_sub(t_us).div_ceil(1000).cast_signed();
+        Timestamp::new(self.now.wall.get() - passed_ms - i64::from(self.recording.days_skipped_since(t_us)) * DAY_MS)
+    }
 }
 
 pub(super) fn part_of(partition: &TopicPartition) -> Part {

@@ -17,6 +17,7 @@ const NODES: &[(&str, &str)] = &[
     ("group.consumer.min.session.timeout.ms", "100"),
     ("group.consumer.session.timeout.ms", "10000"),
     ("group.min.session.timeout.ms", "100"),
+    ("log.cleaner.backoff.ms", "1000"),
     ("log.cleaner.dedupe.buffer.size", "100000"),
     ("log.retention.check.interval.ms", "1000"),
 ];
@@ -62,7 +63,7 @@ impl GroupSpec {
         let by_hand = if self.commit == CommitMode::Manual { BY_HAND } else { &[] };
         configure(&[CLIENTS, CONSUMERS, by_hand], &self.config, |key, value| config.set(key, value))?;
         config.group_id = self.id.to_string();
-        config.enable_auto_commit = self.commit == CommitMode::Auto;
+        config.enable_auto_commit = matches!(self.commit, CommitMode::Auto | CommitMode::Background);
         config.validate().map_err(|error| refused(&error))?;
         Ok(config)
     }

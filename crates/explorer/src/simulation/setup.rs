@@ -66,7 +66,7 @@ impl Simulation {
             cluster: cluster.clone(),
             topics: BTreeSet::new(),
             groups: BTreeMap::new(),
-            newest: BTreeMap::new(),
+            sinks: BTreeMap::new(),
             restarts: BTreeSet::new(),
             began: None,
             tick_at: 0,

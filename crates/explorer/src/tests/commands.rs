@@ -3,14 +3,6 @@
 use super::*;
 use crate::contract::MemberState;
 
-fn send(count: u32) -> Value {
-    json!({ "type": "send", "prod": "shop", "key": "user-42", "count": count })
-}
-
-fn to(target: &str, command: &str, count: u32) -> Value {
-    json!({ "type": command, "target": target, "count": count })
-}
-
 #[test]
 fn a_commit_leads_back_to_the_send() {
     let mut player = player(spec_with("/groups/0/members", 3));
@@ -117,4 +109,29 @@ fn no_controller_is_active_without_a_majority() {
     (101..=103).filter(|id| *id != active).for_each(|id| player.give(fault("crash", &format!("ctrl:{id}"))));
     player.until("ctrl.resigned");
     assert_eq!((player.state().controller.active, player.chain()[1]), (None, "fault.injected"));
+}
+
+#[test]
+fn a_follower_refuses_a_batch_and_the_producer_finds_the_leader() {
+    let mut player = player(spec());
+    player.give(json!({ "type": "send", "prod": "shop", "partition": 0, "to": 2 }));
+    player.until("log.appended");
+    let texts: Vec<String> = player.why(player.seq()).into_iter().map(|it| it.text).collect();
+    assert_eq!(texts[2..4], ["shop learned that Broker 1 leads P0", "shop will retry after NOT_LEADER_OR_FOLLOWER"]);
+    assert_eq!(texts.last().unwrap(), "You told shop to send to Broker 2");
+}
+
+#[test]
+fn a_slow_network_costs_four_hops_with_acks_all_and_loses_nothing() {
+    let latency_us = 150_000;
+    for (acks, hops) in [("0", 0), ("1", 2), ("all", 4)] {
+        let mut player = player(spec_with("/producers/0/config", json!({ "acks": acks })));
+        for command in [send(1), set("cluster", "latency_us", latency_us), send(1)] {
+            player.pass(SECOND / 20);
+            player.give(command);
+        }
+        player.pass(2 * SECOND);
+        let ledger = player.state().ledger;
+        assert_eq!((ledger.longest_wait_us / latency_us, ledger.lost_unacked), (hops, 0), "acks={acks}");
+    }
 }

@@ -3,7 +3,9 @@
 mod commands;
 mod defaults;
 mod golden;
+mod logs;
 mod random;
+mod reading;
 mod refusals;
 mod stories;
 mod time;
@@ -36,6 +38,14 @@ fn spec_with(pointer: &str, value: impl Into<Value>) -> Value {
 
 fn player(spec: Value) -> Player {
     Player::new(Run { v: 1, spec: Some(serde_json::from_value(spec).unwrap()), ..Run::default() }).unwrap()
+}
+
+fn send(count: u32) -> Value {
+    json!({ "type": "send", "prod": "shop", "key": "user-42", "count": count })
+}
+
+fn to(target: &str, command: &str, count: u32) -> Value {
+    json!({ "type": command, "target": target, "count": count })
 }
 
 fn fault(fault: &str, target: &str) -> Value {

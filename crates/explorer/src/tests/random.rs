@@ -13,7 +13,7 @@ fn any_command(random: &mut Random) -> Value {
         *random.pick(&[&*broker, &broker, &consumer, &consumer, "ctrl:active", "coordinator:billing", "prod:shop"]);
     let kind = *random.pick(&["crash", "kill", "stop", "freeze", "slow", "cut", "deaf"]);
     let from = *random.pick(&["all", "nodes", "brokers", "controllers", "clients", "broker:1"]);
-    match random.below(18) {
+    match random.below(22) {
         0..=4 => json!({ "type": "fault", "fault": kind, "target": thing, "from": from }),
         5 | 6 => json!({ "type": "heal", "target": thing }),
         7 => json!({ "type": "heal", "target": "cluster" }),
@@ -26,7 +26,13 @@ fn any_command(random: &mut Random) -> Value {
         14 => json!({ "type": "add", "what": "broker" }),
         15 => json!({ "type": "remove", "target": random.pick(&[broker, consumer]) }),
         16 => json!({ "type": "elect", "target": "topic:orders" }),
-        _ => json!({ "type": "seek", "target": "group:billing", "to": "earliest" }),
+        17 => set("cluster", "latency_us", *random.pick(&[0, 20_000, 200_000])),
+        18 => json!({ "type": "send", "prod": "shop", "partition": 0, "to": random.between(1, 5) }),
+        19 => set("group:billing", "partition.assignment.strategy", *random.pick(&["range", "cooperative-sticky"])),
+        _ => {
+            let places = [json!("earliest"), json!({ "back": 2 }), json!({ "t_us": 0 })];
+            json!({ "type": "seek", "target": "group:billing", "to": random.pick(&places) })
+        }
     }
 }
 
@@ -34,6 +40,7 @@ fn click_around(seed: u64) -> Player {
     let mut random = Random::stream(seed, "clicks");
     let mut spec = spec_with("/producers/0/rate", 2);
     (spec["seed"], spec["cluster"]["controllers"]) = (seed.into(), (*random.pick(&[1, 3])).into());
+    spec["cluster"]["config"] = json!({ "log.roll.ms": random.pick(&["2000", "3600000"]) });
     let mut player = player(spec);
     for _ in 0..25 {
         let before = player.digest();

@@ -4,7 +4,7 @@ use super::*;
 use crate::contract::Detail;
 use crate::scenarios;
 
-/// Kinds that need no cause: commands, and what a timer brings about.
+/// Kinds that need no cause: commands, what a timer brings about, and the controller's bookkeeping.
 const ROOTS: &[&str] = &[
     "run.began",
     "command.given",
@@ -16,6 +16,8 @@ const ROOTS: &[&str] = &[
     "lag.sampled",
     "log.rolled",
     "log.expired",
+    "offsets.compacted",
+    "metadata.appended",
     "story.act",
     "story.ended",
 ];

@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, PendingBatch};
-use ottla_protocol::records::{RecordIter, batches};
 
 use super::Witness;
+use super::disks::records_of;
 use crate::contract::{Cell, Detail, Id, Part, Rec};
 use crate::projection;
 use crate::recording::Recording;
@@ -63,30 +63,43 @@ pub(super) fn places_of(rec: Rec, recording: &Recording) -> impl Iterator<Item =
 
 impl Witness {
     /// A broker's disk took a batch. Whoever stores it first at its offset in its epoch is the leader; the others copy.
-    pub(crate) fn appended(
-        &mut self,
-        broker: i32,
-        log: LogId,
-        batch: &PendingBatch,
-        recording: &mut Recording,
-    ) -> Option<()> {
-        let part = self.part_of(log)?;
-        let recs = recs_in(batch).expect("the producers of a world number their records, and brokers keep them whole");
+    pub(super) fn store(&mut self, part: Part, broker: i32, batch: &PendingBatch, recording: &mut Recording) {
         let (base, epoch) = (batch.base_offset.get(), batch.leader_epoch.get());
-        let leo = base.saturating_add_unsigned(recs.len() as u64);
-        let is_copy = places_of(*recs.first()?, recording).any(|cell| (cell.offset, cell.epoch) == (base, epoch));
+        let leo = base + i64::from(batch.summary.offset_count);
+        let cells = records_of(batch, |offset, record| {
+            let rec = record.headers().next().and_then(|header| rec_of(header.value?));
+            let rec = rec.expect("the producers of a world number their records");
+            Cell { offset, rec, key: recording.key_of(rec), epoch }
+        });
+        let recs: Vec<Rec> = cells.iter().map(|cell| cell.rec).collect();
+        // Only compaction leaves a batch without records.
+        let is_copy = cells.first().is_none_or(|first| places_of(first.rec, recording).any(|cell| cell == *first));
         let detail = if is_copy {
-            let from = recording.state().partition(&part)?.leader.unwrap_or(broker);
-            Detail::Copied { part: part.clone(), broker, from, base, leo, epoch }
+            let from = recording.state().partition(&part).and_then(|it| it.leader).unwrap_or(broker);
+            let gaps = (base..leo).filter(|at| cells.binary_search_by_key(at, |cell| cell.offset).is_err()).collect();
+            Detail::Copied { part: part.clone(), broker, from, base, leo, epoch, gaps }
         } else {
             self.promises.stored(&part, broker, &recs, recording);
             let twice = recs.iter().filter(|rec| self.logs.has(&part, broker, **rec, recording)).count();
             Detail::Appended { part: part.clone(), broker, base, leo, epoch, twice }
         };
-        let cell = |(offset, rec): (i64, &Rec)| Cell { offset, rec: *rec, key: recording.key_of(*rec), epoch };
-        self.logs.of(&part, broker).extend((base..).zip(&recs).map(cell));
+        self.logs.of(&part, broker).extend(cells);
         recording.record_about(Id::Broker(broker), &recs, detail);
-        Some(())
+    }
+
+    /// A broker's log cleaner has worked up to an offset.
+    pub(super) fn compact(
+        &mut self,
+        part: Part,
+        broker: i32,
+        to: i64,
+        is_removed: impl Fn(i64) -> bool,
+        recording: &mut Recording,
+    ) {
+        let cells = self.logs.of(&part, broker);
+        let recs: Vec<Rec> = cells.extract_if(.., |cell| is_removed(cell.offset)).map(|cell| cell.rec).collect();
+        let tail = projection::tail(cells);
+        recording.record_about(Id::Broker(broker), &recs, Detail::Compacted { part, broker, to, tail });
     }
 
     /// A broker's log has these offsets now.
@@ -126,19 +139,7 @@ impl Witness {
         if replica.is_some_and(|replica| replica.start < new_start) {
             let recs = self.logs.recs(&part, broker, 0..new_start);
             self.logs.of(&part, broker).drain(..recs.len());
-            self.promises.release(&part, &recs);
             recording.record_about(Id::Broker(broker), &recs, Detail::Expired { part, broker, new_start, reason });
         }
     }
-
-    fn part_of(&self, log: LogId) -> Option<Part> {
-        let (topic, _) = self.topics.iter().find(|(_, id)| **id == log.topic_id)?;
-        Some(Part::of(topic, log.partition.get()))
-    }
-}
-
-fn recs_in(batch: &PendingBatch) -> Option<Vec<Rec>> {
-    let view = batches(&batch.bytes).next()?.ok()?;
-    let body = view.decompressed(u32::MAX.into()).ok()?;
-    RecordIter::new(view.header(), &body).map(|record| rec_of(record.ok()?.headers().next()?.value?)).collect()
 }

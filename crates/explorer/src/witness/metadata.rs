@@ -13,10 +13,9 @@ pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 impl Witness {
     /// Compares the state with the newest metadata, if there is newer than at the last call.
     pub(crate) fn read_metadata(&mut self, world: &HeldWorld, recording: &mut Recording) {
-        let images = (0..world.machines()).filter_map(|at| world.node(at)).map(|(node, _)| node.image());
-        let newest = images.max_by_key(|image| image.end_offset);
-        let Some(image) = newest.filter(|image| image.end_offset > self.metadata_end) else { return };
-        self.metadata_end = image.end_offset;
+        let images = (0..world.machines()).filter_map(|at| Some((at, world.node(at)?.0.image())));
+        let newest = images.max_by_key(|(_, image)| image.end_offset);
+        let Some((at, image)) = newest.filter(|(_, image)| image.end_offset > self.metadata_log.end()) else { return };
         for (id, known) in &image.brokers {
             let broker = id.get();
             if recording.state().broker(broker).is_some_and(|it| it.is_fenced != known.is_fenced) {
@@ -28,12 +27,16 @@ impl Witness {
         }
         for topic in image.topics.iter() {
             if &*topic.name == OFFSETS_TOPIC {
+                self.offsets_topic = Some(topic.id);
                 self.coordinators = topic.partitions.iter().map(|it| it.leader.map(NodeId::get)).collect();
             } else {
                 self.read_topic(topic, image, recording);
             }
         }
         self.find_coordinators(recording);
+        for detail in self.metadata_log.applied(world.node_id(at).get(), image) {
+            decided(detail, recording);
+        }
     }
 
     /// Whether groups can be served.

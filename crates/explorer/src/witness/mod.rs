@@ -1,8 +1,11 @@
 //! Makes the events of the contract from what nodes report and from what their disks hold. It only looks: it decides nothing for a node.
 
+mod commits;
+mod disks;
 mod groups;
 mod logs;
 mod metadata;
+mod metadata_log;
 mod promises;
 
 use std::collections::BTreeMap;
@@ -15,10 +18,12 @@ use ottla_protocol::ids::{NodeId, Offset, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_sim::world::HeldWorld;
 
+use self::commits::Commits;
 pub(crate) use self::groups::finish_rebalance;
 use self::logs::Logs;
 pub(crate) use self::logs::{REC_HEADER, rec_of};
 pub(crate) use self::metadata::OFFSETS_TOPIC;
+use self::metadata_log::MetadataLog;
 use self::promises::Promises;
 pub(crate) use self::promises::Sent;
 use crate::contract::{Detail, Id, Name, Part, Rec, State};
@@ -28,13 +33,14 @@ use crate::recording::Recording;
 pub(crate) struct Witness {
     /// `replica.lag.time.max.ms`.
     lag_max_us: u64,
-    /// The end of the newest metadata that any node has had.
-    metadata_end: Offset,
     topics: BTreeMap<Name, TopicId>,
+    offsets_topic: Option<TopicId>,
     /// The leader of each partition of `__consumer_offsets`.
     coordinators: Vec<Option<i32>>,
     /// The last member id of each consumer.
     member_ids: BTreeMap<Id, String>,
+    metadata_log: MetadataLog,
+    commits: Commits,
     logs: Logs,
     promises: Promises,
 }
@@ -85,7 +91,9 @@ impl Witness {
             EventKind::OffsetCommitted { group, part, offset } => {
                 let (part, offset) = (self.shown(part)?, offset.get());
                 let recs = self.committed_by(group, &part, offset, recording.state());
-                recording.record_about(node, &recs, Detail::CommitStored { group: group.clone(), part, offset });
+                let log_offset = self.commits.stored(broker, group, part.partition, offset);
+                let detail = Detail::CommitStored { group: group.clone(), part, offset, log_offset };
+                recording.record_about(node, &recs, detail);
             }
             EventKind::Group { group, change } => self.hear_coordinator(node, group, change, &event.kind, recording)?,
             EventKind::InvariantViolated { name, detail } => {

@@ -6,7 +6,7 @@ use ottla_sim::world::HeldWorld;
 
 use super::Witness;
 use super::logs::places_of;
-use crate::contract::{Detail, Fault, Id, Part, Rec};
+use crate::contract::{Detail, Event, Fault, Id, Part, Rec};
 use crate::projection;
 use crate::recording::Recording;
 
@@ -33,6 +33,7 @@ pub(crate) struct Sent {
     pub(crate) part: Part,
     pub(crate) recs: Vec<Rec>,
     pub(crate) is_acked: bool,
+    /// When it can reach the broker at the earliest.
     pub(crate) t_us: u64,
 }
 
@@ -48,14 +49,6 @@ impl Promises {
         {
             let sent = self.under_way.remove(at);
             self.add(&sent, recording);
-        }
-    }
-
-    /// Retention has removed these records: that is no loss.
-    pub(super) fn release(&mut self, part: &Part, recs: &[Rec]) {
-        let Some(records) = self.records.get_mut(part) else { return };
-        for rec in recs {
-            records.remove(rec);
         }
     }
 
@@ -93,7 +86,7 @@ impl Witness {
             if state.broker(sent.broker).is_some_and(|it| it.is_running)
                 && state.faults_between(&sent.producer, &broker).any(|(_, it)| holds_back(it.fault))
             {
-                sent.t_us = now;
+                sent.t_us = sent.t_us.max(now);
             }
             if now < sent.t_us + ARRIVED_AFTER_US {
                 self.promises.under_way.push(sent);
@@ -105,12 +98,16 @@ impl Witness {
     }
 
     fn compare_with_leader(&mut self, part: &Part, leader: i32, recording: &mut Recording) {
+        let Some(promised) = self.promises.records.get_mut(part) else { return };
+        let (kept, mut gone): (_, BTreeMap<_, _>) =
+            std::mem::take(promised).into_iter().partition(|(rec, _)| self.logs.has(part, leader, *rec, recording));
+        *promised = kept;
+        // What retention or compaction has removed is no loss.
+        let is_removal = |event: &Event| matches!(event.detail, Detail::Expired { .. } | Detail::Compacted { .. });
+        gone.retain(|rec, _| !recording.of_record(*rec).any(is_removal));
         for acked in [true, false] {
-            let promised = self.promises.records.get(part).into_iter().flatten().filter(|(_, it)| **it == acked);
-            let lost: Vec<Rec> =
-                promised.map(|(rec, _)| *rec).filter(|rec| !self.logs.has(part, leader, *rec, recording)).collect();
+            let lost: Vec<Rec> = gone.iter().filter(|(_, it)| **it == acked).map(|(rec, _)| *rec).collect();
             if !lost.is_empty() {
-                self.promises.release(part, &lost);
                 let cells: Vec<_> = lost.iter().filter_map(|rec| places_of(*rec, recording).last()).collect();
                 let detail = Detail::Lost { part: part.clone(), acked, cells: projection::tail(&cells) };
                 recording.record_about(Id::Cluster, &lost, detail);

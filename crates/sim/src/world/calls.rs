@@ -10,7 +10,7 @@ use ottla_protocol::wire::{DecodeError, Reader, UnknownTags};
 use super::connections::{Caller, Unanswered};
 use super::machine::{CLIENTS, CONTROLLER, Listener, Machine, Task, host};
 use super::network::Place;
-use super::{ConnectionId, EPOCH_MS, Packet, ScheduledEvent, World};
+use super::{ConnectionId, Packet, ScheduledEvent, World};
 use crate::checkers::Anomaly;
 
 impl World {
@@ -95,7 +95,7 @@ impl World {
                 let (at, caller, origin) = (connection.machine, connection.caller, connection.origin.clone());
                 self.observe_request(at, caller.into(), &request.body);
                 if let Some(machine) = self.machines.get_mut(at) {
-                    machine.request(self.now, EPOCH_MS, origin, request);
+                    machine.request(self.now, self.epoch_ms, origin, request);
                 }
             }
             Err(error) => {
@@ -118,7 +118,7 @@ impl World {
             }
         };
         if let Some(machine) = self.machines.get_mut(from) {
-            machine.answered(self.now, EPOCH_MS, next.call, body);
+            machine.answered(self.now, self.epoch_ms, next.call, body);
         }
     }
 
@@ -145,7 +145,7 @@ impl World {
         let Caller::Node(from) = caller else { return };
         let Some(machine) = self.machines.get_mut(from) else { return };
         for waiting in unanswered {
-            machine.answered(self.now, EPOCH_MS, waiting.call, None);
+            machine.answered(self.now, self.epoch_ms, waiting.call, None);
         }
     }
 }

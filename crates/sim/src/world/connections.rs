@@ -12,7 +12,7 @@ use ottla_engine::peer::{CallId, Link};
 use ottla_protocol::messages::ApiKey;
 
 use super::machine::{Listener, Task, host};
-use super::{CLOSED_WITHIN_US, EPOCH_MS, Observation, ScheduledEvent, World};
+use super::{CLOSED_WITHIN_US, Observation, ScheduledEvent, World};
 
 /// Who opened a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -170,7 +170,7 @@ impl World {
             Packet::Goodbye => {
                 let Some(Connection { machine, life, listener, .. }) = self.connections.remove(id) else { return };
                 if let Some(machine) = self.machines.get_mut(machine).filter(|machine| machine.life() == life) {
-                    machine.disconnected(self.now, EPOCH_MS, id, listener);
+                    machine.disconnected(self.now, self.epoch_ms, id, listener);
                 }
             }
         }

@@ -3,7 +3,7 @@
 use ottla_storage::Operation;
 
 use super::plan::Apartness;
-use super::{CLOSED_WITHIN_US, EPOCH_MS, SPACE_SEEN_WITHIN_US, ScheduledEvent, World};
+use super::{CLOSED_WITHIN_US, SPACE_SEEN_WITHIN_US, ScheduledEvent, World};
 use crate::client::ClientEvent;
 use crate::history::{Trouble, TroubleKind};
 
@@ -77,7 +77,7 @@ impl World {
     /// Has a machine's node stop in good order.
     pub(super) fn stop(&mut self, at: usize) {
         let Some(machine) = self.machines.get_mut(at) else { return };
-        machine.stop(self.now, EPOCH_MS);
+        machine.stop(self.now, self.epoch_ms);
         self.begin_trouble(at, TroubleKind::Down);
     }
 

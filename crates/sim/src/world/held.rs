@@ -12,7 +12,7 @@ use ottla_protocol::ids::NodeId;
 
 use super::connections::{Caller, Packet};
 use super::machine::{CLIENTS, Machine, host};
-use super::{EPOCH_MS, Hindrance, Observation, Place, Plan, ScheduledEvent, World};
+use super::{Hindrance, Observation, Place, Plan, ScheduledEvent, World};
 
 /// A world that does nothing by itself. Times are µs since its beginning.
 ///
@@ -39,6 +39,11 @@ impl HeldWorld {
     #[must_use]
     pub fn wall_ms(&self) -> i64 {
         self.world.wall()
+    }
+
+    /// Sets every wall clock ahead. Timers do not notice.
+    pub const fn skip_wall_ms(&mut self, ms: i64) {
+        self.world.epoch_ms += ms;
     }
 
     /// Lets the next thing happen, if it is due by this time, and says so. Otherwise the clock goes to that time.
@@ -95,7 +100,7 @@ impl HeldWorld {
     /// Starts a machine's node, unless it runs.
     pub fn boot(&mut self, machine: usize) {
         let Some(stopped) = self.world.machines.get_mut(machine).filter(|it| !it.is_running()) else { return };
-        if let Some(anomaly) = stopped.boot(self.world.now, EPOCH_MS) {
+        if let Some(anomaly) = stopped.boot(self.world.now, self.world.epoch_ms) {
             self.world.observations.push(Observation::Failed(machine, anomaly.detail));
         }
         self.world.follow(machine);
@@ -136,6 +141,11 @@ impl HeldWorld {
     /// From now on these ways are hindered, and no others. A way leads from the first place to the second.
     pub fn hinder(&mut self, ways: BTreeMap<(Place, Place), Hindrance>) {
         self.world.hinder(ways);
+    }
+
+    /// From now on every packet takes so many µs longer.
+    pub const fn set_latency(&mut self, us: u64) {
+        self.world.hindrances.latency_us = us;
     }
 
     /// Connects a client, whose number the holder chooses. `None`: no machine has this address.

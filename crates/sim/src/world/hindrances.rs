@@ -17,6 +17,8 @@ pub enum Hindrance {
 
 #[derive(Debug, Default)]
 pub(super) struct Hindrances {
+    /// The delay of every way.
+    pub(super) latency_us: u64,
     ways: BTreeMap<(Place, Place), Hindrance>,
     held_back: Vec<(ConnectionId, Packet)>,
 }
@@ -28,8 +30,8 @@ impl Hindrances {
 
     pub(super) fn delay_us(&self, way: (Place, Place)) -> u64 {
         match self.ways.get(&way) {
-            Some(Hindrance::Delay(us)) => *us,
-            Some(Hindrance::Cut) | None => 0,
+            Some(Hindrance::Delay(us)) => self.latency_us + us,
+            Some(Hindrance::Cut) | None => self.latency_us,
         }
     }
 }

@@ -128,6 +128,8 @@ pub struct Report {
 pub struct World {
     plan: Plan,
     now: u64,
+    /// What wall clocks add to `now`, in ms.
+    epoch_ms: i64,
     queue: Queue<ScheduledEvent>,
     machines: Vec<Machine>,
     connections: Connections,
@@ -170,6 +172,7 @@ impl World {
             clients: if plan.is_held { Vec::new() } else { clients::of(seed, &plan) },
             plan,
             now: 0,
+            epoch_ms: EPOCH_MS,
             queue,
             topics: Vec::new(),
             ways: Network::new(seed),
@@ -230,7 +233,7 @@ impl World {
     }
 
     fn wall(&self) -> i64 {
-        EPOCH_MS + i64::try_from(self.now / 1000).unwrap_or(0)
+        self.epoch_ms + i64::try_from(self.now / 1000).unwrap_or(0)
     }
 
     fn is_done(&self) -> bool {
@@ -258,7 +261,7 @@ impl World {
             ScheduledEvent::Boot { machine } => self.boot(machine),
             ScheduledEvent::Machine { machine, life, task } => {
                 if let Some(machine) = self.machines.get_mut(machine).filter(|machine| machine.life() == life) {
-                    machine.task(self.now, EPOCH_MS, task);
+                    machine.task(self.now, self.epoch_ms, task);
                 }
             }
             ScheduledEvent::Arrival { connection, packet } => self.arrive(connection, packet),
@@ -303,7 +306,7 @@ impl World {
 
     fn boot(&mut self, at: usize) {
         let Some(machine) = self.machines.get_mut(at) else { return };
-        let found = machine.boot(self.now, EPOCH_MS);
+        let found = machine.boot(self.now, self.epoch_ms);
         self.anomalies.extend(found);
     }
 

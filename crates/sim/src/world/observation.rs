@@ -20,6 +20,8 @@ pub enum Observation {
     Appended(usize, LogId, Vec<PendingBatch>),
     /// A log of a machine was opened, cut or begun anew, and has these offsets now.
     Opened(usize, LogId, Range<Offset>),
+    /// A log of a machine was compacted up to this offset (exclusive), and has these batches now.
+    Cleaned(usize, LogId, Offset, Bytes),
     /// A heartbeat of a broker or of a consumer has reached a machine.
     Heartbeat {
         /// Where it arrived.

@@ -19,7 +19,7 @@ use ottla_protocol::messages::{
 use ottla_storage::CrashKind;
 
 use super::machine::{CLIENTS, host};
-use super::{EPOCH_MS, PlannedTopic, SETUP, ScheduledEvent, World};
+use super::{PlannedTopic, SETUP, ScheduledEvent, World};
 use crate::checkers::Anomaly;
 use crate::client::Topic;
 use crate::history::Incarnation;
@@ -94,7 +94,7 @@ impl World {
             peer: Arc::from("client"),
         };
         if let Some(machine) = self.machines.first_mut() {
-            machine.request(self.now, EPOCH_MS, Arc::new(origin), request);
+            machine.request(self.now, self.epoch_ms, Arc::new(origin), request);
         }
     }
 

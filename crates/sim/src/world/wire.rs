@@ -6,7 +6,7 @@ use ottla_protocol::messages::{ApiKey, RequestBody};
 
 use super::connections::{Caller, Packet};
 use super::machine::Answered;
-use super::{ConnectionId, EPOCH_MS, Observation, Place, SETUP, ScheduledEvent, World};
+use super::{ConnectionId, Observation, Place, SETUP, ScheduledEvent, World};
 use crate::checkers::Anomaly;
 use crate::client::{Client, ClientEvent, ClientIo};
 use crate::history::Server;
@@ -30,7 +30,7 @@ impl World {
                 if let Some(body) = self.plan.plant.replaces_request(&request.body) {
                     self.answer(life, Answered { connection: id, correlation_id, version, body: Some(body) });
                 } else if let Some(machine) = self.machines.get_mut(machine) {
-                    machine.request(self.now, EPOCH_MS, origin, request);
+                    machine.request(self.now, self.epoch_ms, origin, request);
                 }
             }
             Err(error) => {

@@ -8,7 +8,7 @@ use ottla_engine::input::Input;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{CleanReport, DiskJob, DiskReport, LogClean, LogId};
 
-use super::super::{Plant, cleaned, dump};
+use super::super::{Observation, Plant, cleaned, dump};
 use super::namesakes::Namesakes;
 use super::{Machine, Opened, Task};
 
@@ -121,7 +121,7 @@ impl Machine {
     /// A round of compaction, and what it must not have changed.
     fn clean(&mut self, clean: &LogClean, own: LogId) -> Option<DiskReport> {
         let life = self.life.as_ref()?;
-        let before = dump::load(&life.manager, clean.log);
+        let before = (!self.plan.is_held).then(|| dump::load(&life.manager, clean.log));
         let done = life.manager.clean(clean);
         if done.is_err() {
             self.memory.half_cleaned.insert(own);
@@ -131,7 +131,10 @@ impl Machine {
         if let Ok(CleanReport { cleaned: Some(round), .. }) = &done {
             self.memory.cleaned.insert(own);
             let after = dump::load(&life.manager, clean.log);
-            self.anomalies.extend(cleaned::compare(own, &before, &after, round.first_dirty_offset));
+            match before {
+                Some(before) => self.anomalies.extend(cleaned::compare(own, &before, &after, round.first_dirty_offset)),
+                None => self.observe([Observation::Cleaned(self.at, own, round.first_dirty_offset, after)]),
+            }
         }
         Some(DiskReport::Cleaned(own, done))
     }

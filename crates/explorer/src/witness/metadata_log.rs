@@ -1,0 +1,65 @@
+//! The records in which the controller writes its decisions down.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use ottla_engine::metadata::Image;
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::PendingBatch;
+use ottla_protocol::messages::MetadataRecord;
+
+use super::OFFSETS_TOPIC;
+use super::disks::records_of;
+use crate::contract::{Detail, Id, Part};
+
+#[derive(Debug, Default)]
+pub(super) struct MetadataLog {
+    /// The end of the newest metadata that any node has had.
+    end: Offset,
+    /// The values beyond that, by offset and node. Nodes may differ there. A control record has none.
+    uncommitted: BTreeMap<(i64, i32), Option<Bytes>>,
+}
+
+impl MetadataLog {
+    pub(super) const fn end(&self) -> Offset {
+        self.end
+    }
+
+    /// A node's disk took a batch of the metadata log.
+    pub(super) fn appended(&mut self, node: i32, batch: &PendingBatch) {
+        if batch.base_offset >= self.end {
+            self.uncommitted.extend(records_of(batch, |offset, record| {
+                ((offset, node), record.value.filter(|_| !batch.summary.is_control).map(Bytes::copy_from_slice))
+            }));
+        }
+    }
+
+    /// A node is the first to have this image. Returns the events of the records that led to it.
+    pub(super) fn applied(&mut self, node: i32, image: &Image) -> Vec<Detail> {
+        self.end = image.end_offset;
+        let later = self.uncommitted.split_off(&(self.end.get(), i32::MIN));
+        let own = std::mem::replace(&mut self.uncommitted, later).into_iter().filter(|((_, of), _)| *of == node);
+        own.filter_map(|((offset, _), value)| describe(offset, value?, image)).collect()
+    }
+}
+
+/// `None` for records about internal topics, and for those that change nothing.
+fn describe(offset: i64, value: Bytes, image: &Image) -> Option<Detail> {
+    let (record, _) = MetadataRecord::from_value(value).expect("a node has applied this record");
+    let partition = |topic, number| Some(Id::Partition(Part::of(&image.topics.by_id(topic)?.name, number)));
+    let topic = |name: &str| Some(Id::Topic(image.topics.by_name(name)?.name.clone()));
+    let about = match &record {
+        MetadataRecord::NoOpRecord(_) => return None,
+        MetadataRecord::RegisterBrokerRecord(it) => Some(Id::Broker(it.broker_id)),
+        MetadataRecord::BrokerRegistrationChangeRecord(it) => Some(Id::Broker(it.broker_id)),
+        MetadataRecord::ProducerIdsRecord(it) => Some(Id::Broker(it.broker_id)),
+        MetadataRecord::RegisterControllerRecord(it) => Some(Id::Controller(it.controller_id)),
+        MetadataRecord::TopicRecord(it) => topic(&it.name),
+        MetadataRecord::ConfigRecord(it) => topic(&it.resource_name),
+        MetadataRecord::PartitionRecord(it) => partition(it.topic_id, it.partition_id),
+        MetadataRecord::PartitionChangeRecord(it) => partition(it.topic_id, it.partition_id),
+        _ => None,
+    };
+    let is_internal = about.as_ref().is_some_and(|it| Id::Topic(OFFSETS_TOPIC.into()).contains(it));
+    (!is_internal).then(|| Detail::MetadataAppended { offset, name: record.type_name(), about })
+}
