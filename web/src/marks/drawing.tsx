@@ -12,9 +12,14 @@ export function useWidth<E extends Element>() {
   const ref = useRef<E>(null);
   const [width, setWidth] = useState(0);
   useLayoutEffect(() => {
+    const element = ref.current;
+    if (!element) return;
+    // The observer's first word comes two frames late, and what should fly meanwhile would be lost.
+    const { paddingLeft, paddingRight } = getComputedStyle(element);
+    setWidth(Math.max(0, Math.floor(element.getBoundingClientRect().width - parseFloat(paddingLeft) - parseFloat(paddingRight))));
     // Drawing within the observer's call would resize what it observes.
     const observer = new ResizeObserver(([entry]) => requestAnimationFrame(() => setWidth(Math.floor(entry?.contentRect.width ?? 0))));
-    if (ref.current) observer.observe(ref.current);
+    observer.observe(element);
     return () => observer.disconnect();
   }, []);
   return [ref, width] as const;
