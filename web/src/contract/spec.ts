@@ -103,6 +103,8 @@ export interface Act {
   say?: [string, string];
   /** The subject of the sentence: an id, or `rec:17`. */
   ink?: string;
+  /** What a person may guess meanwhile, and the later act whose sentences give the answer. */
+  ask?: { question: string; choices: string[]; answered_in: string };
   do?: Command[];
 }
 

@@ -30,7 +30,7 @@ pub use state::{
     ActiveFault, Batch, Broker, Cell, Controller, Ending, Group, GroupOffset, Ledger, Member, MemberState, Metric,
     Moved, Partition, Producer, Reading, Rebalance, Replica, Source, State, Story, Topic, Verdict, Voter,
 };
-pub use story::{Act, Expectation, Spec, Stage, Variant, When};
+pub use story::{Act, Expectation, Question, Spec, Stage, Variant, When};
 
 /// The version of the contract. It rises only with a change that breaks its readers.
 pub const VERSION: u32 = 1;

@@ -76,8 +76,19 @@ pub struct Act {
     /// The subject of the sentence: an id, or `rec:17`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ink: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ask: Option<Question>,
     #[serde(default, rename = "do")]
     pub commands: Vec<Command>,
+}
+
+/// What a person may guess during an act. Only the page reads it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Question {
+    pub question: String,
+    pub choices: Vec<String>,
+    /// The later act whose sentences give the answer.
+    pub answered_in: Name,
 }
 
 /// An act begins at the first moment at which all that is given holds.
