@@ -91,7 +91,12 @@ function LagBracket({ from, to, y, lag }: { from: number; to: number; y: number;
   return (
     <>
       <path class="bracket" d={`M${from} ${y + 6}v-6H${to}v6`} />
-      <text class="label mid" x={Math.max((from + to) / 2, textWidth(`lag ${number(lag)}`, "label") / 2)} y={y - 7}>
+      <text
+        data-word="Offset and lag"
+        class="label mid"
+        x={Math.max((from + to) / 2, textWidth(`lag ${number(lag)}`, "label") / 2)}
+        y={y - 7}
+      >
         lag <tspan data-testid="lag">{number(lag)}</tspan>
       </text>
     </>

@@ -154,7 +154,11 @@ function HighWatermark(laid: Laid) {
   const [x, isInk] = [axis.x(partition.hw) - 1, ink === `part:${laid.part}`];
   const half = textWidth(`high watermark ${number(partition.hw)}`, "strong") / 2;
   return (
-    <g class={passed && !passed.isJump && !isMotionReduced.value ? "glides" : undefined} style={{ transform: `translateX(${x}px)` }}>
+    <g
+      data-word="High watermark"
+      class={passed && !passed.isJump && !isMotionReduced.value ? "glides" : undefined}
+      style={{ transform: `translateX(${x}px)` }}
+    >
       <path class={isInk ? "told" : "mark"} d={`M0 ${top - 32}V${bottom + 12}`} />
       <text class="mid" x={clamp(x, axis.x(0) + half - 20, width - half) - x} y={top - 40}>
         <tspan class={`label strong${isInk ? " now" : ""}`}>high watermark</tspan> <tspan data-testid="hw">{number(partition.hw)}</tspan>

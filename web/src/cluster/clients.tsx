@@ -1,4 +1,4 @@
-import type { ActiveFault, Group, Member } from "../contract";
+import type { ActiveFault, Group, Member, Part } from "../contract";
 import { Pick } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
 import { Ring, sessionLeft, Severed } from "../marks/shapes";
@@ -24,9 +24,11 @@ export function Threads({ plan, state }: Layer) {
   return (
     <>
       {plan.producers.map(({ producer, width, y }) => {
+        // A producer that waits for a broker knows of no other leader yet.
+        const awaited = (part: Part) => producer.batches.find((batch) => batch.part === part)?.to;
         const writes = plan.columns
           .filter(({ topic }) => topic.id === producer.topic)
-          .map(({ partition }) => writePath(plan, producer.id, alive(partition.leader)));
+          .map(({ part, partition }) => writePath(plan, producer.id, awaited(part) ?? alive(partition.leader)));
         return (
           <>
             <path class="thread" d={once(writes)} stroke-width={producer.rate >= 4 * BUSY_RATE ? 4 : producer.rate >= BUSY_RATE ? 2 : 1} />
@@ -82,15 +84,15 @@ export function Producers(layer: Layer) {
 }
 
 /** The line at a producer that says how its requests fare. */
-function newsOf({ producer }: ProducerPlace, { journey, t_us }: Layer): { look: string; wordings: string[] } | null {
+function newsOf({ producer }: ProducerPlace, { journey, fresh, t_us }: Layer): { look: string; wordings: string[] } | null {
   const waiting = (look: string, since_us: number) => ({ look, wordings: [`waiting for ${duration(t_us - since_us)}`, "waiting"] });
   const fault = faultCaption(producer.faults);
   if (fault) return { look: "bad", wordings: [fault] };
-  if (journey?.sent?.d.prod === producer.id && !journey.failed) {
+  if (journey?.sent?.d.prod === producer.id && !journey.failed && !journey.isTurnedAway) {
     if (!journey.acked) return waiting("now", journey.sent.t_us);
     const took = duration(journey.acked.t_us - journey.sent.t_us);
     return {
-      look: "now",
+      look: fresh?.kind === "producer.acked" ? "now after-answer" : "now",
       wordings: journey.acked.d.base_offset === null ? ["asks no answer"] : [`“written” after ${took}`, `“written”, ${took}`],
     };
   }

@@ -3,6 +3,7 @@
 import type { Details, Event, Fault, Filter, Id, State } from "../contract";
 import { capital, count, duration, list, SECOND, spelled, type Say } from "../words/format";
 import { endsProcess, nameOf, partName } from "../words/names";
+import { tellRedirect } from "./journey";
 import { findPartition, lookUp } from "./things";
 
 /** The story, and its subject. */
@@ -37,7 +38,11 @@ export const INCIDENTS: Filter[] = [{ kinds: [...KINDS, ...CAUSES] }];
 /** The incident to tell after these events. Those of time 0 only set the cluster up. */
 export function leadingIncident(events: Event[]): Event | undefined {
   let leading: Event | undefined;
+  let isElectionUnheard = false;
   for (const event of events) {
+    // Of the producers that turn to a new leader, the first is told. Only a director that recalls such events gets it.
+    if (event.kind === "leader.elected") isElectionUnheard = true;
+    if (event.kind === "producer.redirected" && isElectionUnheard) [leading, isElectionUnheard] = [event, false];
     const rank = KINDS.indexOf(event.kind);
     const isNews = !leading || event.t_us - leading.t_us > TOGETHER_US || rank > KINDS.indexOf(leading.kind);
     if (CAUSES.includes(event.kind) || (rank >= 0 && event.t_us > 0 && isNews)) leading = event;
@@ -91,6 +96,8 @@ export function tellIncident(event: Event, state: State): Telling | null {
           ? "The controller chose it: it has every record below the high watermark."
           : "It was out of sync. What it never copied is gone.",
       );
+    case "producer.redirected":
+      return telling(`prod:${event.d.prod}`, ...tellRedirect(event));
     case "part.offline":
       return telling(
         `part:${event.d.part}`,

@@ -15,21 +15,22 @@ type Read = Journey["reads"][number];
 const pathOfRead = (plan: Plan, { d }: Read) =>
   readPath(plan, d.from, { id: d.group, topic: columnOf(plan, d.part)?.topic.id ?? "" }, d.member);
 
-export function RecordInk({ plan, journey }: Layer) {
+export function RecordInk({ plan, journey, fresh }: Layer) {
   if (!journey) return null;
-  const { request, acked, failed, stored, reads } = journey;
-  const arrival = request && !stored && !failed && rowOf(plan, request.d.to);
+  const { request, acked, failed, stored, reads, redirected, isTurnedAway } = journey;
+  const arrival = request && !stored && !failed && !isTurnedAway && rowOf(plan, request.d.to);
   return (
     <g aria-hidden="true">
-      {request && !acked && !failed && <path class="told" d={writePath(plan, request.d.prod, request.d.to)} />}
+      {request && !acked && !failed && !isTurnedAway && <path class="told" d={writePath(plan, request.d.prod, request.d.to)} />}
+      {isTurnedAway && redirected && <path class="told-next" d={writePath(plan, redirected.d.prod, redirected.d.to)} />}
       {arrival && (
-        <g class="lands">
+        <g class={fresh?.kind === "producer.request" ? "after-flight" : ""}>
           <Token x={arrival.box.x} y={arrival.y} />
           <Name plan={plan} x={arrival.box.x + 20} y={gapAt(plan, arrival)} name={plan.isStacked ? "" : journey.name} />
         </g>
       )}
       {plan.columns.map((column) => (
-        <Copies plan={plan} column={column} journey={journey} />
+        <Copies plan={plan} column={column} journey={journey} fresh={fresh} />
       ))}
       {reads.map((read) => (
         <path class="told" d={pathOfRead(plan, read)} />
@@ -58,7 +59,7 @@ function Name({ plan: { matrix, rowGap }, x, y, name }: { plan: Plan; x: number;
 }
 
 /** From the leader's cell up and down: a line to each copy, and dots to each in-sync follower that still lacks it. */
-function Copies({ plan, column, journey }: { plan: Plan; column: Column; journey: Journey }) {
+function Copies({ plan, column, journey, fresh }: { plan: Plan; column: Column; journey: Journey; fresh?: Event }) {
   const { partition } = column;
   const cellOn = (broker: number | null) => partition.replicas.find(({ id }) => id === broker)?.tail.find(({ rec }) => rec === journey.rec);
   const [cell, leader] = [cellOn(partition.leader), rowOf(plan, partition.leader)];
@@ -79,8 +80,10 @@ function Copies({ plan, column, journey }: { plan: Plan; column: Column; journey
           d={`${cellPath({ x: x - plan.pitch / 2 + 1, y: row.y - 8.5, width: plan.pitch - 2.5, height: 17 }, true)}z`}
         />
       ))}
-      {next && plan.rowGap >= 20 && <Token x={x} y={y} />}
-      <Name plan={plan} x={x} y={y} name={journey.name} />
+      <g key={holders.length} class={fresh?.kind === "log.copied" ? "after-flight" : ""}>
+        {next && plan.rowGap >= 20 && <Token x={x} y={y} />}
+        <Name plan={plan} x={x} y={y} name={journey.name} />
+      </g>
     </>
   );
 }

@@ -1,6 +1,6 @@
 // One record, from `send()` to its readers.
 
-import type { Event, Rec, State } from "../contract";
+import type { Event, EventOf, Rec, State } from "../contract";
 import { capital, duration, list, number, spelled, type Say } from "../words/format";
 import { partName } from "../words/names";
 import { lastOf, ofKind } from "../world/view";
@@ -13,6 +13,7 @@ export const JOURNEY_KINDS = [
   "log.copied",
   "producer.acked",
   "producer.retry",
+  "producer.redirected",
   "producer.failed",
   "consumer.polled",
 ] as const;
@@ -30,6 +31,9 @@ export function journeyOf(rec: Rec, events: Event[]) {
     name: sent?.d.key || `record ${number(rec)}`,
     sent,
     request: lastOf(told, "producer.request"),
+    redirected: lastOf(told, "producer.redirected"),
+    /** Its last request has failed, and the next has not left. */
+    isTurnedAway: lastOf(told, "producer.request", "producer.retry", "producer.failed")?.kind === "producer.retry",
     stored: lastOf(told, "log.appended"),
     holders: new Set(ofKind(told, "log.appended", "log.copied").map(({ d }) => d.broker)),
     acked: lastOf(told, "producer.acked"),
@@ -53,6 +57,8 @@ export function tellRecord(told: Event[], state: State): Say | null {
   switch (last.kind) {
     case "producer.request": {
       const part = partName(last.d.part);
+      if (isMisdirected(last, state))
+        return [`${last.d.prod} sends ${name} to Broker ${last.d.to}.`, `It takes that broker for the leader of ${part}, and is wrong.`];
       const isHashed = lastOf(told, "producer.partitioned")?.d.hash != null;
       return [
         `${last.d.prod} sends ${name} to Broker ${last.d.to}${last.d.attempt > 1 ? ", in another try" : ""}.`,
@@ -77,7 +83,14 @@ export function tellRecord(told: Event[], state: State): Say | null {
           ? `${capital(name)} is on ${spelled(journey.holders.size)} brokers, and outlives any one of them.`
           : `Only one broker has ${name}. It can still be lost.`,
       ];
+    case "producer.redirected":
+      return tellRedirect(last);
     case "producer.retry":
+      if (last.d.code === "NOT_LEADER_OR_FOLLOWER" && journey.request)
+        return [
+          `Broker ${journey.request.d.to} answers ${last.d.code}.`,
+          `Only the leader of ${partName(last.d.part)} takes writes, so ${last.d.prod} must find it.`,
+        ];
       return [`${last.d.prod} must send ${name} again.`, `The last try ended with ${last.d.code}.`];
     case "producer.failed":
       return [`${last.d.prod} gives up on ${name}.`, `Its program hears ${last.d.code}: nothing was promised.`];
@@ -95,6 +108,13 @@ export function tellRecord(told: Event[], state: State): Say | null {
     }
   }
 }
+
+export const isMisdirected = ({ d }: EventOf<"producer.request">, state: State) => findPartition(state, d.part)?.partition.leader !== d.to;
+
+export const tellRedirect = ({ d }: EventOf<"producer.redirected">): Say => [
+  `${d.prod} learns that Broker ${d.to} leads ${partName(d.part)}.`,
+  `With fresh metadata it sends there, and no longer to Broker ${d.from}.`,
+];
 
 /** The in-sync replicas that lack the record. */
 function awaited({ stored, holders }: Journey, state: State): number[] {

@@ -1,4 +1,4 @@
-import type { Id, State } from "../contract";
+import type { Event, Id, State } from "../contract";
 import type { Journey } from "./journey";
 import type { Plan } from "./plan";
 
@@ -11,6 +11,8 @@ export interface Layer {
   ink: Id | null;
   /** The record in ink. */
   journey: Journey | null;
+  /** Its event that has just happened, and may still be in flight. */
+  fresh?: Event;
 }
 
 export const inked = (look: string, isInk: boolean) => (isInk ? `${look} now` : look);

@@ -1,10 +1,12 @@
+import { useContext } from "preact/hooks";
 import type { Replica } from "../contract";
-import { Pick } from "../marks/drawing";
+import { Pick, Picking } from "../marks/drawing";
 import { range } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { Plate, Ring, sessionLeft } from "../marks/shapes";
-import { LostCell, Strip } from "../marks/strip";
+import { cellPath, LostCell, Strip } from "../marks/strip";
 import { count, number } from "../words/format";
+import { wordOf, type Word } from "../words/glossary";
 import { nameOf } from "../words/names";
 import { inked, type Layer } from "./layer";
 import { rowOf, type Column, type Plan } from "./plan";
@@ -131,7 +133,7 @@ export function replicaCaption({ columnWidth }: Plan, { partition }: Column, rep
   return fit(wordings[roleOf(partition, replica)], columnWidth - 4);
 }
 
-function ReplicaStrip({ plan, ink, journey, column, replica, y }: Layer & { column: Column; replica: Replica; y: number }) {
+function ReplicaStrip({ plan, ink, journey, fresh, column, replica, y }: Layer & { column: Column; replica: Replica; y: number }) {
   const { x, first, part, partition } = column;
   const { pitch, cells } = plan;
   const id = `rep:${part}@${replica.id}`;
@@ -145,6 +147,7 @@ function ReplicaStrip({ plan, ink, journey, column, replica, y }: Layer & { colu
     isSubject && isLeader ? range(from, leo) : replica.tail.filter(({ rec }) => rec === journey?.rec).map(({ offset }) => offset);
   const lost = replica.tail.filter(({ rec, offset }) => offset >= from && partition.lost.some((cell) => cell.rec === rec));
   const hasGap = missing > 0 && (role !== "follower" || missing > 2);
+  const word = wordOf(useContext(Picking)?.value);
   const inset = plan.columnWidth > 100 ? 8 : 4;
   return (
     <Pick
@@ -152,7 +155,7 @@ function ReplicaStrip({ plan, ink, journey, column, replica, y }: Layer & { colu
       label={`${nameOf(id)}, ${role}${hasGap ? `, ${count(missing, "record")} missing` : ""}`}
       box={{ x: x - inset, y: y - 20, width: cells * pitch + 2 * inset - 2, height: 58 }}
     >
-      <g class={isLeader ? "" : "lands"}>
+      <g class={fresh?.kind === "log.copied" && fresh.d.broker === replica.id ? "lands" : ""}>
         <Strip
           x={x}
           y={y}
@@ -170,10 +173,34 @@ function ReplicaStrip({ plan, ink, journey, column, replica, y }: Layer & { colu
         <LostCell x={x + (offset - from) * pitch} y={y - height / 2} width={pitch - 2} height={height} />
       ))}
       {hasGap && <Gap from={x + (leo - from) * pitch + 2} to={x + (partition.leo - first) * pitch - 2} y={y} missing={missing} />}
-      <text class={role === "offline" ? "bad" : inked("", isSubject)} x={x} y={y + 31}>
-        {replicaCaption(plan, column, replica)}
-      </text>
+      {(isLeader && wordMark(word, plan, column, replica, y)) || (
+        <text class={role === "offline" ? "bad" : inked("", isSubject)} x={x} y={y + 31}>
+          {replicaCaption(plan, column, replica)}
+        </text>
+      )}
     </Pick>
+  );
+}
+
+/** Two words of the glossary mean what the picture leaves out. While one is picked, it stands in place of a leader's caption. */
+function wordMark(word: Word | undefined, plan: Plan, column: Column, { tail }: Replica, y: number) {
+  const [{ x, first }, { hw }] = [column, column.partition];
+  const mark = (look: string, path: string, ...wordings: string[]) => (
+    <g data-word={word}>
+      <path class={look} d={path} />
+      <text x={x} y={y + 31}>
+        {fit(wordings, plan.columnWidth - 4)}
+      </text>
+    </g>
+  );
+  const left = (offset: number) => x + Math.max(0, offset - first) * plan.pitch;
+  if (word === "High watermark") return mark("told", `M${left(hw)} ${y - 19}v38`, `high watermark ${number(hw)}`, number(hw));
+  const cell = tail.findLast(({ key, offset }) => key && offset >= first);
+  if (word !== "Key" || !cell?.key) return null;
+  return mark(
+    "told-fill",
+    cellPath({ x: left(cell.offset), y: y - LEADER_HEIGHT / 2, width: plan.pitch - 2, height: LEADER_HEIGHT }),
+    cell.key,
   );
 }
 

@@ -13,6 +13,7 @@ export const ROUND_US = 8 * SECOND;
 /** How long the last word on something stays. A fault stays until a session can have run out. */
 const STAYS_US = { record: SECOND / 2, incident: 4 * SECOND, fault: 11 * SECOND };
 const LISTED: Filter[] = [{ level: "notice" }, { kinds: [...JOURNEY_KINDS] }];
+const NEWS: Filter[] = [...INCIDENTS, { kinds: ["producer.redirected"] }];
 /** Less lag than this comes and goes with every commit. */
 const NOTABLE_LAG = 30;
 const HOLD_MS = { record: 2800, incident: 3600 };
@@ -22,9 +23,9 @@ export function clusterDirector(hero?: string): Director {
   const byHand: Filter[] = [{ kinds: ["producer.send"], d: { value: SENT_BY_HAND } }];
   const ofHero: Filter[] = hero ? [{ kinds: ["producer.send"], d: { prod: hero } }] : [];
   return {
-    recall: [{ list: INCIDENTS, limit: 48 }, { list: byHand, limit: 1 }, ...ofHero.map((filter) => ({ list: [filter], limit: 64 }))],
+    recall: [{ list: NEWS, limit: 48 }, { list: byHand, limit: 1 }, ...ofHero.map((filter) => ({ list: [filter], limit: 64 }))],
     follow: (view) => followed(view)?.recs[0] ?? null,
-    beats: ({ rec }) => [...INCIDENTS, ...byHand, ...ofHero, ...(rec === null ? [] : [{ kinds: [...JOURNEY_KINDS], rec }])],
+    beats: ({ rec }) => [...NEWS, ...byHand, ...ofHero, ...(rec === null ? [] : [{ kinds: [...JOURNEY_KINDS], rec }])],
     hold(view) {
       const incident = currentIncident(view);
       if (incident) return incident.seq === view.seq ? HOLD_MS.incident : 0;

@@ -26,11 +26,12 @@ export interface ClusterStageProps {
 /** A whole cluster, simulated or live. */
 export function ClusterStage({ state, t_us, ink, told = [], passed, hide = [], isLow = innerHeight < 830 }: ClusterStageProps) {
   const rec = ink === undefined ? told[0]?.recs[0] : ink?.startsWith("rec:") ? Number(ink.slice(4)) : undefined;
+  const fresh = passed && !passed.isJump ? passed.events.findLast(({ recs }) => rec !== undefined && recs.includes(rec)) : undefined;
   return (
     <Sized>
       {(room) => {
         const plan = makePlan(state, room, hide, isLow);
-        const layer = { plan, state, t_us, ink: ink ?? null, journey: rec === undefined ? null : journeyOf(rec, told) };
+        const layer = { plan, state, t_us, fresh, ink: ink ?? null, journey: rec === undefined ? null : journeyOf(rec, told) };
         const foot = planFoot(plan, state, hide, room);
         return (
           <Drawing width={plan.width} height={foot.bottom} label="The cluster">

@@ -45,7 +45,13 @@ function TopicTable({ state, topic: { id, partitions } }: { state: State; topic:
     </>,
     ...partitions.map((partition) => {
       const replica = partition.replicas.find(({ id }) => id === broker.id);
-      return replica ? `${roleOf(partition, replica)}, log end ${number(replica.leo)}` : "—";
+      return replica ? (
+        <>
+          <Name id={`rep:${id}/${partition.id}@${broker.id}`} words={roleOf(partition, replica)} />, log end {number(replica.leo)}
+        </>
+      ) : (
+        "—"
+      );
     }),
   ]);
   return (
@@ -90,6 +96,7 @@ function GroupTable({ group }: { group: Group }) {
             <Name id={memberId(group, member)} />: {memberCaption(member)}.{" "}
           </>
         ))}
+        <Name id={`coordinator:${group.id}`} words="Coordinator" />: {group.coordinator === null ? "none" : `Broker ${group.coordinator}`}.
       </p>
     </div>
   );
@@ -109,7 +116,7 @@ function Table({ caption, head, rows }: { caption: ComponentChildren; head: Comp
         </thead>
         <tbody>
           {rows.map(([name, ...cells]) => (
-            <tr>
+            <tr data-word={name === "High watermark" ? name : undefined}>
               <th scope="row">{name}</th>
               {cells.map((cell) => (
                 <td>{cell}</td>
@@ -122,13 +129,13 @@ function Table({ caption, head, rows }: { caption: ComponentChildren; head: Comp
   );
 }
 
-function Name({ id }: { id: Id }) {
+function Name({ id, words = nameOf(id) }: { id: Id; words?: string }) {
   const picked = useContext(Picking);
   return picked ? (
-    <button class="pick" aria-current={picked.value === id} onClick={() => (picked.value = id)}>
-      {nameOf(id)}
+    <button class="pick" data-id={id} aria-current={picked.value === id} onClick={() => (picked.value = id)}>
+      {words}{" "}
     </button>
   ) : (
-    <>{nameOf(id)}</>
+    <>{words}</>
   );
 }

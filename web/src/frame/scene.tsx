@@ -4,6 +4,7 @@ import { ClusterTables } from "../cluster/tables";
 import type { Action } from "../controls/action";
 import { Menu } from "../controls/menu";
 import { faultMenu } from "../panel/actions";
+import { Glossary } from "../panel/glossary";
 import { Happened } from "../panel/happened";
 import { Ledger } from "../panel/ledger";
 import { Metrics } from "../panel/metrics";
@@ -11,6 +12,7 @@ import { Picked } from "../panel/picked";
 import { ThisRun } from "../panel/this-run";
 import { isTextMode } from "../shell/preferences";
 import type { Say } from "../words/format";
+import { GLOSSARY, wordOf } from "../words/glossary";
 import type { Player } from "../world/player";
 import type { View } from "../world/view";
 import { Help, useSceneKeys } from "./help";
@@ -52,13 +54,14 @@ export function Scene(props: SceneProps) {
   const { player, title, story, stage, settings } = props;
   const [view, failure] = [player.view.value, player.failure.value];
   const opening = useOpeningStory(failure !== null);
+  const word = wordOf(player.picked.value);
   useSceneKeys(player);
   return (
     <Layout
       title={title}
       picked={player.picked}
       isBusy={(!view && !failure) || player.isBusy.value}
-      say={view ? story(view) : opening}
+      say={word ? [`${word}.`, GLOSSARY[word].meaning] : view ? story(view) : opening}
       notice={<Notice player={player} />}
       stage={
         !view ? (
@@ -125,10 +128,14 @@ function Time({ player, time, controls, faults }: SceneProps) {
 }
 
 function Panel({ player, view, panel, hasLedger = true }: SceneProps & { view: View }) {
-  const { state, t_us } = view;
+  const [{ state, t_us }, picked] = [view, player.picked.value];
   return (
     <>
-      <Picked state={state} t_us={t_us} picked={player.picked} player={player} />
+      {picked === null || wordOf(picked) ? (
+        <Glossary player={player} view={view} />
+      ) : (
+        <Picked state={state} t_us={t_us} picked={player.picked} player={player} />
+      )}
       {panel?.(view)}
       {hasLedger && <Ledger state={state} />}
       <Metrics state={state} t_us={t_us} />

@@ -24,7 +24,7 @@ export const bind = (player: Player, offers: Offer[]): Action[] =>
 
 /** The buttons of the panel: the two plainest faults of the thing, and what else can be done to it. */
 export function actionsFor(id: Id, state: State, player: Player): Action[] {
-  return bind(player, [...changes(id, state), ...faultsOf(id, state).slice(0, 2)]);
+  return bind(player, [...changes(id, state), ...sendsTo(id, state), ...faultsOf(id, state).slice(0, 2)]);
 }
 
 /** "Break something": all faults of the picked thing. With nothing picked, those of a leader and one of a consumer. */
@@ -98,6 +98,19 @@ function withMending(target: Id, faults: ActiveFault[], offers: Offer[]): Offer[
   return [
     { label: `Mend ${nameOf(target)}`, note: "its faults end", cmd },
     ...offers.filter(({ cmd }) => !faults.some(({ fault }) => cmd.type === "fault" && cmd.fault === fault)),
+  ];
+}
+
+/** A write to a replica that does not lead, to see it refused. */
+function sendsTo(id: Id, state: State): Offer[] {
+  const { log, broker } = lookUp(state, id);
+  const producer = state.producers.find(({ topic }) => topic === log?.topic.id);
+  if (!log || !producer || !broker?.is_running || [null, broker.id].includes(log.partition.leader)) return [];
+  return [
+    {
+      label: "Send a record here",
+      cmd: { type: "send", prod: producer.id, key: null, value: SENT_BY_HAND, partition: log.partition.id, to: broker.id },
+    },
   ];
 }
 

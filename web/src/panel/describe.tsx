@@ -21,7 +21,11 @@ export interface Description {
   what: string;
   facts: (Fact | false)[];
   more?: string;
+  /** What comes and goes. It stands last, so that nothing moves with it. */
+  list?: { title: string; rows: Fact[] };
 }
+
+const METADATA_SHOWN = 6;
 
 /** `null` if the state has no such thing. */
 export function describe(id: Id, state: State, t_us: number): Description | null {
@@ -51,7 +55,7 @@ function ofPartition({ part, topic, partition }: TopicPartition, broker?: Broker
   const own = partition.replicas.find(({ id }) => id === broker?.id);
   const roles = {
     leader: `Leader in epoch ${partition.epoch}. Every write of ${name} comes here, and by default every read.`,
-    follower: "A follower in sync. It copies the leader’s log, and can take over.",
+    follower: "A follower in sync. It fetches the leader’s log and can take over, but refuses writes.",
     "out of sync": "Out of sync. Writes do not wait for it until it has caught up.",
     offline: `${name} is offline: it has no leader, so nobody can write or read it.`,
   };
@@ -103,6 +107,7 @@ function ofBroker(broker: Broker, state: State, t_us: number): Description {
       ? `${capital(trouble)}. The controller ${broker.is_fenced ? "counts it as gone, so it may lead nothing" : "still counts on it"}.`
       : "A server that stores partitions. It leads some, and copies others from their leaders.",
     facts: [
+      { name: "At the controller", value: broker.is_fenced ? "fenced" : "active" },
       { name: "Leads", value: count(led, "partition") },
       { name: "Follows", value: count(held - led, "partition") },
       broker.rack !== null && { name: "Rack", value: broker.rack },
@@ -111,13 +116,14 @@ function ofBroker(broker: Broker, state: State, t_us: number): Description {
   };
 }
 
-function ofProducer({ topic, rate, sent, acked, pid, config, error }: Producer): Description {
+function ofProducer({ topic, rate, sent, acked, pid, config, error, batches }: Producer): Description {
   return {
     what: `A program that writes to ${topic}${rate > 0 ? `, ${count(rate, "record")} a second` : " when you tell it to"}.`,
     facts: [
       { name: "Sent", value: sent },
       { name: "Heard “written”", value: acked },
       pid !== null && { name: "Producer id", value: String(pid) },
+      { name: "Batches in flight", value: batches.filter(({ to }) => to !== null).length },
       ...settings(config, "acks", "enable.idempotence", "linger.ms"),
     ],
     more: error ? `Its last try ended with ${error}.` : undefined,
@@ -165,7 +171,7 @@ function ofMember(group: Group, member: Member, t_us: number): Description {
 }
 
 function ofController(state: State): Description {
-  const { active, epoch, voters } = state.controller;
+  const { active, epoch, voters, log } = state.controller;
   const logs = partitionsOf(state);
   return {
     what: "The active controller keeps the metadata log, hears the brokers’ heartbeats, and elects leaders. No record passes through it.",
@@ -179,9 +185,23 @@ function ofController(state: State): Description {
         : logs.map(({ part, partition }) => ({
             name: partName(part),
             note: `leader: ${brokerName(partition.leader)}`,
-            value: `ISR ${partition.isr.join(", ") || "empty"}`,
+            value: `ISR ${partition.isr.join(", ") || "empty"}${partition.elr.length > 0 ? `; ELR ${partition.elr.join(", ")}` : ""}`,
           }))),
     ],
+    list: {
+      title: "Metadata log, newest first",
+      rows: log
+        .slice(-METADATA_SHOWN)
+        .reverse()
+        .map(({ offset, name, about }) => ({
+          name: (
+            <code>
+              {offset} {name}
+            </code>
+          ),
+          value: about ? nameOf(about).replace(" ", "\u00a0") : "",
+        })),
+    },
   };
 }
 

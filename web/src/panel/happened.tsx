@@ -99,7 +99,13 @@ function Scope({ player, view, onFind, onChange }: { player: Player; view: View;
   const [chosen, choose] = useState("story");
   const picked = player.picked.value;
   const { kind, name, voter } = lookUp(view.state, picked ?? "");
-  const about = voter ? `ctrl:${voter.id}` : kind === "coordinator" ? `group:${name}` : kind === "unbuilt" ? null : picked;
+  const about = voter
+    ? `ctrl:${voter.id}`
+    : kind === "coordinator"
+      ? `group:${name}`
+      : kind === "unbuilt" || kind === "word"
+        ? null
+        : picked;
   const scopes: { label: string; note: string; list: Filter[] | null }[] = [
     { label: "story", note: "what this scene is about", list: player.director.list ?? [{ level: "info" }] },
     { label: "changes", note: "faults, elections, rebalances and losses", list: [{ level: "notice" }] },

@@ -35,6 +35,12 @@ export function Picked({ state, t_us, picked, player }: { state: State; t_us: nu
           <Buttons key={id} actions={actions} />
         </div>
       )}
+      {description?.list && description.list.rows.length > 0 && (
+        <>
+          <h3>{description.list.title}</h3>
+          <Facts rows={description.list.rows} />
+        </>
+      )}
     </section>
   );
 }

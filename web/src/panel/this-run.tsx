@@ -24,7 +24,7 @@ export function ThisRun({ player, view }: { player: Player; view: View }) {
     <Section title="What is real here">
       <p>
         Brokers, controllers and clients run the code of ottla {player.setup?.engine}. Network, disks and clock are simulated, so the same
-        seed gives the same run.
+        seed gives the same run. Schema registry, Connect, streams, transactions and share groups are not built yet.
       </p>
       <Seed player={player} t_us={view.t_us} />
       <p>

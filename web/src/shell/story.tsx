@@ -18,6 +18,9 @@ export function Story({ say }: { say: Say }) {
   );
 }
 
+/** Where controls stand below the stage, their effect may be out of sight. */
+export const revealStory = () => document.querySelector(".story")?.scrollIntoView({ block: "nearest" });
+
 function useThrottled(text: string): string {
   const [shown, show] = useState("");
   const shownAt = useRef(0);

@@ -171,6 +171,13 @@ function ofRule({ groups }: State): Telling {
   const unread = group.offsets.filter(({ owner }) => owner === null).map(({ id }) => id);
   if (unread.length > 0)
     return telling(null, `Nobody reads ${partitions(unread)} yet.`, "The group rebalances as soon as its consumers notice.");
+  const newcomer = groups.slice(1).find(({ delivered }) => delivered === 0);
+  if (newcomer)
+    return telling(
+      `group:${newcomer.id}`,
+      `${capital(newcomer.id)} has read nothing yet.`,
+      "It gets the partitions too, and takes none from another group.",
+    );
   if (groups.length > 1)
     return telling(
       null,

@@ -2,6 +2,7 @@ import { signal } from "@preact/signals";
 import { INCIDENTS, tellIncident } from "../../cluster/incidents";
 import { ClusterStage } from "../../cluster/stage";
 import { Buttons } from "../../controls/action";
+import { useKeys } from "../../controls/keys";
 import { Scene } from "../../frame/scene";
 import { Section } from "../../panel/facts";
 import { duration, type Say } from "../../words/format";
@@ -83,15 +84,18 @@ function Stops({ view, player }: Props) {
 
 function BackAndNext({ view, player }: Props) {
   const index = currentStep(view);
+  const back = () => index > 0 && player.back();
+  const next = () => isOver(view) || player.step();
+  useKeys({ ArrowLeft: back, ArrowRight: next });
   return (
     <span class="turn push">
       <span data-testid="step-counter">
         Step {index + 1} / {STEPS.length}
       </span>
-      <button class="button" aria-disabled={index === 0} onClick={() => index > 0 && player.back()}>
+      <button class="button" aria-disabled={index === 0} aria-keyshortcuts="ArrowLeft" onClick={back}>
         Back
       </button>
-      <button class="button" aria-disabled={isOver(view)} onClick={() => isOver(view) || player.step()}>
+      <button class="button" aria-disabled={isOver(view)} aria-keyshortcuts="ArrowRight" onClick={next}>
         Next
       </button>
     </span>

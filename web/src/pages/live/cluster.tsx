@@ -133,6 +133,7 @@ function Summary({ cluster, state, omitted }: Live) {
           { name: "Records a second", value: rates.length > 0 ? rates.reduce((sum, rate) => sum + rate) : null },
           { name: "Topics", value: state.topics.length + omitted.topics },
           { name: "Partitions", value: partitions.length + omitted.partitions },
+          { name: "Id", value: cluster.id },
           { name: "Seen from", value: `node ${cluster.node}, ottla ${cluster.version}` },
         ]}
       />
