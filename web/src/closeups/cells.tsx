@@ -21,7 +21,7 @@ export const cellBox = ({ axis, y, height }: Lane, offset: number): Box => ({
 export const cellMiddle = (axis: Axis, offset: number) => axis.x(offset) + axis.pitch / 2 - 1;
 
 /** The records of a span, with three dots for those that are folded away. */
-export function Cells({ axis, y, height, from, to, ...look }: Lane & Span & Pick<StripProps, "isLeader" | "hw" | "ink">) {
+export function Cells({ axis, y, height, from, to, ...look }: Lane & Span & Pick<StripProps, "isLeader" | "hw" | "ink" | "isGap">) {
   const within = (spans: Span[]) =>
     spans.map((span) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to) })).filter((span) => span.from < span.to);
   return (

@@ -6,6 +6,7 @@ import type { Group, Id, Partition, State } from "../contract";
 import { Pick, Picking } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
 import { nameOf, splitId } from "../words/names";
+import type { View } from "../world/view";
 
 /** What every close-up takes. It needs no player, and sizes itself. */
 export interface CloseUpProps {
@@ -13,6 +14,8 @@ export interface CloseUpProps {
   t_us: number;
   /** The subject of the story: an id, or `rec:17`. */
   ink?: string | null;
+  /** The events on the way to this moment. With them, things fly and glide. */
+  passed?: Pick<View, "events" | "isJump">;
 }
 
 /** The picked thing, then the one in ink. */

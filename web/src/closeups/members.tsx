@@ -1,4 +1,5 @@
-import type { TopicPartition } from "../cluster/things";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { memberId, type TopicPartition } from "../cluster/things";
 import type { Group, Member, Move } from "../contract";
 import { Drawing, Pick, Sized } from "../marks/drawing";
 import { clamp } from "../marks/geometry";
@@ -7,9 +8,10 @@ import { Chip, Plate, Ring } from "../marks/shapes";
 import { count, number } from "../words/format";
 import { partitionNames } from "../words/names";
 import { focusGroup, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
+import { Glide } from "./glide";
 import { Listener } from "./listener";
 import { coordinatorOf, freshMoves, MEMBER_WORDS, memberRing, memberTrouble } from "./member-facts";
-import { Progress, progressHeight, spokenProgress } from "./progress";
+import { POINTER_HEIGHT, Progress, progressHeight, spokenProgress } from "./progress";
 
 interface MembersProps extends CloseUpProps {
   hide?: ("deciders" | "progress")[];
@@ -33,11 +35,20 @@ function Picture(props: MembersProps & { width: number }) {
   const group = focusGroup(state, subjects);
   const log = hide?.includes("progress") ? undefined : focusLog(state, subjects, group);
   const offsets = log && group?.offsets[log.partition.id];
-  const boards = lay(props);
+  const others = state.groups.flatMap((other) =>
+    log && other !== group && other.topic === log.topic.id
+      ? { group: other.id, position: other.offsets[log.partition.id]?.position ?? null }
+      : [],
+  );
+  const boards = lay(props, WANTED_HEIGHT - others.length * POINTER_HEIGHT);
   const y = boards.at(-1)?.bottom ?? 0;
   const x = state.groups.length > 1 ? 64 : 42;
   return (
-    <Drawing width={width} height={y + (offsets ? progressHeight() + 4 : 0)} label="Consumer groups and their partitions">
+    <Drawing
+      width={width}
+      height={y + (offsets ? progressHeight() + others.length * POINTER_HEIGHT + 4 : 0)}
+      label="Consumer groups and their partitions"
+    >
       {boards.map((board) => (
         <GroupBoard key={`${board.group.id}/${board.group.topic}`} {...board} />
       ))}
@@ -53,6 +64,7 @@ function Picture(props: MembersProps & { width: number }) {
             right={width}
             partition={log.partition}
             offsets={offsets}
+            others={others}
             isInk={isAbout(ink, group, offsets.id, offsets.owner)}
           />
         </g>
@@ -66,11 +78,11 @@ const isAbout = (ink: CloseUpProps["ink"], group: Group, partition: number, owne
 
 type Board = ReturnType<typeof lay>[number];
 
-function lay({ state, t_us, ink, hide, width }: MembersProps & { width: number }) {
+function lay({ state, t_us, ink, passed, hide, width }: MembersProps & { width: number }, wantedHeight: number) {
   const [isSmall, hasCoordinator] = [width < 560, !hide?.includes("deciders")];
   const [head, foot] = [isSmall ? 44 : 32, hasCoordinator ? 40 : 12];
   const rows = state.groups.reduce((sum, { members }) => sum + members.length, 0);
-  const pitch = isSmall ? 56 : clamp(Math.floor((WANTED_HEIGHT - state.groups.length * (head + foot)) / Math.max(1, rows)), 28, 56);
+  const pitch = isSmall ? 56 : clamp(Math.floor((wantedHeight - state.groups.length * (head + foot)) / Math.max(1, rows)), 28, 56);
   const height = pitch - (pitch > 44 ? 8 : 4);
   const worst = Math.max(FULL_LAG, ...state.groups.flatMap(({ offsets }) => offsets.map(({ lag }) => lag)));
   const left = isSmall ? 76 : clamp(Math.floor(width / 4), 220, 260);
@@ -80,7 +92,8 @@ function lay({ state, t_us, ink, hide, width }: MembersProps & { width: number }
     const column = Math.floor((width - left - 4) / Math.max(1, logs.length));
     bottom += head + group.members.length * pitch + foot;
     return {
-      ...{ group, logs, t_us, ink, width, isSmall, hasCoordinator, top, bottom, height, left, column, worst },
+      ...{ group, logs, t_us, ink, passed, width, isSmall, hasCoordinator, top, bottom, height, left, column, worst },
+      isCompared: state.groups.length > 1,
       ringX: isSmall ? 18 : 26,
       chip: { width: Math.min(40, column - 2), height: Math.min(isSmall ? 22 : 26, height - 4) },
       moves: freshMoves(group, t_us).filter(({ partition, to }) => isAbout(ink, group, partition, to)),
@@ -92,6 +105,7 @@ function lay({ state, t_us, ink, hide, width }: MembersProps & { width: number }
 
 function GroupBoard(board: Board) {
   const { group, logs, ink, width, height, bottom, ringX, rowY } = board;
+  const lastHeld = useLastHeld(board);
   return (
     <>
       <GroupName {...board} />
@@ -102,7 +116,7 @@ function GroupBoard(board: Board) {
         <Plate x={0} y={rowY(index) - height / 2} width={width} height={height} isGone={state === "dead"} />
       ))}
       {group.members.map((member, index) => (
-        <MemberRow key={member.id} {...board} member={member} y={rowY(index)} />
+        <MemberRow key={member.id} {...board} member={member} y={rowY(index)} lastHeld={lastHeld} />
       ))}
       {!board.isSmall && board.moves.map((move) => <Handover {...board} move={move} />)}
       {board.hasCoordinator && (
@@ -118,10 +132,27 @@ function GroupBoard(board: Board) {
   );
 }
 
+/** For each partition, its last owner and the middle line of that one's row. */
+type LastHeld = Map<number, { owner: string; y: number }>;
+
+/** Where glides begin. The state cannot tell: during a rebalance a partition has no owner, and its last one may have left the picture. */
+function useLastHeld({ group, t_us, passed, rowY }: Board): LastHeld {
+  const lastHeld = useRef<LastHeld>(new Map()).current;
+  useLayoutEffect(() => void (passed?.isJump && lastHeld.clear()), [t_us]);
+  useLayoutEffect(() => {
+    for (const { id, owner } of group.offsets) {
+      const row = group.members.findIndex((member) => member.id === owner);
+      if (owner && row >= 0) lastHeld.set(id, { owner, y: rowY(row) });
+    }
+  });
+  return lastHeld;
+}
+
+/** Where groups are compared, each says how much of the log it got. */
 function GroupName(board: Board) {
   const { group, logs, left } = board;
   const [got, all] = [number(group.delivered - group.duplicates), number(logs.reduce((sum, { partition }) => sum + partition.hw, 0))];
-  const words = [`got ${got} of ${all} records`, `${got} of ${all}`];
+  const words = board.isCompared ? [`got ${got} of ${all} records`, `${got} of ${all}`] : [count(group.members.length, "consumer")];
   return <Heading {...board} id={`group:${group.id}`} font="name" names={[group.id]} words={words} x={0} room={left} />;
 }
 
@@ -159,9 +190,9 @@ function Heading({ id, font, names, words, x, room, top, isSmall, ink }: Heading
   );
 }
 
-function MemberRow({ member, y, ...board }: Board & { member: Member; y: number }) {
+function MemberRow({ member, y, lastHeld, ...board }: Board & { member: Member; y: number; lastHeld: LastHeld }) {
   const { group, t_us, ink, width, height, left, ringX, isSmall, moves } = board;
-  const id = `cons:${group.id}/${member.id}`;
+  const id = memberId(group, member);
   const taken = moves.filter(({ to, from }) => to === member.id && from !== null).map(({ partition }) => partition);
   const trouble = memberTrouble(member, t_us);
   const words = trouble ? [trouble] : taken.length > 0 ? [`takes over ${partitionNames(taken)}`, "takes over"] : MEMBER_WORDS[member.state];
@@ -178,44 +209,42 @@ function MemberRow({ member, y, ...board }: Board & { member: Member; y: number 
       <text class={trouble ? "bad" : ink === id || taken.length > 0 ? "now" : undefined} x={wordsX} y={y + (isStacked ? 18 : 5)}>
         {fit(words, (isSmall ? width : left) - wordsX - 6)}
       </text>
-      {member.assigned.map((partition) => (
-        <Held {...board} member={member} partition={partition} y={isStacked ? y - 8 : y} />
-      ))}
+      {member.assigned.map((partition) => {
+        const last = lastHeld.get(partition);
+        const isNew = last && last.owner !== member.id && group.offsets[partition]?.owner === member.id;
+        return (
+          <Held key={partition} {...board} member={member} partition={partition} y={isStacked ? y - 8 : y} dy={isNew ? last.y - y : 0} />
+        );
+      })}
     </Pick>
   );
 }
 
 /** A partition in a consumer's hands, and its lag. */
-function Held({
-  group,
-  ink,
-  moves,
-  member,
-  partition,
-  y,
-  chip,
-  column,
-  columnX,
-  worst,
-}: Board & { member: Member; partition: number; y: number }) {
+function Held({ member, partition, y, dy, ...board }: Board & { member: Member; partition: number; y: number; dy: number }) {
+  const { group, ink, passed, moves, chip, column, columnX, worst, isCompared } = board;
   const [x, lag] = [columnX(partition), group.offsets[partition]?.lag ?? 0];
   const isInk = moves.length > 0 ? moves.some((move) => move.partition === partition) : isAbout(ink, group, partition, member.id);
-  const longest = clamp(column - 140, 0, 100);
+  const longest = clamp(column - (isCompared ? 170 : 140), 0, 100);
   const bar = longest > 0 && lag > 0 ? Math.max(2, (longest * lag) / worst) : 0;
   const indent = chip.width + (bar > 0 ? bar + 20 : 6);
+  // Beside "got 39 of 39", "2 behind" would read as a contradiction.
+  const words = [`${number(lag)} ${isCompared ? "uncommitted" : "behind"}`, `lag ${number(lag)}`, number(lag), ""];
   return (
     <>
-      <Chip
-        look={member.state === "dead" ? "held-gone" : isInk ? "held told-fill" : "held"}
-        x={x}
-        y={y}
-        {...chip}
-        name={column < NARROW_COLUMN ? `${partition}` : `P${partition}`}
-      />
+      <Glide dy={dy} passed={passed}>
+        <Chip
+          look={member.state === "dead" ? "held-gone" : isInk ? "held told-fill" : "held"}
+          x={x}
+          y={y}
+          {...chip}
+          name={column < NARROW_COLUMN ? `${partition}` : `P${partition}`}
+        />
+      </Glide>
       {bar > 0 && <rect class={isInk ? "lag told-fill" : "lag"} x={x + chip.width + 12} y={y - 4} width={bar} height={8} rx={1} />}
       {lag > 0 && (
         <text class={isInk ? "now" : undefined} x={x + indent} y={y + 4}>
-          {fit([`${number(lag)} behind`, `lag ${number(lag)}`, number(lag), ""], column - indent - 2)}
+          {fit(words, column - indent - 2)}
         </text>
       )}
     </>

@@ -1,5 +1,6 @@
 // How far a group has come in one partition: three offsets, three shapes, and the lag between them.
 
+import { compactedOn } from "../cluster/things";
 import type { GroupOffset, Partition } from "../contract";
 import { clamp, type Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
@@ -7,7 +8,7 @@ import { cellPath } from "../marks/strip";
 import { number } from "../words/format";
 import { layAxis } from "./axis";
 import { Absent, cellBox, cellMiddle, Cells, OffsetNumbers, type Lane } from "./cells";
-import { segmentsOf } from "./replica-facts";
+import { leaderOf, segmentsOf } from "./replica-facts";
 import "./closeups.css";
 
 interface ProgressProps extends Point {
@@ -21,7 +22,13 @@ interface ProgressProps extends Point {
   isTall?: boolean;
   /** The offsets that the group got more than once. */
   again?: (offset: number) => boolean;
+  /** The offsets that were committed and never processed. */
+  skipped?: number[];
+  /** The positions of other groups in the same log. Each takes `POINTER_HEIGHT` more. */
+  others?: { group: string; position: number | null }[];
 }
+
+export const POINTER_HEIGHT = 20;
 
 export const progressHeight = (isTall = false) => (isTall ? 136 : 106);
 
@@ -29,16 +36,19 @@ export const spokenProgress = (partition: Partition, { committed, position, lag 
   `P${partition.id}, log end ${partition.leo}, position ${position ?? "none"}, committed ${committed ?? "none"}, lag ${lag}`;
 
 export function Progress(props: ProgressProps) {
-  const { x, y, right, partition, offsets, isInk, isTall } = props;
+  const { x, y, right, partition, offsets, isInk, isTall, others = [] } = props;
   const { start, hw, leo } = partition;
   // Without a commit, lag counts from where the group began. Without a reader, the last one's position still tells what was read.
   const [base, reached] = [offsets.committed ?? leo - offsets.lag, offsets.position ?? offsets.delivered_to];
   const [room, least] = [right - x - 56, right < 560 ? (isTall ? 36 : 24) : isTall ? 54 : 46];
   const slots = Math.max(4, Math.floor(room / least));
-  const axis = layAxis({ x, slots, pitch: Math.floor(room / slots) }, leo, [base, reached, ...(isTall && start > 0 ? [start] : [])]);
+  const marks = [base, reached, ...(isTall && start > 0 ? [start] : []), ...others.flatMap(({ position }) => position ?? [])];
+  const axis = layAxis({ x, slots, pitch: Math.floor(room / slots) }, leo, marks);
+  const isGap = compactedOn(leaderOf(partition));
+
   const lane = { axis, y: y + (isTall ? 69 : 45), height: isTall ? 34 : 28 };
   const [under, endX] = [lane.y + lane.height / 2, axis.x(leo) - 1];
-  const filled = clamp(Math.max(base, reached), start, leo);
+  const filled = clamp(offsets.position ?? Math.max(base, reached), start, leo);
   const pointer = (offset: number | null, fallback: number) => ({ offset, x: axis.x(offset ?? fallback) - 1, from: 0, to: right });
   return (
     <>
@@ -47,12 +57,14 @@ export function Progress(props: ProgressProps) {
       {isTall && <SegmentEdges {...lane} partition={partition} />}
       {isTall && <Unwritten {...lane} from={endX + 64} to={right} isEmpty={leo === 0} />}
       <Absent {...lane} from={0} to={start} />
-      <Cells {...lane} from={start} to={filled} isLeader ink={isInk ? axis.offsets.filter((offset) => offset >= base) : []} />
-      <Cells {...lane} from={filled} to={hw} isLeader={false} />
+      <Cells {...lane} from={start} to={filled} isLeader isGap={isGap} ink={axis.offsets.filter((offset) => isInk && offset >= base)} />
+      <Cells {...lane} from={filled} to={hw} isLeader={false} isGap={isGap} />
       <Cells {...lane} from={Math.max(filled, hw)} to={leo} isLeader hw={hw} />
-      {axis.offsets.map((offset) => (
-        <Fate {...props} lane={lane} offset={offset} base={base} reached={reached} />
-      ))}
+      {axis.offsets
+        .filter((offset) => offset < start || !isGap(offset))
+        .map((offset) => (
+          <Fate {...props} lane={lane} offset={offset} base={base} reached={reached} />
+        ))}
       <path class="mark" d={`M${endX} ${under - lane.height - 3}V${under + 3}`} />
       <text class="label strong" x={endX + 10} y={lane.y - 3} data-testid="leo">
         {number(leo)}
@@ -60,8 +72,11 @@ export function Progress(props: ProgressProps) {
       <text x={endX + 10} y={lane.y + 13}>
         log end
       </text>
-      <Pointer kind="committed" name="committed" {...pointer(offsets.committed, base)} y={under + 8} />
-      <Pointer kind="position" name="position" {...pointer(offsets.position, reached)} y={under + 28} />
+      <Pointer kind="committed" name="committed" testId="committed" {...pointer(offsets.committed, base)} y={under + 8} />
+      <Pointer kind="position" name="position" testId="position" {...pointer(offsets.position, reached)} y={under + 8 + POINTER_HEIGHT} />
+      {others.map(({ group, position }, index) => (
+        <Pointer kind="position" name={positionName(group)} {...pointer(position, start)} y={under + 8 + (index + 2) * POINTER_HEIGHT} />
+      ))}
     </>
   );
 }
@@ -103,13 +118,14 @@ function LagBracket({ from, to, y, lag }: { from: number; to: number; y: number;
   );
 }
 
-/** What became of a record that is not committed: read, done, read again, or seen by an earlier reader and due again. */
+/** What became of a record: skipped or, while it is not committed, read, done, read again, or seen by an earlier reader and due again. */
 function Fate({
   partition,
   offsets,
   isInk,
   isTall,
   again,
+  skipped,
   lane,
   offset,
   base,
@@ -122,6 +138,13 @@ function Fate({
       </text>
     );
   if (offset < partition.start) return <>{word(["deleted", "gone"], "")}</>;
+  if (skipped?.includes(offset))
+    return (
+      <>
+        <rect class="orphan skipped" {...cellBox(lane, offset)} />
+        {word(["skipped", "skip"], "bad")}
+      </>
+    );
   if (!isInk || offset < base || offset >= offsets.delivered_to) return null;
   if (offset < reached)
     return <>{word([again?.(offset) ? "again" : offset <= (offsets.last_processed ?? -1) ? "done" : "read"], "on-ink")}</>;
@@ -133,6 +156,8 @@ function Fate({
   );
 }
 
+export const positionName = (group: string) => `${fit(group, 60, "strong")}’s position`;
+
 interface PointerProps extends Point {
   kind: "committed" | "position";
   name: string;
@@ -142,16 +167,17 @@ interface PointerProps extends Point {
   from: number;
   to: number;
   isInk?: boolean;
+  testId?: string;
 }
 
 /** A triangle that points up at an offset, with its name and number on the side that has more room. */
-export function Pointer({ kind, name, offset, x, y, from, to, isInk }: PointerProps) {
+export function Pointer({ kind, name, offset, x, y, from, to, isInk, testId }: PointerProps) {
   const isLeft = x - from > to - x;
   return (
     <>
       {offset !== null && <path class={kind} d={`M${x} ${y}l6 9h-12z`} />}
       <text class={isLeft ? "end" : undefined} x={x + (isLeft ? -12 : 12)} y={y + 9}>
-        <tspan class={`label strong${isInk ? " now" : ""}`}>{name}</tspan> <tspan data-testid={kind}>{number(offset)}</tspan>
+        <tspan class={`label strong${isInk ? " now" : ""}`}>{name}</tspan> <tspan data-testid={testId}>{number(offset)}</tspan>
       </text>
     </>
   );

@@ -6,8 +6,10 @@ import { number, SECOND } from "../words/format";
 
 export const brokerOf = ({ brokers }: State, id: number | null) => brokers.find((broker) => broker.id === id);
 
+export const leaderOf = ({ replicas, leader }: Partition) => replicas.find(({ id }) => id === leader);
+
 /** The base offsets of the leader's segments. */
-export const segmentsOf = ({ replicas, leader }: Partition) => replicas.find(({ id }) => id === leader)?.segments ?? [];
+export const segmentsOf = (partition: Partition) => leaderOf(partition)?.segments ?? [];
 
 /** The in-sync followers that hold the high watermark back. */
 export const awaited = ({ replicas, isr, leader, hw, leo }: Partition) =>

@@ -1,12 +1,13 @@
-import { missingOn, type TopicPartition } from "../cluster/things";
-import type { Broker, Cell, Replica } from "../contract";
+import { compactedOn, missingOn, type TopicPartition } from "../cluster/things";
+import type { Broker, Cell, Event, Replica } from "../contract";
 import { Pick } from "../marks/drawing";
 import type { Box } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { Ring, sessionLeft } from "../marks/shapes";
 import { cellPath, LostCell, Strip } from "../marks/strip";
-import { count, duration, number } from "../words/format";
+import { count, duration, number, SECOND } from "../words/format";
 import { faultCaption } from "../words/names";
+import { lastOf, ofKind } from "../world/view";
 import type { Axis } from "./axis";
 import { Absent, cellBox, Cells } from "./cells";
 import { awaited, behindFor, isLost, roleWords, stranded } from "./replica-facts";
@@ -28,7 +29,10 @@ export interface Columns {
   isSmall: boolean;
 }
 
-type RowProps = Row & Columns & { t_us: number; isInk: boolean; told: Cell | undefined };
+type RowProps = Row & Columns & { t_us: number; isInk: boolean; told: Cell | undefined; past: Event[] };
+
+/** For so long a row says that it has dropped records, or joined the ISR. */
+const NEWS_SHOWN_US = 5 * SECOND;
 
 export const LEADER_HEIGHT = 34;
 export const FOLLOWER_HEIGHT = 26;
@@ -81,7 +85,15 @@ function Copy({ partition, replica, broker, axis, y, told }: RowProps) {
     <>
       {axis.x(leo) === axis.x(0) && <Strip x={axis.x(0) - 4} y={y} pitch={0} height={lane.height} first={0} end={0} isLeader={isLeader} />}
       <Absent {...lane} from={0} to={replica.start} />
-      <Cells {...lane} from={replica.start} to={alone[0]?.offset ?? leo} isLeader={isLeader} hw={partition.hw} ink={ink} />
+      <Cells
+        {...lane}
+        from={replica.start}
+        to={alone[0]?.offset ?? leo}
+        isLeader={isLeader}
+        hw={partition.hw}
+        ink={ink}
+        isGap={compactedOn(replica)}
+      />
       {alone.length === 0 && !partition.isr.includes(replica.id) && <Absent {...lane} from={leo} to={partition.leo} />}
       {alone
         .filter(({ offset }) => axis.offsets.includes(offset))
@@ -123,7 +135,7 @@ interface Remark {
   left?: number;
 }
 
-function remarkOn({ topic, partition, replica, broker, t_us }: RowProps): Remark | null {
+function remarkOn({ part, topic, partition, replica, broker, t_us, past }: RowProps): Remark | null {
   const alone = stranded(partition, replica, broker);
   if (alone.some((cell) => isLost(partition, cell))) return { words: ["written, then lost", "lost"], isBad: true };
   if (alone.length > 0) return { words: ["never copied", "no copy", "alone"], isBad: true };
@@ -132,12 +144,17 @@ function remarkOn({ topic, partition, replica, broker, t_us }: RowProps): Remark
     const [wait, [first, second]] = [count(partition.leo - partition.hw, "waits", "wait"), awaited(partition)];
     return { words: first ? [`${wait} for ${second ? "copies" : `Broker ${first.id}`}`, wait] : [wait] };
   }
+  const news = ofKind(past, "log.truncated", "isr.expanded").filter(
+    (event) => event.t_us > Math.max(0, t_us - NEWS_SHOWN_US) && event.d.part === part && event.d.broker === replica.id,
+  );
   if (!partition.isr.includes(replica.id)) {
+    const cut = lastOf(news, "log.truncated")?.d;
+    if (cut) return { words: [`dropped ${count(cut.from - cut.to, "record")}`, `dropped ${number(cut.from - cut.to)}`] };
     const lacks = missingOn(partition, replica);
     return { words: lacks > 0 ? [`left ISR, ${number(lacks)} missing`, "left ISR"] : ["left ISR"] };
   }
   const behind_us = behindFor(partition, replica, t_us);
-  if (behind_us === null) return null;
+  if (behind_us === null) return lastOf(news, "isr.expanded") ? { words: ["joined ISR"] } : null;
   return { words: [`behind for ${duration(behind_us)}`, duration(behind_us)], left: 1 - behind_us / topic.lag_max_us };
 }
 

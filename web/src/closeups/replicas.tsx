@@ -1,7 +1,7 @@
 import type { TopicPartition } from "../cluster/things";
 import type { Cell, Event, Producer, State } from "../contract";
 import { Drawing, Pick, Sized } from "../marks/drawing";
-import { Flights, type Flight } from "../marks/flights";
+import { FLIGHT_MS, Flights, type Flight } from "../marks/flights";
 import { clamp } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { Decision, Plate } from "../marks/shapes";
@@ -9,19 +9,21 @@ import { cellPath, LostCell } from "../marks/strip";
 import { isMotionReduced } from "../shell/preferences";
 import { count, duration, number, SECOND } from "../words/format";
 import { faultCaption } from "../words/names";
-import type { View } from "../world/view";
+import { ofKind } from "../world/view";
 import { layAxis } from "./axis";
 import { cellBox, cellMiddle, OffsetNumbers } from "./cells";
 import { Choices, CHOICES_HEIGHT, findCell, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
 import { Listener } from "./listener";
-import { Pointer } from "./progress";
+import { Pointer, POINTER_HEIGHT, positionName } from "./progress";
 import { brokerOf, isLost } from "./replica-facts";
 import { FOLLOWER_HEIGHT, LEADER_HEIGHT, ReplicaRow, type Row } from "./replica-row";
 import "./closeups.css";
 
 interface ReplicasProps extends CloseUpProps {
-  /** With it, copies fly and the high watermark glides. */
-  passed?: Pick<View, "events" | "isJump">;
+  /** Earlier changes of the ISR and truncations. With them, a row says what has just become of it. */
+  past?: Event[];
+  /** Marks where a reader would be if brokers served records above the high watermark. */
+  hasUnsafeReader?: boolean;
   hide?: ("producers" | "groups" | "deciders")[];
 }
 
@@ -58,7 +60,7 @@ function lay(props: ReplicasProps, log: TopicPartition, width: number) {
   const marks = [partition.hw, told?.offset, lost[0]?.offset, lost.at(-1)?.offset].flatMap((offset) => offset ?? []);
   const columns = { axis: layAxis({ x, slots, pitch: Math.floor(room / slots) }, end, marks), ringX: isSmall ? 18 : 30, isSmall };
   const bottom = top + rows.length * (height + gap) - gap;
-  const foot = bottom + (group ? 52 : 34);
+  const foot = bottom + (group ? 52 : 34) + (props.hasUnsafeReader ? POINTER_HEIGHT + 4 : 0);
   return { ...props, ...log, ...columns, columns, hide, width, choices, producer, group, told, rows, head, top, right, bottom, foot };
 }
 
@@ -78,11 +80,24 @@ function Picture(laid: Laid) {
         <Plate {...box} isGone={!broker?.is_running} />
       ))}
       {rows.map((row) => (
-        <ReplicaRow key={row.replica.id} {...row} {...columns} t_us={t_us} told={told} isInk={isInk(row)} />
+        <ReplicaRow key={row.replica.id} {...row} {...columns} t_us={t_us} told={told} isInk={isInk(row)} past={laid.past ?? []} />
       ))}
+      <Truncated {...laid} />
       <InSync {...laid} />
       <HighWatermark {...laid} />
       <Reader {...laid} />
+      {laid.hasUnsafeReader && (
+        <Pointer
+          kind="position"
+          name="unsafe reader"
+          testId="unsafe-position"
+          offset={partition.leo}
+          x={axis.x(partition.leo) - 1}
+          y={foot - 34}
+          from={40}
+          to={width}
+        />
+      )}
       {!hide.includes("deciders") && (
         <>
           <Listener
@@ -101,7 +116,8 @@ function Picture(laid: Laid) {
       )}
       {partition.lost.length > 0 && <Loss {...laid} y={lossY} />}
       {told && leader?.broker?.is_running && <Told {...laid} told={told} leader={leader} />}
-      {passed && <Flights view={passed} route={(event) => route(laid, event)} />}
+      {passed && <Flights view={passed} route={(event) => copyFlight(laid, event)} />}
+      {passed && <Flights view={passed} route={(event) => fetchFlight(laid, event)} />}
     </Drawing>
   );
 }
@@ -128,7 +144,6 @@ function Writer({ producer, t_us, ink, head, isSmall, width }: Laid & { producer
 function Reader({ group, partition, axis, bottom, right, ink, width }: Laid) {
   const position = group?.offsets[partition.id]?.position;
   if (!group || position == null) return null;
-  const name = `${fit(group.id, 72, "strong")}’s position`;
   return (
     <Pick
       id={`group:${group.id}`}
@@ -137,7 +152,8 @@ function Reader({ group, partition, axis, bottom, right, ink, width }: Laid) {
     >
       <Pointer
         kind="position"
-        name={name}
+        name={positionName(group.id)}
+        testId="position"
         offset={position}
         x={axis.x(position) - 1}
         y={bottom + 18}
@@ -187,6 +203,22 @@ function InSync({ topic, partition, rows, right, width, top, bottom }: Laid) {
       <text class={partition.isr.length < topic.min_isr ? "bad" : undefined} x={x} y={y + 17}>
         {partition.isr.length} of {rows.length}
       </text>
+    </>
+  );
+}
+
+/** Records that a follower has just dropped fade where they were. */
+function Truncated({ passed, part, rows, axis }: Laid) {
+  const cuts = passed && !passed.isJump ? ofKind(passed.events, "log.truncated").filter(({ d }) => d.part === part) : [];
+  return (
+    <>
+      {cuts.map(({ seq, d }) => {
+        const lane = { axis, y: rows.find(({ replica }) => replica.id === d.broker)?.y ?? 0, height: FOLLOWER_HEIGHT };
+        const cells = axis.offsets
+          .filter((offset) => d.to <= offset && offset < d.from)
+          .map((offset) => cellPath(cellBox(lane, offset), true));
+        return <path key={seq} class="orphan falls-away" d={cells.join("")} />;
+      })}
     </>
   );
 }
@@ -248,11 +280,21 @@ function controllerWords({ controller, brokers }: State, t_us: number): string[]
   return [brokers.length > 1 ? `hears all ${brokers.length} brokers` : "hears the broker"];
 }
 
-function route(laid: Laid, event: Event): Flight | null {
-  if (event.kind !== "log.copied" || event.d.part !== laid.part) return null;
-  const [from, to] = [event.d.from, event.d.broker].map((id) => laid.rows.find(({ replica }) => replica.id === id));
-  if (!from || !to) return null;
-  const told = laid.told && event.recs.includes(laid.told.rec) ? laid.told : null;
-  const path = `M${cellMiddle(laid.axis, told?.offset ?? event.d.leo - 1)} ${from.y}V${to.y}`;
-  return { path, look: told ? "told" : "record", count: event.recs.length };
+/** The way of copied records: a column, from the leader's row to a follower's. */
+function wayOf({ part, rows, told, axis }: Laid, event: Event) {
+  if (event.kind !== "log.copied" || event.d.part !== part) return null;
+  const [from, to] = [event.d.from, event.d.broker].map((id) => rows.find(({ replica }) => replica.id === id));
+  const isTold = told && event.recs.includes(told.rec);
+  return from && to && { x: cellMiddle(axis, isTold ? told.offset : event.d.leo - 1), from: from.y, to: to.y, isTold };
+}
+
+function copyFlight(laid: Laid, event: Event): Flight | null | undefined {
+  const way = wayOf(laid, event);
+  return way && { path: `M${way.x} ${way.from}V${way.to}`, look: way.isTold ? "told" : "record", count: event.recs.length };
+}
+
+/** A follower that has stored a copy asks for the next offset. That fetch is its only acknowledgement. */
+function fetchFlight(laid: Laid, event: Event): Flight | null | undefined {
+  const way = wayOf(laid, event);
+  return way && { path: `M${way.x} ${way.to}V${way.from}`, look: "request", delay_ms: FLIGHT_MS };
 }

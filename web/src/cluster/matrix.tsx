@@ -10,7 +10,7 @@ import { wordOf, type Word } from "../words/glossary";
 import { nameOf } from "../words/names";
 import { inked, type Layer } from "./layer";
 import { rowOf, type Column, type Plan } from "./plan";
-import { brokerTrouble, missingOn, roleOf } from "./things";
+import { brokerTrouble, compactedOn, missingOn, roleOf } from "./things";
 
 export const LEADER_HEIGHT = 26;
 export const FOLLOWER_HEIGHT = 18;
@@ -167,6 +167,7 @@ function ReplicaStrip({ plan, ink, journey, fresh, column, replica, y }: Layer &
           isLeader={isLeader}
           hw={partition.hw}
           ink={inInk}
+          isGap={compactedOn(replica)}
         />
       </g>
       {lost.map(({ offset }) => (

@@ -47,6 +47,15 @@ export function roleOf({ leader, isr }: Partition, { id }: Replica) {
 /** How many of the leader's records a replica lacks, as far as is known. */
 export const missingOn = (partition: Partition, { leo }: Replica) => Math.max(0, partition.leo - (leo ?? partition.leo));
 
+/** A state names at most so many records of a replica. */
+const TAIL_LENGTH = 12;
+
+/** Tells the offsets of a replica whose records compaction has removed, as far back as its tail reaches. */
+export function compactedOn({ tail = [] }: Partial<Replica> = {}) {
+  const [from, to] = [tail.length < TAIL_LENGTH ? 0 : (tail[0]?.offset ?? 0), tail.at(-1)?.offset ?? 0];
+  return (offset: number) => from <= offset && offset < to && !tail.some((cell) => cell.offset === offset);
+}
+
 /** What is wrong with a broker, if anything. */
 export const brokerTrouble = ({ faults, is_running, is_fenced }: Broker, t_us?: number) =>
   faultCaption(faults, t_us) ?? (!is_running ? "stopped" : is_fenced ? "fenced" : null);

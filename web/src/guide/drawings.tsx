@@ -37,8 +37,8 @@ export const offsetsOf =
     />
   );
 
-export const Members = ({ moment: { state, t_us }, ink }: DrawingProps) => (
-  <MemberRows state={state} t_us={t_us} ink={ink} hide={["progress"]} />
+export const Members = ({ moment, ink }: DrawingProps) => (
+  <MemberRows state={moment.state} t_us={moment.t_us} passed={moment} ink={ink} hide={["progress"]} />
 );
 
 export function Cluster({ moment: { state, t_us, recalled }, ink }: DrawingProps) {

@@ -2,5 +2,5 @@ import { Members } from "../../closeups/members";
 import type { StageProps } from "../../frame/scene";
 
 export default function Stage({ view, ink }: StageProps) {
-  return <Members state={view.state} t_us={view.t_us} ink={ink} />;
+  return <Members state={view.state} t_us={view.t_us} ink={ink} passed={view} />;
 }
