@@ -8,6 +8,7 @@ export interface Fact {
   /** In ink, under a line, or in red. */
   look?: "now" | "sum" | "bad";
   testId?: string;
+  noteTestId?: string;
 }
 
 /** The numbers of the panel. A row that is `false` is left out. */
@@ -22,7 +23,7 @@ export function Facts({ rows }: { rows: (Fact | false)[] }) {
                 <th scope="row" colSpan={row.note ? 1 : 2}>
                   {row.name}
                 </th>
-                {row.note && <td>{row.note}</td>}
+                {row.note && <td data-testid={row.noteTestId}>{row.note}</td>}
                 <td data-testid={row.testId}>{typeof row.value === "string" ? row.value : number(row.value)}</td>
               </tr>
             ),

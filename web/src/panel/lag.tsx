@@ -1,9 +1,10 @@
+import { useState } from "preact/hooks";
 import type { Event } from "../contract";
-import { Sized } from "../marks/drawing";
-import { fit, textWidth } from "../marks/measure";
-import { Section } from "./facts";
-import { number } from "../words/format";
+import { Setting } from "../controls/setting";
+import { count, number } from "../words/format";
 import { ofKind, type View } from "../world/view";
+import { Charts, type Chart } from "./charts";
+import { Section } from "./facts";
 
 interface Series {
   name: string;
@@ -13,9 +14,13 @@ interface Series {
   isInk: boolean;
 }
 
-const [TOP, BASE] = [26, 62];
+const THRESHOLDS = [20, 100, 500].map((value) => ({ value, label: count(value, "record") }));
+/** The caption is the mean of so many seconds: a single one jumps too much to be read. */
+const MEAN_OF = 4;
 
+/** How far each group is behind, and how fast it works. */
 export function LagOfGroups({ view: { state, recalled }, length_us }: { view: View; length_us: number }) {
+  const [threshold, setThreshold] = useState(20);
   const samples = ofKind(recalled, "lag.sampled");
   const series = state.groups.map(({ id, lag }) => ({
     name: id,
@@ -24,45 +29,38 @@ export function LagOfGroups({ view: { state, recalled }, length_us }: { view: Vi
     isInk: state.story?.ink === `group:${id}`,
   }));
   return (
-    <Section title="Lag over time">
-      <LagCharts series={series} length_us={length_us} />
-    </Section>
+    <>
+      <Section title="Lag over time">
+        <p>
+          The number to alert on. The line is at{" "}
+          <Setting<number> name="Lag threshold" value={threshold} choices={THRESHOLDS} onChange={setThreshold} />.
+        </p>
+        <LagCharts series={series} length_us={length_us} threshold={threshold} />
+      </Section>
+      <Section title="Records processed">
+        <Charts measure="Throughput" charts={series.map(throughput)} least={5} length_us={length_us} />
+      </Section>
+    </>
   );
 }
 
-/** A small chart for each series, all on one scale, so that their areas can be compared. */
-export function LagCharts({ series, length_us }: { series: Series[]; length_us?: number }) {
-  const charts = series.map(({ samples, now = 0, ...rest }) => {
+export function LagCharts({ series, ...scale }: { series: Series[]; length_us?: number; threshold?: number }) {
+  const charts = series.map(({ name, isInk, samples, now = 0 }): Chart => {
     const lags = new Map<number, number>();
     for (const { t_us, d } of ofKind(samples, "lag.sampled")) lags.set(t_us, (lags.get(t_us) ?? 0) + d.lag);
-    return { ...rest, lags, peak: Math.max(now, ...lags.values()) };
+    const isBad = now > (scale.threshold ?? Infinity);
+    const caption = isBad ? `${number(now)}, above the line` : `at most ${number(Math.max(now, ...lags.values()))}`;
+    return { name, caption, points: [...lags], isInk, isBad };
   });
-  // A lag of one or two records is noise, and must not fill the chart.
-  const highest = Math.max(10, ...charts.map(({ peak }) => peak));
-  const end_us = length_us ?? Math.max(1, ...charts.flatMap(({ lags }) => [...lags.keys()]));
-  return (
-    <Sized>
-      {(width) =>
-        charts.map(({ name, isInk, lags, peak }) => {
-          const points = [...lags].map(([t_us, lag]) => [
-            Math.round((t_us / end_us) * width),
-            (BASE - (lag / highest) * (BASE - TOP)).toFixed(1),
-          ]);
-          const caption = `at most ${number(peak)}`;
-          return (
-            <svg class="drawing" width={width} height={BASE + 4} role="img" aria-label={`Lag of ${name}, ${caption}`}>
-              <text class={isInk ? "label strong now" : "label"} y={19}>
-                {fit(name, width - textWidth(caption) - 8, "strong")}
-              </text>
-              <text class="end" x={width} y={19}>
-                {caption}
-              </text>
-              <path class="thread" d={`M0 ${BASE + 0.5}H${width}`} />
-              {points[0] && <path class={isInk ? "told-fill" : "lag"} d={`M${points[0][0]} ${BASE}L${points.join(" ")}V${BASE}z`} />}
-            </svg>
-          );
-        })
-      }
-    </Sized>
-  );
+  return <Charts measure="Lag" charts={charts} least={10} {...scale} />;
+}
+
+function throughput({ name, isInk, samples }: Series): Chart {
+  // A group that is removed and added again counts anew.
+  const points: Chart["points"] = ofKind(samples, "lag.sampled").flatMap(({ t_us, d }, index, all) => {
+    const before = all[index - 1]?.d.processed ?? Infinity;
+    return before <= d.processed ? [[t_us, d.processed - before]] : [];
+  });
+  const mean = points.slice(-MEAN_OF).reduce((sum, [, value], _, last) => sum + value / last.length, 0);
+  return { name, caption: `${number(points.length > 0 ? mean : null)} a second`, points, isInk };
 }

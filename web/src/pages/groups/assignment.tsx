@@ -17,6 +17,7 @@ export function Owners({ group, t_us, player }: { group: Group; t_us: number; pl
     return {
       name: `P${id}`,
       note: owner === null ? "nobody" : move?.from ? `${owner}, was ${move.from}` : owner,
+      noteTestId: `owner-${group.topic}-${id}`,
       value: lag,
       look: move && freshMoves(group, t_us).includes(move) ? "now" : undefined,
     };
@@ -57,6 +58,7 @@ export function Costs({ group, past, spec }: { group: Group; past: Event[]; spec
       return {
         name: isRestart(past, seq) ? "Restart" : name,
         note: `${d.moved.length} moved`,
+        noteTestId: index === 0 ? "moved" : undefined,
         value: `${duration(d.paused_us)} paused`,
         testId: index === 0 ? "paused" : undefined,
       };

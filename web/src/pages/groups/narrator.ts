@@ -5,12 +5,16 @@ import { tellIncident, telling, type Telling } from "../../cluster/incidents";
 import { memberId } from "../../cluster/things";
 import type { EventOf, Group, State } from "../../contract";
 import { capital, count, duration, list, number, SECOND, some } from "../../words/format";
+import { nameOf } from "../../words/names";
 import { lastOf, ofKind, type Director, type View } from "../../world/view";
+import { routingOf } from "./order";
 import { isRestart, protocolOf, PROTOCOLS } from "./protocols";
 
 const NEWS = ["fault.injected", "command.refused", "consumer.stalled", "rebalance.finished"] as const;
 const MEMBERSHIP = ["member.joined", "member.left", "member.expired"] as const;
 const BEATS = [{ kinds: [...NEWS, "rebalance.started"] }, { kinds: ["group.state"], d: { state: "CompletingRebalance" } }];
+/** More lag than gathers in one partition between two commits. */
+const BACKLOG = 15;
 
 export const DIRECTOR: Director = {
   recall: [
@@ -70,6 +74,12 @@ function ofNews(view: View): Telling | null {
   const news = lastOf(view.recalled, ...NEWS, "command.given");
   if (!news) return null;
   const age_us = view.t_us - news.t_us;
+  if (news.kind === "command.given" && news.d.cmd.type === "seek" && age_us < MOVES_SHOWN_US)
+    return telling(
+      news.d.cmd.target,
+      `The group ${nameOf(news.d.cmd.target)} goes back in the log.`,
+      "Reading removed nothing, so it can read those records again.",
+    );
   if (news.kind !== "rebalance.finished") return age_us < 2 * SECOND ? tellIncident(news, view.state) : null;
   const group = view.state.groups.find(({ id }) => id === news.d.group);
   if (!group?.rebalance || group.members.length === 0 || age_us >= MOVES_SHOWN_US) return null;
@@ -143,7 +153,14 @@ function ofLag(group: Group, state: State): Telling | null {
     if (fault === "freeze") return lagGrows("no longer polls", "Its heartbeats go on, so it stays until max.poll.interval.ms is over.");
     if (fault) return lagGrows("is silent", `The coordinator gives it ${duration(group.session_us)} before another may take over.`);
     const [arriving, handled] = [ratePerPartition * member.assigned.length, SECOND / (group.process_us || 1)];
-    if (arriving > handled)
+    if (state.producers.some((producer) => routingOf(producer) === "hashed")) {
+      if (member.assigned.some((id) => (group.offsets[id]?.lag ?? 0) > BACKLOG))
+        return telling(
+          memberId(group, member),
+          `${member.id} is far behind, and nobody can help it.`,
+          "The keys decide which partition gets the work.",
+        );
+    } else if (arriving > handled)
       return lagGrows(
         "cannot keep up",
         `It gets ${count(arriving, "record")} a second and does ${number(handled)}. Add ${member.assigned.length > 1 ? "" : "partitions and "}consumers.`,

@@ -9,6 +9,7 @@ import type { Player } from "../../world/player";
 import { useScenePlayer } from "../../world/use-player";
 import { Costs, Owners } from "./assignment";
 import { DIRECTOR, tell } from "./narrator";
+import { Order } from "./order";
 import { Additions, Sentence } from "./sentence";
 import Stage from "./stage";
 
@@ -53,8 +54,9 @@ export default function Page() {
       panel={(view) => (
         <>
           {group && <Owners group={group} t_us={view.t_us} player={player} />}
-          {group && <Costs group={group} past={view.recalled} spec={player.setup?.spec} />}
           <LagOfGroups view={view} length_us={player.length_us.value} />
+          {group && <Costs group={group} past={view.recalled} spec={player.setup?.spec} />}
+          {group && view.state.producers[0] && <Order group={group} producer={view.state.producers[0]} player={player} />}
         </>
       )}
       hasLedger={false}

@@ -39,7 +39,12 @@ export type Protocol = keyof typeof PROTOCOLS;
 /** Whether the rebalance that ends at `seq` follows a new config. All consumers restart for that, so its pause says nothing of the protocol. */
 export function isRestart(past: Event[], seq = Infinity): boolean {
   const cause = ofKind(past, "command.given", "fault.injected", "fault.cleared").findLast((event) => event.seq < seq);
-  return cause?.kind === "command.given" && cause.d.cmd.type === "set" && cause.d.cmd.key.includes(".");
+  return (
+    cause?.kind === "command.given" &&
+    cause.d.cmd.type === "set" &&
+    cause.d.cmd.target.startsWith("group:") &&
+    cause.d.cmd.key.includes(".")
+  );
 }
 
 export function protocolOf(config: Config = {}): Protocol {

@@ -1,0 +1,49 @@
+import type { Group, Keys, Producer } from "../../contract";
+import { Setting } from "../../controls/setting";
+import { Facts, Section } from "../../panel/facts";
+import { change } from "../../world/change";
+import type { Player } from "../../world/player";
+
+/** Few keys, so that two records of one key often wait at once. */
+const KEYS: Keys = { dist: "uniform", prefix: "user-", n: 8 };
+
+const ROUTINGS = [
+  { value: "keyless", label: "in turn, without keys", note: "every partition gets as many" },
+  { value: "hashed", label: "by their keys", note: "one key, one partition: its order is kept" },
+  { value: "scattered", label: "in turn, despite their keys", note: "a slow consumer breaks the order of a key" },
+] as const;
+
+type Routing = (typeof ROUTINGS)[number]["value"];
+
+export const routingOf = ({ keys, config }: Producer): Routing =>
+  keys.dist === "none" ? "keyless" : config.partitioner === "round_robin" ? "scattered" : "hashed";
+
+/** The order in which a group has processed records, held against the order in which they were sent. */
+export function Order({ group, producer, player }: { group: Group; producer: Producer; player: Player }) {
+  const [target, routing] = [`prod:${producer.id}`, routingOf(producer)];
+  const route = (next: Routing) =>
+    change(
+      player,
+      { type: "set", target, key: "partitioner", value: next === "hashed" ? "murmur2" : "round_robin" },
+      { type: "set", target, key: "keys", value: next === "keyless" ? { dist: "none" } : KEYS },
+    );
+  return (
+    <Section title="Is the order kept?">
+      <p>
+        Only within a partition. Records go to partitions{" "}
+        <Setting<Routing> name="Routing" value={routing} choices={ROUTINGS} onChange={route} />.
+      </p>
+      <Facts
+        rows={[
+          { name: "Overtaken from another partition", value: group.overtaken, testId: "overtaken" },
+          {
+            name: "Overtaken by the same key",
+            value: routing === "keyless" && group.out_of_order === 0 ? "no keys" : group.out_of_order,
+            look: group.out_of_order > 0 ? "bad" : undefined,
+            testId: "out-of-order",
+          },
+        ]}
+      />
+    </Section>
+  );
+}
