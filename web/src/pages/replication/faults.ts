@@ -20,7 +20,7 @@ export function faults(state: State, player: Player): Action[] {
   const experiments: (Action | false)[] = [
     {
       label: "Stop the leader before it is copied",
-      note: "it alone has three new records: try each acks",
+      note: "cut off, it stores three records, then stops: try each acks",
       run: () => stopUncopied(player, `broker:${partition.leader}`, producer.id),
     },
     last !== undefined && {

@@ -1,23 +1,24 @@
 // The story of one partition. A fresh incident comes first; else what holds the partition up; else a record; else the rule.
 
-import { awaited, brokerOf, stranded } from "../../closeups/replica-facts";
+import { awaited, brokerOf, leaderOf, stranded } from "../../closeups/replica-facts";
 import { INCIDENTS, leadingIncident, tellIncident, telling, type Telling } from "../../cluster/incidents";
 import { tellRecord } from "../../cluster/journey";
 import { partitionsOf, type TopicPartition } from "../../cluster/things";
 import type { Event, EventOf } from "../../contract";
 import { capital, duration, list, number, SECOND, some, spelled } from "../../words/format";
-import { lastOf, type Director, type View } from "../../world/view";
+import { lastOf, ofKind, type Director, type View } from "../../world/view";
+import { APPENDS, phantomsOf } from "./unsafe-reader";
 
 /** Every so many records, one is followed. */
 const ROUND = 12;
 const WAY = ["log.appended", "log.copied", "hw.advanced", "consumer.polled"] as const;
 /** A fault soon gives way to what it causes. */
-const STAYS_US = { record: SECOND / 2, fault: 2 * SECOND, incident: 5 * SECOND };
+const STAYS_US = { record: SECOND / 2, fault: 2 * SECOND, incident: 5 * SECOND, phantoms: 10 * SECOND };
 /** The group is only there to show what can be read. Its own troubles belong to another scene. */
 const isOfGroup = ({ on }: Event) => /^(group|cons):/.test(on);
 
 export const DIRECTOR: Director = {
-  recall: [{ list: INCIDENTS, limit: 24 }],
+  recall: [{ list: INCIDENTS, limit: 24 }, APPENDS],
   list: [{ level: "notice" }, { kinds: [...WAY] }],
   follow: ({ state }) => Math.round(state.ledger.sent / ROUND) * ROUND || null,
   // A step may reach into the round before or after.
@@ -26,10 +27,35 @@ export const DIRECTOR: Director = {
   speed: ({ state }) => (state.brokers.some(({ is_running, is_fenced }) => !is_running && !is_fenced) ? 2 : 1),
 };
 
-export function tell(view: View): Telling {
+export function tell(view: View, hasUnsafeReader = false): Telling {
   const [log, incident] = [partitionsOf(view.state)[0], incidentOf(view)];
   if (!log) return telling(null, "This run has no partition.", "So there is nothing to copy.");
-  return (incident && ofIncident(incident, view, log)) ?? ofHoldUp(view, log) ?? ofRecord(view) ?? ofRule(view, log);
+  return (
+    (hasUnsafeReader ? ofPhantoms(view, log, incident) : null) ??
+    (incident && ofIncident(incident, view, log)) ??
+    ofHoldUp(view, log) ??
+    (hasUnsafeReader ? UNSAFE_RULE : (ofRecord(view) ?? ofRule(view, log)))
+  );
+}
+
+const UNSAFE_RULE = telling(
+  null,
+  "Imagine a reader that does not wait for copies.",
+  "Stop the leader before it is copied, and see what that reader would get.",
+);
+
+/** What the last election would have meant to a reader at the log end. A later incident comes first. */
+function ofPhantoms({ recalled, t_us }: View, { part, partition }: TopicPartition, incident?: Event): Telling | null {
+  const election = lastOf(recalled, "leader.elected");
+  if (!election?.d.clean || t_us - election.t_us > STAYS_US.phantoms || (incident && incident.t_us > election.t_us + SECOND)) return null;
+  const { length } = phantomsOf(partition, recalled).filter(({ epoch }) => epoch === election.d.epoch - 1);
+  return length === 0
+    ? null
+    : telling(
+        `part:${part}`,
+        `An unsafe reader would hold ${some(length, "record")} that vanished.`,
+        "Real readers saw none of that: they stop at the high watermark.",
+      );
 }
 
 function incidentOf({ recalled, t_us }: View): Event | undefined {
@@ -46,6 +72,7 @@ function ofIncident(event: Event, view: View, log: TopicPartition): Telling | nu
   const stopped = state.brokers.filter(({ is_running, is_fenced }) => !is_running && !is_fenced).map(({ id }) => `Broker ${id}`);
   if (event.kind === "fault.injected" && stopped.length > 1)
     return telling(null, `${list(stopped)} have stopped.`, "Nobody knows yet: only their missing heartbeats will tell.");
+  if (event.kind === "fault.injected") return ofUncopiedStop(event, view, log) ?? tellIncident(event, state);
   if (event.kind === "leader.elected" && event.d.clean) return ofElection(event, view);
   if (event.kind === "loss.detected" && event.d.acked) {
     const why =
@@ -65,6 +92,19 @@ function ofIncident(event: Event, view: View, log: TopicPartition): Telling | nu
   return tellIncident(event, state);
 }
 
+/** "Stop the leader before it is copied" is two faults, and the time line shows both. */
+function ofUncopiedStop({ d, t_us }: EventOf<"fault.injected">, { recalled }: View, { partition }: TopicPartition): Telling | null {
+  const before = ofKind(recalled, "fault.injected").at(-2);
+  const wasCut = before?.d.fault === "cut" && before.d.target === d.target && t_us - before.t_us < SECOND;
+  if (!wasCut || d.fault !== "crash" || d.target !== `broker:${partition.leader}`) return null;
+  const stored = ofKind(recalled, "log.appended").flatMap(({ seq, recs }) => (seq > before.seq ? recs : []));
+  return telling(
+    d.target,
+    `Broker ${partition.leader} was cut off, stored ${some(stored.length, "record")}, and stopped.`,
+    "Without the cut, its followers would have copied within milliseconds.",
+  );
+}
+
 function ofElection({ d: { part, from, to } }: EventOf<"leader.elected">, view: View): Telling {
   const old = brokerOf(view.state, from);
   const cause = !old || old.faults.length === 0 ? "" : `Broker ${from} ${old.is_running ? "fell silent" : "stopped"}, so `;
@@ -82,7 +122,7 @@ function ofElection({ d: { part, from, to } }: EventOf<"leader.elected">, view: 
 
 function ofHoldUp(view: View, log: TopicPartition): Telling | null {
   const { part, partition } = log;
-  const [leader, replica] = [brokerOf(view.state, partition.leader), partition.replicas.find(({ id }) => id === partition.leader)];
+  const [leader, replica] = [brokerOf(view.state, partition.leader), leaderOf(partition)];
   if (!leader || !replica)
     return telling(null, "P0 is offline: nobody may lead it.", "Restart the stopped brokers, or allow any copy and risk a loss.");
   if (!leader.is_running) {

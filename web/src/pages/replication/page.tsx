@@ -1,3 +1,4 @@
+import { useSignal, type Signal } from "@preact/signals";
 import { partitionsOf } from "../../cluster/things";
 import type { Spec, State } from "../../contract";
 import { ACKS } from "../../controls/choices";
@@ -12,6 +13,7 @@ import { faults } from "./faults";
 import { DIRECTOR, tell } from "./narrator";
 import Stage from "./stage";
 import { Succession } from "./succession";
+import { UnsafeReader } from "./unsafe-reader";
 
 const SPEC: Spec = {
   v: 1,
@@ -38,22 +40,37 @@ const ELECTIONS = [
   { value: "true", label: "takes any copy as leader", note: "what that copy lacks is lost" },
 ];
 
+const READERS = [
+  { value: false, label: "at the high watermark", note: "as every broker makes them" },
+  { value: true, label: "at the log end (what if)", note: "no broker allows it: see what would vanish" },
+];
+
 export default function Page() {
   const player = useScenePlayer({ v: 1, spec: SPEC, t_us: 11 * SECOND }, DIRECTOR);
+  const isUnsafe = useSignal(false);
+  const hasUnsafeReader = isUnsafe.value;
   return (
     <Scene
       player={player}
       title="Replication"
-      story={(view) => tell(view).say}
-      stage={(view) => <Stage view={view} ink={tell(view).ink} />}
-      settings={({ state }) => <Sentence state={state} player={player} />}
+      story={(view) => tell(view, hasUnsafeReader).say}
+      stage={(view) => <Stage view={view} ink={tell(view, hasUnsafeReader).ink} hasUnsafeReader={hasUnsafeReader} />}
+      settings={({ state }) => <Sentence isUnsafe={isUnsafe} state={state} player={player} />}
       faults={({ state }) => faults(state, player)}
-      panel={({ state }) => <Succession state={state} player={player} />}
+      panel={({ state, recalled }) => {
+        const partition = partitionsOf(state)[0]?.partition;
+        return (
+          <>
+            {hasUnsafeReader && partition && <UnsafeReader partition={partition} past={recalled} />}
+            <Succession state={state} player={player} />
+          </>
+        );
+      }}
     />
   );
 }
 
-function Sentence({ state, player }: { state: State; player: Player }) {
+function Sentence({ state, player, isUnsafe }: { state: State; player: Player; isUnsafe: Signal<boolean> }) {
   const [topic, producer] = [partitionsOf(state)[0]?.topic, state.producers[0]];
   if (!topic || !producer) return null;
   const ofTopic = (name: string) => ({ name, onChange: setter(player, `topic:${topic.id}`, name) });
@@ -68,7 +85,8 @@ function Sentence({ state, player }: { state: State; player: Player }) {
       </p>
       <p>
         With no safe copy left, P0 <Setting {...ofTopic(unclean)} value={topic.config[unclean] ?? "false"} choices={ELECTIONS} /> (
-        <code>{unclean}</code>).
+        <code>{unclean}</code>). Readers stop{" "}
+        <Setting<boolean> name="Readers" value={isUnsafe.value} choices={READERS} onChange={(value) => (isUnsafe.value = value)} />.
       </p>
     </>
   );

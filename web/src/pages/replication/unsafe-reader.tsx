@@ -1,0 +1,53 @@
+// No broker serves records above the high watermark. What a reader would get if one did is worked out from what the leaders stored.
+
+import type { Event, Partition } from "../../contract";
+import { Facts, Section } from "../../panel/facts";
+import { number } from "../../words/format";
+import { ofKind } from "../../world/view";
+
+/** Enough for the longest run of this scene. */
+export const APPENDS = { list: [{ kinds: ["log.appended"] }], limit: 2000 };
+const MAX_LISTED = 4;
+
+interface Phantom {
+  offset: number;
+  epoch: number;
+  /** Where a later leader stored the record, if its producer sent it again. */
+  resentTo: number | undefined;
+}
+
+/** The records that a leader stored, and that the log of a later leader did not have. */
+export function phantomsOf(partition: Partition, past: Event[]): Phantom[] {
+  const appends = ofKind(past, "log.appended");
+  // Where each epoch began. That of a leader which has stored nothing yet begins at its log end.
+  const starts = new Map([[partition.epoch, partition.leo], ...appends.toReversed().map(({ d }) => [d.epoch, d.base] as const)]);
+  const stored = appends.flatMap(({ recs, d }) => recs.map((rec, index) => ({ rec, offset: d.base + index, epoch: d.epoch })));
+  const hasVanished = (cell: (typeof stored)[number]) => [...starts].some(([epoch, start]) => epoch > cell.epoch && start <= cell.offset);
+  return stored
+    .filter(hasVanished)
+    .map(({ rec, offset, epoch }) => ({ offset, epoch, resentTo: stored.find((cell) => cell.rec === rec && !hasVanished(cell))?.offset }));
+}
+
+export function UnsafeReader({ partition, past }: { partition: Partition; past: Event[] }) {
+  const phantoms = phantomsOf(partition, past);
+  return (
+    <Section title="An unsafe reader">
+      <p>No broker serves records above the high watermark. This is worked out from the leaders’ logs.</p>
+      <Facts
+        rows={[
+          { name: "Above the high watermark now", value: partition.leo - partition.hw },
+          {
+            name: "Would be read, then vanished",
+            value: phantoms.length,
+            look: phantoms.length > 0 ? "bad" : undefined,
+            testId: "phantoms",
+          },
+          ...phantoms.slice(-MAX_LISTED).map(({ offset, resentTo }) => ({
+            name: `Offset ${number(offset)}`,
+            value: resentTo === undefined ? "not in the log" : `sent again, at ${number(resentTo)}`,
+          })),
+        ]}
+      />
+    </Section>
+  );
+}
