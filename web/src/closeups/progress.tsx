@@ -156,7 +156,7 @@ function Fate({
   );
 }
 
-export const positionName = (group: string) => `${fit(group, 60, "strong")}’s position`;
+export const positionName = (group: string) => `${fit(group, 72, "strong")}’s position`;
 
 interface PointerProps extends Point {
   kind: "committed" | "position";

@@ -15,7 +15,7 @@ import { cellBox, cellMiddle, OffsetNumbers } from "./cells";
 import { Choices, CHOICES_HEIGHT, findCell, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
 import { Listener } from "./listener";
 import { Pointer, POINTER_HEIGHT, positionName } from "./progress";
-import { brokerOf, isLost } from "./replica-facts";
+import { brokerOf, isLost, stranded } from "./replica-facts";
 import { FOLLOWER_HEIGHT, LEADER_HEIGHT, ReplicaRow, type Row } from "./replica-row";
 import "./closeups.css";
 
@@ -57,7 +57,11 @@ function lay(props: ReplicasProps, log: TopicPartition, width: number) {
   const told = findCell(partition, ink);
   const lost = partition.replicas.flatMap(({ tail }) => tail).filter((cell) => isLost(partition, cell));
   const end = Math.max(partition.leo, ...partition.replicas.map(({ leo }) => leo ?? 0));
-  const marks = [partition.hw, told?.offset, lost[0]?.offset, lost.at(-1)?.offset].flatMap((offset) => offset ?? []);
+  const alone = partition.replicas.flatMap((replica) => stranded(partition, replica, brokerOf(state, replica.id)));
+  const cut = ofKind(props.past ?? [], "log.truncated").findLast(({ d, t_us }) => d.part === log.part && t_us === props.t_us);
+  const marks = [partition.hw, told?.offset, (lost[0] ?? alone[0])?.offset, lost.at(-1)?.offset, cut?.d.to].flatMap(
+    (offset) => offset ?? [],
+  );
   const columns = { axis: layAxis({ x, slots, pitch: Math.floor(room / slots) }, end, marks), ringX: isSmall ? 18 : 30, isSmall };
   const bottom = top + rows.length * (height + gap) - gap;
   const foot = bottom + (group ? 52 : 34) + (props.hasUnsafeReader ? POINTER_HEIGHT + 4 : 0);

@@ -14,13 +14,21 @@ interface Series {
   isInk: boolean;
 }
 
-const THRESHOLDS = [20, 100, 500].map((value) => ({ value, label: count(value, "record") }));
+const THRESHOLDS = [10, 30, 100].map((value) => ({ value, label: count(value, "record") }));
 /** The caption is the mean of so many seconds: a single one jumps too much to be read. */
 const MEAN_OF = 4;
 
 /** How far each group is behind, and how fast it works. */
-export function LagOfGroups({ view: { state, recalled }, length_us }: { view: View; length_us: number }) {
-  const [threshold, setThreshold] = useState(20);
+export function LagOfGroups({
+  view: { state, recalled },
+  length_us,
+  hasThreshold,
+}: {
+  view: View;
+  length_us: number;
+  hasThreshold?: boolean;
+}) {
+  const [threshold, setThreshold] = useState(10);
   const samples = ofKind(recalled, "lag.sampled");
   const series = state.groups.map(({ id, lag }) => ({
     name: id,
@@ -31,11 +39,13 @@ export function LagOfGroups({ view: { state, recalled }, length_us }: { view: Vi
   return (
     <>
       <Section title="Lag over time">
-        <p>
-          The number to alert on. The line is at{" "}
-          <Setting<number> name="Lag threshold" value={threshold} choices={THRESHOLDS} onChange={setThreshold} />.
-        </p>
-        <LagCharts series={series} length_us={length_us} threshold={threshold} />
+        {hasThreshold && (
+          <p>
+            An alert’s line stands at{" "}
+            <Setting<number> name="Lag threshold" value={threshold} choices={THRESHOLDS} onChange={setThreshold} />.
+          </p>
+        )}
+        <LagCharts series={series} length_us={length_us} threshold={hasThreshold ? threshold : undefined} />
       </Section>
       <Section title="Records processed">
         <Charts measure="Throughput" charts={series.map(throughput)} least={5} length_us={length_us} />

@@ -54,7 +54,7 @@ export default function Page() {
       panel={(view) => (
         <>
           {group && <Owners group={group} t_us={view.t_us} player={player} />}
-          <LagOfGroups view={view} length_us={player.length_us.value} />
+          <LagOfGroups view={view} length_us={player.length_us.value} hasThreshold />
           {group && <Costs group={group} past={view.recalled} spec={player.setup?.spec} />}
           {group && view.state.producers[0] && <Order group={group} producer={view.state.producers[0]} player={player} />}
         </>

@@ -34,7 +34,8 @@ export function tell(view: View, hasUnsafeReader = false): Telling {
     (hasUnsafeReader ? ofPhantoms(view, log, incident) : null) ??
     (incident && ofIncident(incident, view, log)) ??
     ofHoldUp(view, log) ??
-    (hasUnsafeReader ? UNSAFE_RULE : (ofRecord(view) ?? ofRule(view, log)))
+    ofRecord(view) ??
+    (hasUnsafeReader ? UNSAFE_RULE : ofRule(view, log))
   );
 }
 

@@ -1,4 +1,4 @@
-// No broker serves records above the high watermark. What a reader would get if one did is worked out from what the leaders stored.
+// No broker gives a consumer records above the high watermark. What it would get is worked out from what the leaders stored.
 
 import type { Event, Partition } from "../../contract";
 import { Facts, Section } from "../../panel/facts";
@@ -32,7 +32,7 @@ export function UnsafeReader({ partition, past }: { partition: Partition; past: 
   const phantoms = phantomsOf(partition, past);
   return (
     <Section title="An unsafe reader">
-      <p>No broker serves records above the high watermark. This is worked out from the leaders’ logs.</p>
+      <p>No broker gives a consumer records above the high watermark. This is worked out from the leaders’ logs.</p>
       <Facts
         rows={[
           { name: "Above the high watermark now", value: partition.leo - partition.hw },
