@@ -1,20 +1,23 @@
 // The story of the record that was sent last.
 
 import { INCIDENTS, leadingIncident, tellIncident } from "../../cluster/incidents";
-import { tellRecord } from "../../cluster/journey";
+import { isMisdirected, tellRecord } from "../../cluster/journey";
 import type { EventOf } from "../../contract";
 import { duration, number, some, type Say } from "../../words/format";
 import { partName } from "../../words/names";
 import { lastOf, ofKind, type Director, type View } from "../../world/view";
+import { historyOf, SENDS_AND_APPENDS } from "./key-history";
 import { tripOf, type Trip } from "./trip";
 
 const WAY = [
   "producer.batched",
   "producer.request",
   "log.appended",
+  "log.copied",
   "log.deduplicated",
   "hw.advanced",
   "producer.retry",
+  "producer.redirected",
   "producer.acked",
   "producer.failed",
 ] as const;
@@ -23,12 +26,12 @@ const LINGER_SHOWN_MS = 1200;
 export const HOLD_MS = 2000;
 
 export const DIRECTOR: Director = {
-  recall: [{ list: INCIDENTS, limit: 12 }],
+  recall: [{ list: INCIDENTS, limit: 12 }, SENDS_AND_APPENDS],
   follow: ({ state }) => state.ledger.sent || null,
   beats: ({ rec }) => [...INCIDENTS, { kinds: ["producer.acked"] }, ...(rec === null ? [] : [{ kinds: [...WAY], rec }])],
   // A producer may try many times while a leader is missing. The first tries tell it all.
   hold({ told, event, recalled }) {
-    if (event.kind.startsWith("producer.re") && ofKind(told, "producer.retry").length > 1) return 0;
+    if (["producer.request", "producer.retry"].includes(event.kind) && ofKind(told, "producer.retry").length > 1) return 0;
     return [told.at(-1), leadingIncident(recalled)].some((news) => news?.seq === event.seq) ? HOLD_MS : 0;
   },
   // Nothing happens between two sends, so the clock rests.
@@ -57,11 +60,16 @@ export function tell(view: View): Say {
   if (!last || !trip.partitioned)
     return ["The record is turned into bytes.", "The producer first asks a broker which partitions there are."];
   if (trip.acked && trip.offset !== null) return ofArrival(trip, trip.partitioned, view);
+  const plain = tellRecord(view.told, view.state) ?? [`${last.text}.`, ""];
   switch (last.kind) {
     case "producer.batched":
       return [`${nameOf(trip)} goes to ${partName(last.d.part)}, and waits in a batch.`, reason(trip.partitioned)];
     case "producer.request":
-      return ofDeparture(last);
+      return isMisdirected(last, view.state) ? plain : ofDeparture(last, trip);
+    case "log.appended":
+      return hasRolled(trip) ? [plain[0], ROLLED] : plain;
+    case "log.copied":
+      return [`Broker ${last.d.broker} fetches it from the leader.`, "Followers pull. Their next fetch tells the leader how far they are."];
     case "log.deduplicated":
       return [
         `Broker ${last.d.broker} knows this batch by its sequence number.`,
@@ -70,9 +78,12 @@ export function tell(view: View): Say {
     case "hw.advanced":
       return ["The followers have fetched it, so the high watermark moves.", "Consumers may read it now, and the leader sends its answer."];
     default:
-      return tellRecord(view.told, view.state) ?? [`${last.text}.`, ""];
+      return plain;
   }
 }
+
+const ROLLED = "The active segment was older than segment.ms, so a new one begins.";
+const hasRolled = ({ segment, stored }: Trip) => Boolean(segment) && segment === stored?.d.base;
 
 const MAX_QUOTED = 20;
 
@@ -84,7 +95,7 @@ function nameOf({ sent }: Trip): string {
 function reason({ d: { how, part, n } }: EventOf<"producer.partitioned">): string {
   const remainder = `divided by ${n}, leaves ${partName(part).slice(1)}`;
   return {
-    murmur2: `Its hash, ${remainder}. The same key always goes there.`,
+    murmur2: `Its hash, ${remainder}. The same key gives the same hash.`,
     crc32: `Its CRC32, ${remainder}. Java clients may choose otherwise.`,
     sticky: "Without a key, the producer sticks to a partition to fill its batch.",
     round_robin: "Round-robin takes the partitions in turn, whatever the key.",
@@ -92,19 +103,23 @@ function reason({ d: { how, part, n } }: EventOf<"producer.partitioned">): strin
   }[how];
 }
 
-function ofDeparture({ d, recs }: EventOf<"producer.request">): Say {
+function ofDeparture({ d, recs }: EventOf<"producer.request">, { redirected }: Trip): Say {
+  if (redirected?.d.to === d.to)
+    return [`The batch goes to Broker ${d.to}, the leader.`, "The producer retries by itself: its program notices only the delay."];
   if (d.attempt > 1)
     return [`The batch goes to Broker ${d.to} once more.`, "Without a “written”, the producer cannot know whether it was stored."];
   const why = { linger: `It has waited ${duration(d.age_us)} for more`, size: "It is full", flush: "The producer flushes" }[d.reason];
   return [`A batch of ${some(recs.length, "record")} leaves for Broker ${d.to}.`, `${why}, and Broker ${d.to} leads ${partName(d.part)}.`];
 }
 
-function ofArrival(trip: Trip, partitioned: EventOf<"producer.partitioned">, { told }: View): Say {
+function ofArrival(trip: Trip, partitioned: EventOf<"producer.partitioned">, view: View): Say {
   const part = partName(partitioned.d.part);
   if (trip.stored?.d.twice)
     return [`${nameOf(trip)} is in ${part} twice.`, "Without idempotence, the leader cannot tell a retry from a new record."];
-  return [
-    `${nameOf(trip)} is in ${part}, at offset ${number(trip.offset)}.`,
-    lastOf(told, "log.deduplicated") ? "It was sent twice and stored once, because the producer is idempotent." : reason(partitioned),
-  ];
+  const where = `${nameOf(trip)} is in ${part}, at offset ${number(trip.offset)}.`;
+  if (lastOf(view.told, "log.deduplicated")) return [where, "It was sent twice and stored once, because the producer is idempotent."];
+  if (trip.redirected) return [where, `It reached the leader after a try at Broker ${trip.redirected.d.from}.`];
+  if (hasRolled(trip)) return [where, ROLLED];
+  const other = [...historyOf(view, trip.sent?.d.key).keys()].find((each) => each !== partitioned.d.part);
+  return [where, other ? `This key is in ${partName(other)} too, so its records have no common order.` : reason(partitioned)];
 }

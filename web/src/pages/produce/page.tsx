@@ -1,12 +1,14 @@
 import { useSignal } from "@preact/signals";
-import type { Command, Spec } from "../../contract";
-import { Buttons } from "../../controls/action";
+import type { Command, Spec, State } from "../../contract";
+import { Buttons, type Action } from "../../controls/action";
 import { Scene } from "../../frame/scene";
 import { faultMenu } from "../../panel/actions";
-import { SECOND } from "../../words/format";
+import { revealStory } from "../../shell/story";
+import { number, SECOND } from "../../words/format";
 import { inTurn } from "../../world/change";
 import type { Outcome, Player } from "../../world/player";
 import { useScenePlayer } from "../../world/use-player";
+import { historyOf, KeyHistory } from "./key-history";
 import { DIRECTOR, HOLD_MS, tell } from "./narrator";
 import { Receipt } from "./receipt";
 import { RecordFields, Sentence, type Draft } from "./sentence";
@@ -14,6 +16,9 @@ import Stage from "./stage";
 import { tripOf } from "./trip";
 
 const PRODUCER = "Orders";
+
+/** On a phone the fields are a screen below what a send does. */
+const PHONE_BELOW = 720;
 
 const SPEC: Spec = {
   v: 1,
@@ -34,11 +39,17 @@ const SPEC: Spec = {
 };
 
 export default function Page() {
-  const draft = useSignal<Draft>({ key: "user-42", value: "2 coffees" });
-  const drafted = (count = 1): Command => ({ type: "send", prod: PRODUCER, ...draft.value, key: draft.value.key || null, count });
+  const draft = useSignal<Draft>({ key: "user-42", value: "2 coffees", count: "1" });
+  const drafted = (count = 1) => ({ type: "send", prod: PRODUCER, ...draft.value, key: draft.value.key || null, count }) as const;
   const player = useScenePlayer({ v: 1, spec: SPEC }, DIRECTOR, (player) => send(player, drafted()));
+  const sendDraft = async () => {
+    const [count, most] = [Number(draft.value.count), player.setup?.limits.send_count ?? 1];
+    return Number.isInteger(count) && count >= 1 && count <= most
+      ? send(player, drafted(count))
+      : `Send from 1 to ${number(most)} records at once.`;
+  };
   const sends = [
-    { label: "Send", run: () => send(player, drafted()) },
+    { label: "Send", run: sendDraft },
     { label: "Send 10", run: () => send(player, drafted(10)) },
     { label: "Burst of many keys", run: () => send(player, { type: "send", prod: PRODUCER, value: draft.value.value, count: 80 }) },
   ];
@@ -46,6 +57,14 @@ export default function Page() {
     label: "Send, and lose the answer",
     note: "the producer sends the batch again",
     run: () => loseAnswer(player, drafted()),
+  };
+  const toFollower = ({ topics }: State): Action[] => {
+    const partition = topics[0]?.partitions[draft.value.partition ?? 0];
+    const to = partition?.isr.find((id) => id !== partition.leader);
+    if (!partition || to === undefined) return [];
+    // The record has no key: its hash might name another partition.
+    const run = () => send(player, { ...drafted(), key: null, partition: partition.id, to });
+    return [{ label: "Send to a follower", note: `Broker ${to} refuses a record for P${partition.id}`, run }];
   };
   return (
     <Scene
@@ -55,7 +74,7 @@ export default function Page() {
       stage={(view) => <Stage view={view} />}
       settings={({ state: { producers, topics } }) => (
         <>
-          <RecordFields draft={draft} send={() => send(player, drafted())} />
+          <RecordFields draft={draft} send={sendDraft} />
           {producers[0] && topics[0] && <Sentence player={player} producer={producers[0]} topic={topics[0]} draft={draft} />}
         </>
       )}
@@ -64,16 +83,23 @@ export default function Page() {
           <Buttons actions={sends} />
         </span>
       )}
-      faults={({ state }) => [lostAnswer, ...faultMenu(state, player)]}
-      panel={(view) => <Receipt trip={tripOf(view)} />}
+      faults={({ state }) => [lostAnswer, ...toFollower(state), ...faultMenu(state, player)]}
+      panel={(view) => (
+        <>
+          <Receipt trip={tripOf(view)} />
+          <KeyHistory history={historyOf(view, tripOf(view).sent?.d.key)} />
+        </>
+      )}
     />
   );
 }
 
 async function watch(player: Player, moves: Outcome): Outcome {
   const refusal = await moves;
-  if (!refusal) player.play(HOLD_MS);
-  return refusal;
+  if (refusal) return refusal;
+  player.play(HOLD_MS);
+  if (innerWidth < PHONE_BELOW) revealStory();
+  return null;
 }
 
 const send = (player: Player, cmd: Command) => watch(player, player.command(cmd));

@@ -1,16 +1,16 @@
 // The producer's batches, and the leaders that they go to.
 
 import { brokerTrouble, partitionsOf, type TopicPartition } from "../../cluster/things";
-import type { Broker, Event, Producer } from "../../contract";
+import type { Broker, Event, Producer, Replica } from "../../contract";
 import { Drawing, Pick } from "../../marks/drawing";
 import { Flights, type Flight } from "../../marks/flights";
 import { clamp, curve, line, type Point } from "../../marks/geometry";
-import { fit } from "../../marks/measure";
+import { fit, textWidth } from "../../marks/measure";
 import { Plate, Ring } from "../../marks/shapes";
 import { Strip } from "../../marks/strip";
 import { count, duration, number } from "../../words/format";
 import { faultCaption, partitionOf } from "../../words/names";
-import type { View } from "../../world/view";
+import { lastOf, type View } from "../../world/view";
 import type { Trip } from "./trip";
 
 interface PipelineProps {
@@ -35,10 +35,10 @@ function lay(props: PipelineProps) {
   } = props;
   const logs = partitionsOf(state).filter(({ topic }) => topic.id === producer.topic);
   const isSmall = width < 800;
-  const brokerPitch = isSmall ? 60 : 80;
-  const batchPitch = isSmall ? 44 : Math.max(40, (state.brokers.length * brokerPitch) / logs.length);
-  const batchY = (partition: number) => Math.round((isSmall ? 48 : HEAD - 6) + (partition + 0.5) * batchPitch);
-  const [left, top] = isSmall ? [0, batchY(logs.length) - 8] : [Math.round(width * 0.4), 0];
+  const brokerPitch = isSmall ? 56 : 80;
+  const batchPitch = isSmall ? 36 : Math.max(40, (state.brokers.length * brokerPitch) / logs.length);
+  const batchY = (partition: number) => Math.round((isSmall ? 40 : HEAD - 6) + (partition + 0.5) * batchPitch);
+  const [left, top] = isSmall ? [0, batchY(logs.length) - 14] : [Math.round(width * 0.4), 0];
   const brokerY = (id: number) => top + HEAD - 6 + (state.brokers.findIndex((broker) => broker.id === id) + 0.5) * brokerPitch;
   const first = left + (isSmall ? 94 : 112);
   const column = Math.floor((width - first) / logs.length);
@@ -50,8 +50,8 @@ function lay(props: PipelineProps) {
   return {
     ...{ ...props, logs, isSmall, left, top, column, pitch, batchY, brokerY, thread },
     slots: clamp(Math.floor((column - 10) / pitch), 1, 12),
-    plateHeight: brokerPitch - 12,
-    height: Math.max(top + HEAD + state.brokers.length * brokerPitch - 12, batchY(logs.length - 1) + 26),
+    plateHeight: brokerPitch - (isSmall ? 4 : 12),
+    height: Math.max(top + HEAD + state.brokers.length * brokerPitch - 8, batchY(logs.length - 1) + 26),
     columnX: (partition: number) => first + partition * column,
   };
 }
@@ -73,6 +73,9 @@ export function Pipeline(props: PipelineProps) {
         <Column {...laid} {...log} />
       ))}
       {trip.isOpen && trip.request && <path class="told" d={thread(partitionOf(trip.request.d.part), trip.request.d.to)} />}
+      {trip.isTurnedAway && trip.redirected && (
+        <path class="told-next" d={thread(partitionOf(trip.redirected.d.part), trip.redirected.d.to)} />
+      )}
       <Flights view={view} route={(event) => route(laid, event)} />
     </Drawing>
   );
@@ -81,6 +84,7 @@ export function Pipeline(props: PipelineProps) {
 function Sender({ producer, trip: { isOpen, request, acked }, view }: Laid) {
   const trouble = faultCaption(producer.faults) ?? producer.error;
   const answer = acked && (acked.d.base_offset === null ? "asked for no answer" : `heard “written” after ${duration(acked.d.latency_us)}`);
+  const isAnswerInFlight = !view.isJump && view.seq === acked?.seq;
   const words =
     trouble ?? (isOpen && request ? `waiting for ${duration(view.t_us - request.t_us)}` : (answer ?? "fills one batch for each partition"));
   return (
@@ -88,7 +92,7 @@ function Sender({ producer, trip: { isOpen, request, acked }, view }: Laid) {
       <text class="name" y={15}>
         {fit(producer.id, 220, "name")}
       </text>
-      <text class={trouble ? "bad" : isOpen ? "now" : undefined} y={33}>
+      <text class={trouble ? "bad" : isOpen ? "now" : isAnswerInFlight ? "after-answer" : undefined} y={33}>
         {fit(words, 230)}
       </text>
     </Pick>
@@ -176,15 +180,15 @@ function Column(laid: Laid & TopicPartition) {
         <text class={trip.log?.part === part ? "label strong now" : "label strong"} x={x} y={top + 15}>
           P{id}
         </text>
-        <text x={x} y={top + 33} data-testid={`leo-${id}`}>
+        <text data-word="Offset and lag" x={x} y={top + 33} data-testid={`leo-${id}`}>
           {caption(leo, "log end", "LEO")}
         </text>
-        <text class={leader ? undefined : "bad"} x={x} y={top + 49}>
+        <text data-word="High watermark" class={leader ? undefined : "bad"} x={x} y={top + 49}>
           {leader ? caption(hw, "high watermark", "HW") : fit("offline", column)}
         </text>
       </Pick>
       {leader && (
-        <>
+        <g data-word="Leader and follower">
           {ink.slice(-1).map((offset) => (
             <Copies {...laid} x={x + (offset - first) * pitch} leader={leader.id} />
           ))}
@@ -199,7 +203,38 @@ function Column(laid: Laid & TopicPartition) {
             class="told"
             d={sameKey.map(({ offset }) => `M${x + (offset - first) * pitch} ${brokerY(leader.id) + 17}h${pitch - 2}`).join("")}
           />
-        </>
+          {leo > 0 && <ActiveSegment {...laid} first={first} leader={leader} told={ink.at(-1)} />}
+        </g>
+      )}
+    </>
+  );
+}
+
+/** A tick where the active segment begins, and its name. The name keeps clear of the line that leaves the told record. */
+function ActiveSegment({
+  partition,
+  leader,
+  first,
+  told,
+  pitch,
+  column,
+  columnX,
+  brokerY,
+  isSmall,
+}: Laid & TopicPartition & { leader: Replica; first: number; told?: number }) {
+  const base = leader.segments.at(-1) ?? 0;
+  const [x, y, name] = [columnX(partition.id), brokerY(leader.id), `segment ${number(base)}`];
+  const [tick, width] = [Math.max(0, base - first) * pitch, textWidth(name)];
+  const inkLine = told === undefined ? Infinity : (told - first + 0.5) * pitch;
+  const isFree = (at: number) => at >= 0 && at + width <= column - 4 && (at > inkLine || at + width + 3 < inkLine);
+  const at = [tick + 3, tick - 5 - width, inkLine + 5].find(isFree);
+  return (
+    <>
+      {base >= first && <path class="mark" d={`M${x + tick - 1} ${y + 13}v${isSmall ? -35 : -41}`} />}
+      {at !== undefined && !isSmall && (
+        <text x={x + at} y={y - 18}>
+          {name}
+        </text>
       )}
     </>
   );
@@ -212,20 +247,33 @@ const SameKey = ({ x, y }: Point) => (
   </text>
 );
 
-function Copies({ partition, trip, x, leader, pitch, column, columnX, brokerY }: Laid & TopicPartition & { x: number; leader: number }) {
+function Copies({
+  partition,
+  trip,
+  view,
+  x,
+  leader,
+  pitch,
+  column,
+  columnX,
+  brokerY,
+}: Laid & TopicPartition & { x: number; leader: number }) {
   const [middle, before] = [x + pitch / 2 - 1, x - columnX(partition.id)];
   const isLeft = before > column / 2;
   const copies = partition.isr
     .filter((id) => id !== leader)
     .map((id) => {
       const [y, hasIt] = [brokerY(id), trip.holders.has(id)];
+      const cell = { x: x + 0.75, y: y - 8, width: pitch - 3.5, height: 16, rx: 2 };
+      const isInFlight = !view.isJump && lastOf(view.events, "log.copied")?.d.broker === id;
       return (
         <>
           <path
             class={hasIt ? "told" : "told-next"}
             d={line({ x: middle, y: y + Math.sign(leader - id) * 9 }, { x: middle, y: brokerY(leader) })}
           />
-          <rect class={hasIt ? "told-fill" : "told-open"} x={x} y={y - 9} width={pitch - 2} height={18} rx={2.5} />
+          <rect class="told-open" {...cell} />
+          {hasIt && <rect class={isInFlight ? "told-fill after-flight" : "told-fill"} {...cell} />}
           <text class={isLeft ? "end" : undefined} x={isLeft ? x - 6 : x + pitch + 4} y={y + 4}>
             {fit(["follower", ""], (isLeft ? before : column - before - pitch) - 8)}
           </text>
@@ -235,10 +283,15 @@ function Copies({ partition, trip, x, leader, pitch, column, columnX, brokerY }:
   return <>{copies}</>;
 }
 
-function route({ trip, thread }: Laid, event: Event): Flight | null {
+function route({ trip, thread, slots, pitch, columnX, brokerY }: Laid, event: Event): Flight | null {
   const isTold = event.recs.includes(trip.rec);
   if (event.kind === "producer.request")
     return { path: thread(partitionOf(event.d.part), event.d.to), look: isTold ? "told" : "record", count: event.recs.length };
+  if (event.kind === "log.copied" && isTold && trip.log && trip.offset !== null) {
+    const { id, leo } = trip.log.partition;
+    const x = columnX(id) + (trip.offset - Math.max(0, leo - slots) + 0.5) * pitch - 1;
+    return { path: line({ x, y: brokerY(event.d.from) }, { x, y: brokerY(event.d.broker) }), look: "told" };
+  }
   if (event.kind !== "producer.acked" || !isTold || event.d.base_offset === null) return null;
   return { path: thread(partitionOf(event.d.part), event.d.from), look: "answer" };
 }

@@ -1,4 +1,3 @@
-import { segmentsOf } from "../../closeups/replica-facts";
 import { Facts, Section } from "../../panel/facts";
 import { count, duration, number } from "../../words/format";
 import { partName } from "../../words/names";
@@ -6,8 +5,7 @@ import type { Trip } from "./trip";
 
 /** The figures of the record that was sent last. Each is a dash until its step is done. */
 export function Receipt({ trip }: { trip: Trip }) {
-  const { serialized, partitioned, batched, request, acked, log, offset } = trip;
-  const segment = log && segmentsOf(log.partition).findLast((base) => offset !== null && base <= offset);
+  const { serialized, partitioned, batched, request, acked, offset, segment } = trip;
   const fact = (name: string, testId: string, value?: string | number | null, note?: string) => ({
     name,
     testId,

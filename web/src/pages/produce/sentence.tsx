@@ -11,6 +11,8 @@ import type { Outcome, Player } from "../../world/player";
 export interface Draft {
   key: string;
   value: string;
+  /** As it was typed. */
+  count: string;
   partition?: number;
 }
 
@@ -25,6 +27,12 @@ const PARTITIONERS = [
   { value: "round_robin", label: "round-robin", note: "each partition in turn, whatever the key" },
 ];
 const SIZES = [256, 512, 16_384].map((size) => ({ value: String(size), label: count(size, "byte") }));
+const WEEK_MS = "604800000";
+const SEGMENT_AGES = [
+  { value: "10", label: "10 ms", note: "to see it here: segment.bytes is at least 1 MiB, too much to fill by hand" },
+  { value: "1000", label: "1 s", note: "let the clock run between two sends" },
+  { value: WEEK_MS, label: "7 days", note: "the default; a segment also ends at segment.bytes" },
+];
 const RETRIES = [
   { value: "true", label: "stored once", note: "the leader knows it by its sequence number" },
   { value: "false", label: "stored again", note: "the leader takes it for a new batch" },
@@ -32,11 +40,12 @@ const RETRIES = [
 
 export function RecordFields({ draft, send }: { draft: Signal<Draft>; send(): Outcome }) {
   const [attempt, refusal] = useRefusal();
-  const field = (name: "key" | "value") => (
+  const field = (name: "count" | "key" | "value") => (
     <input
       class="field"
       aria-label={name}
-      placeholder={`no ${name}`}
+      placeholder={name === "count" ? undefined : `no ${name}`}
+      inputMode={name === "count" ? "numeric" : "text"}
       maxLength={MAX_LETTERS}
       autocapitalize="off"
       spellcheck={false}
@@ -48,8 +57,8 @@ export function RecordFields({ draft, send }: { draft: Signal<Draft>; send(): Ou
   );
   return (
     <p class="produce-record">
-      The next record has the key {field("key")} and the value {field("value")} in{" "}
-      <Setting name="Serializer" value="text" choices={SERIALIZERS} onChange={() => null} />. An empty key is no key.{refusal}
+      Send {field("count")} with the key {field("key")} (a customer, order or account id, or empty) and the value {field("value")} in{" "}
+      <Setting name="Serializer" value="text" choices={SERIALIZERS} onChange={() => null} />.{refusal}
     </p>
   );
 }
@@ -80,7 +89,14 @@ export function Sentence({ player, producer, topic, draft }: { player: Player; p
       />
       . A batch leaves after <Setting {...config("linger.ms")} choices={milliseconds(0, 5, 20, 500, 2_000)} /> (<code>linger.ms</code>) or
       at <Setting {...config("batch.size")} choices={SIZES} /> (<code>batch.size</code>). If it is sent twice, it is{" "}
-      <Setting {...config("enable.idempotence")} choices={RETRIES} /> (<code>enable.idempotence</code>).
+      <Setting {...config("enable.idempotence")} choices={RETRIES} /> (<code>enable.idempotence</code>). A log begins a new segment after{" "}
+      <Setting
+        name="segment.ms"
+        value={topic.config["segment.ms"] ?? WEEK_MS}
+        choices={SEGMENT_AGES}
+        onChange={setter(player, `topic:${topic.id}`, "segment.ms")}
+      />{" "}
+      (<code>segment.ms</code>).
     </p>
   );
 }

@@ -10,7 +10,7 @@ export function Steps({ trip }: { trip: Trip }) {
     <ol class="produce-steps" aria-label="The steps of the record">
       {STEPS.map((name, index) => (
         <li class={index < trip.steps ? "reached" : undefined} aria-current={index === trip.steps - 1 && "step"}>
-          {index + 1} {name}
+          {index + 1} <span>{name}</span>
         </li>
       ))}
     </ol>
@@ -23,7 +23,7 @@ export function Sum({ trip, partitions }: { trip: Trip; partitions: number }) {
   return (
     <dl class="produce-sum">
       {lines.map(([name, value, note], index) => (
-        <div>
+        <div data-word={index === 0 ? "Key" : undefined}>
           <dt>{name}</dt>
           <dd class={index === 2 && trip.partitioned ? "now" : undefined} data-testid={`sum-${name}`}>
             {value}
@@ -64,7 +64,7 @@ function choiceLines({ partitioned }: Trip, partitions: number): Line[] {
       ["partition", partName(part), why],
     ];
   }
-  const hashed = how === "crc32" ? "CRC32 of these bytes" : hash < 0 ? `murmur2; ${masked} without sign bit` : "murmur2 of these bytes";
+  const hashed = how === "crc32" ? "CRC32 of these bytes" : `murmur2 of these bytes; & 0x7fffffff clears the sign bit: ${masked}`;
   return [
     ["hash", String(hash).replace("-", "−"), hashed],
     ["partition", `${masked ?? hash} % ${n} = ${partitionOf(part)}`, `the remainder by ${count(n, "partition")}, so ${partName(part)}`],

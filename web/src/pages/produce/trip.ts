@@ -1,3 +1,4 @@
+import { segmentsOf } from "../../closeups/replica-facts";
 import { journeyOf } from "../../cluster/journey";
 import { findPartition } from "../../cluster/things";
 import { lastOf, type View } from "../../world/view";
@@ -13,11 +14,13 @@ export function tripOf({ rec, told, state }: View) {
     lastOf(told, "producer.partitioned"),
     lastOf(told, "producer.batched"),
   ];
+  const log = findPartition(state, partitioned?.d.part);
+  const offset = stored ? stored.d.base + stored.recs.indexOf(journey.rec) : null;
   return {
-    ...{ ...journey, serialized, partitioned, batched },
-    log: findPartition(state, partitioned?.d.part),
-    offset: stored ? stored.d.base + stored.recs.indexOf(journey.rec) : null,
-    isOpen: Boolean(request && !acked && !failed),
+    ...{ ...journey, serialized, partitioned, batched, log, offset },
+    /** The base offset of the segment that has it. */
+    segment: log && segmentsOf(log.partition).findLast((base) => offset !== null && base <= offset),
+    isOpen: Boolean(request && !acked && !failed && !journey.isTurnedAway),
     /** How many of the six steps it has reached. */
     steps: [serialized, partitioned, batched, request, stored, journey.holders.size > 1].findLastIndex(Boolean) + 1,
   };

@@ -1,0 +1,38 @@
+import type { Part } from "../../contract";
+import { Facts, Section } from "../../panel/facts";
+import { number } from "../../words/format";
+import { partName } from "../../words/names";
+import { ofKind, type View } from "../../world/view";
+
+/** What a director must recall for `historyOf`. */
+export const SENDS_AND_APPENDS = { list: [{ kinds: ["producer.send", "log.appended"] }], limit: 1000 };
+const OFFSETS_SHOWN = 6;
+
+/** Where leaders have stored the records of a key lately: the offsets in each partition, oldest first. */
+export function historyOf({ recalled }: View, key?: string | null): Map<Part, number[]> {
+  const ofKey = new Set(ofKind(recalled, "producer.send").flatMap(({ d, recs }) => (key && d.key === key ? recs : [])));
+  const history = new Map<Part, number[]>();
+  for (const { d, recs } of ofKind(recalled, "log.appended")) {
+    const offsets = recs.flatMap((rec, index) => (ofKey.has(rec) ? d.base + index : []));
+    if (offsets.length > 0) history.set(d.part, [...(history.get(d.part) ?? []), ...offsets]);
+  }
+  return history;
+}
+
+export function KeyHistory({ history }: { history: Map<Part, number[]> }) {
+  if (history.size === 0) return null;
+  const rows = [...history].map(([part, offsets]) => ({
+    name: partName(part),
+    value: `${offsets.length > 1 ? "offsets" : "offset"} ${offsets.length > OFFSETS_SHOWN ? "… " : ""}${offsets.slice(-OFFSETS_SHOWN).map(number).join(", ")}`,
+  }));
+  return (
+    <Section title="Records with its key">
+      <Facts rows={rows} />
+      <p>
+        {history.size > 1
+          ? "Partitions have no order between them, so a later record may be read first."
+          : "They are in one log, so consumers read them in this order."}
+      </p>
+    </Section>
+  );
+}
