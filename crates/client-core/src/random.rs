@@ -33,8 +33,6 @@ impl Random {
     }
 
     fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let rounds = [(30, 0xbf58_476d_1ce4_e5b9), (27, 0x94d0_49bb_1331_11eb), (31, 1)];
-        rounds.into_iter().fold(self.0, |z, (shift, factor)| (z ^ (z >> shift)).wrapping_mul(factor))
+        ottla_protocol::random::split_mix(&mut self.0)
     }
 }

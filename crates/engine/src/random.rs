@@ -1,6 +1,6 @@
 //! Seeded numbers. One named stream for each purpose, so that a new draw in one place does not shift the others.
 
-/// A stream of numbers: `SplitMix64` (Steele, Lea, Flood 2014). Not for secrets.
+/// A stream of numbers. Not for secrets.
 #[derive(Debug, Clone)]
 pub(crate) struct Random {
     state: u64,
@@ -18,11 +18,7 @@ impl Random {
     }
 
     pub(crate) fn next_u64(&mut self) -> u64 {
-        self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.state;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        ottla_protocol::random::split_mix(&mut self.state)
     }
 
     /// From 1 to `i32::MAX`.
