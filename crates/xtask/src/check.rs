@@ -6,11 +6,21 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 
-use crate::process::{cargo, command, finish, output};
+use crate::process::{Background, cargo, command, finish, output};
 use crate::web;
 
-/// The release of cargo-deny that is installed where none is on the path.
-const CARGO_DENY: &str = "cargo-deny@0.20.2";
+/// Installs cargo-deny where none is on the path. It runs for two seconds: to optimize it would take minutes.
+const INSTALL_DENY: &[&str] = &[
+    "install",
+    "--debug",
+    "--locked",
+    "--quiet",
+    "--root=target/tools",
+    "--target-dir=target/tools/build",
+    "--config=profile.dev.debug=false",
+    "cargo-deny@0.20.2",
+];
+const INSTALLED_DENY: &str = "target/tools/bin/cargo-deny";
 
 /// A step: its name, what it shows, and how it is run from the repository's root.
 struct Step {
@@ -28,7 +38,6 @@ const STEPS: &[Step] = &[
         run: |root| cargo(root, &["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]),
     },
     Step { name: "docs", shows: "the documentation builds, private items too", run: docs },
-    Step { name: "licences", shows: "dependencies: licences, bans, sources", run: licences },
     Step {
         name: "tests",
         shows: "unit, property and process tests",
@@ -42,6 +51,7 @@ const STEPS: &[Step] = &[
     Step { name: "explorer", shows: "the page works in a browser, against a real node", run: explorer },
     Step { name: "conformance", shows: "real clients see what Apache Kafka shows them", run: conformance },
     Step { name: "fuzz", shows: "the fuzzer's corpus does no harm, nor does a moment of fuzzing", run: fuzz },
+    Step { name: "licences", shows: "dependencies: licences, bans, sources", run: licences },
 ];
 
 /// Runs the steps named, or all.
@@ -55,15 +65,30 @@ pub(crate) fn run(root: &Path, names: &[String]) -> Result<()> {
         bail!("there is no step {unknown:?}: `cargo xtask check --help` lists them");
     }
     let begin = Instant::now();
+    let mut ahead = if names.is_empty() { build_ahead(root)? } else { Vec::new() };
     for step in STEPS.iter().filter(|s| names.is_empty() || names.iter().any(|n| n == s.name)) {
         println!("== {}: {}", step.name, step.shows);
         let start = Instant::now();
+        ahead.extract_if(.., |(name, _)| *name == step.name).try_for_each(|(_, build)| build.wait())?;
         (step.run)(root)
             .with_context(|| format!("step {} failed: run it alone with `cargo xtask check {0}`", step.name))?;
         println!("== {} took {} s", step.name, start.elapsed().as_secs());
     }
     println!("== all steps passed in {} s", begin.elapsed().as_secs());
     Ok(())
+}
+
+/// Begins the builds of the last steps. Tests of clusters wait much, and these builds take the time that they leave.
+/// A build that fails is tried again by its step, which shows why.
+fn build_ahead(root: &Path) -> Result<Vec<(&'static str, Background)>> {
+    let mut builds = vec![
+        ("fuzz", Background::start(root, "fuzz/run", &["--build"])?),
+        ("fuzz", Background::start(root, "cargo", &["test", "--no-run", "--manifest-path", "fuzz/Cargo.toml"])?),
+    ];
+    if find_deny(root).is_none() {
+        builds.push(("licences", Background::start(root, "cargo", INSTALL_DENY)?));
+    }
+    Ok(builds)
 }
 
 fn fuzz(root: &Path) -> Result<()> {
@@ -110,19 +135,11 @@ fn docs(root: &Path) -> Result<()> {
 }
 
 fn licences(root: &Path) -> Result<()> {
-    let tools = root.join("target/tools");
-    let installed = tools.join("bin/cargo-deny");
-    let on_path = output("cargo", &["deny", "--version"]).is_some();
-    let program = if on_path {
-        "cargo-deny".into()
-    } else {
-        if !installed.exists() {
-            let dir = tools.display().to_string();
-            // It runs for two seconds: to optimize it would take minutes.
-            cargo(root, &["install", "--debug", "--locked", "--quiet", "--root", &dir, CARGO_DENY])?;
-        }
-        installed
-    };
-    let mut command = Command::new(program);
-    finish(command.args(["check", "bans", "licenses", "sources"]).current_dir(root), "cargo deny")
+    let install = || cargo(root, INSTALL_DENY).map(|()| INSTALLED_DENY);
+    command(root, find_deny(root).map_or_else(install, Ok)?, &["check", "bans", "licenses", "sources"])
+}
+
+fn find_deny(root: &Path) -> Option<&'static str> {
+    let on_path = output("cargo-deny", &["--version"]).map(|_| "cargo-deny");
+    on_path.or_else(|| root.join(INSTALLED_DENY).exists().then_some(INSTALLED_DENY))
 }

@@ -1,7 +1,7 @@
 //! Runs other programs, with their output on the terminal.
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 
@@ -36,4 +36,28 @@ pub(crate) fn require(program: &str) -> Result<()> {
         |args: &[&str]| finish(Command::new("apt-get").args(args).env("DEBIAN_FRONTEND", "noninteractive"), "apt-get");
     let install = || apt(&["install", "-qq", "--no-install-recommends", program]);
     install().or_else(|_| apt(&["update", "-qq"]).and_then(|()| install()))
+}
+
+/// A build that runs silently, on one core and at the lowest priority. It is killed when it is dropped.
+pub(crate) struct Background(Child);
+
+impl Background {
+    pub(crate) fn start(folder: &Path, program: &str, args: &[&str]) -> Result<Self> {
+        let mut nice = Command::new("nice");
+        nice.args(["-n", "19", program]).args(args).current_dir(folder).env("CARGO_BUILD_JOBS", "1");
+        nice.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        nice.spawn().map(Self).with_context(|| format!("starting {program} with nice"))
+    }
+
+    /// Waits for its end, good or bad.
+    pub(crate) fn wait(mut self) -> Result<()> {
+        self.0.wait().map(drop).context("waiting for a build")
+    }
+}
+
+impl Drop for Background {
+    fn drop(&mut self) {
+        // It may have ended by itself.
+        let _ = self.0.kill();
+    }
 }
