@@ -86,6 +86,7 @@ export interface Details {
     to: number;
     acks: string;
     pid: number | null;
+    epoch: number | null;
     base_seq: number | null;
     attempt: number;
     /** Why the batch left, and how old it was. */

@@ -129,6 +129,9 @@ export interface Producer {
   /** Every setting, defaults too. */
   config: Config;
   pid: number | null;
+  epoch: number | null;
+  /** By partition, the next sequence number under that id. Partitions beyond the list are at 0. */
+  sequences: number[];
   faults: ActiveFault[];
   /** Those that have not ended, oldest first. */
   batches: Batch[];

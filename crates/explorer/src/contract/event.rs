@@ -124,8 +124,8 @@ details! {
     "producer.batched" Info Batched { prod: Name, batch: Rec, part: Part, count: usize, bytes: usize }
     /// A batch leaves, for this `reason` and at this age.
     "producer.request" Info Request {
-        prod: Name, batch: Rec, part: Part, to: i32, acks: &'static str, pid: Option<i64>, base_seq: Option<i32>, attempt: u32,
-        reason: &'static str, age_us: u64,
+        prod: Name, batch: Rec, part: Part, to: i32, acks: &'static str, pid: Option<i64>, epoch: Option<i16>, base_seq: Option<i32>,
+        attempt: u32, reason: &'static str, age_us: u64,
     }
     /// With acks=0 there is no `base_offset`, and nobody has promised anything.
     "producer.acked" Info Acked { prod: Name, batch: Rec, part: Part, from: i32, base_offset: Option<i64>, latency_us: u64 }

@@ -169,6 +169,9 @@ pub struct Producer {
     pub config: Config,
     /// Its producer id, if it is idempotent.
     pub pid: Option<i64>,
+    pub epoch: Option<i16>,
+    /// By partition, the next sequence number under that id. Partitions beyond the list are at 0.
+    pub sequences: Vec<usize>,
     pub faults: Vec<ActiveFault>,
     /// Those that have not ended, oldest first.
     pub batches: Vec<Batch>,

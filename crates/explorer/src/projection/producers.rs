@@ -58,8 +58,15 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
             batch.recs.extend(&event.recs);
             batch.bytes = *bytes;
         }
-        Request { batch, to, pid, base_seq, attempt, .. } => {
-            producer.pid = *pid;
+        Request { batch, part, to, pid, epoch, base_seq, attempt, .. } => {
+            // A retry may still bear an earlier id.
+            if *attempt == 1 || *pid > producer.pid {
+                if producer.pid != *pid {
+                    producer.sequences.clear();
+                }
+                (producer.pid, producer.epoch) = (*pid, *epoch);
+                note_sequence(&mut producer.sequences, part.partition, *base_seq, event.recs.len());
+            }
             let batch = batch_of(producer, *batch)?;
             (batch.to, batch.sent_us, batch.attempt, batch.base_seq) =
                 (Some(*to), Some(event.t_us), *attempt, *base_seq);
@@ -80,6 +87,13 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
         }
         _ => {}
     }
+    Some(())
+}
+
+fn note_sequence(sequences: &mut Vec<usize>, partition: i32, base: Option<i32>, count: usize) -> Option<()> {
+    let (at, base) = (usize::try_from(partition).ok()?, usize::try_from(base?).ok()?);
+    sequences.resize(sequences.len().max(at + 1), 0);
+    sequences[at] = base + count;
     Some(())
 }
 

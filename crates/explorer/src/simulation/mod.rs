@@ -17,6 +17,7 @@ mod sink;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ottla_client_core::Input;
+use ottla_engine::EventKind;
 use ottla_sim::random::Random;
 use ottla_sim::world::{HeldWorld, Observation, Place};
 
@@ -33,10 +34,10 @@ const TICK_US: u64 = 50_000;
 const SAMPLE_US: u64 = 1_000_000;
 /// The most steps of a run. It bounds the time of a replay.
 const WORK_MAX: u64 = 3_000_000;
-/// Compaction reads a whole log. So much of that takes as long as one step.
-const CLEANED_BYTES_A_STEP: u64 = 256;
 /// The most that all disks of a run take. They are in memory, and a producer that retries can fill them fast.
 const STORED_BYTES_MAX: usize = 16 << 20;
+/// What the files of a segment count, besides its batches. A disk in memory keeps deleted files too.
+const SEGMENT_BYTES: usize = 2 << 10;
 /// The most batches that wait at once. Every frame carries them.
 const BATCHES_MAX: usize = 5_000;
 
@@ -184,6 +185,9 @@ impl Simulation {
     fn handle(&mut self, observation: Observation) {
         match observation {
             Observation::Event(event) => {
+                if matches!(event.kind, EventKind::LogRolled { .. }) {
+                    self.stored_bytes += SEGMENT_BYTES;
+                }
                 self.witness.hear(&event, &mut self.recording);
             }
             Observation::Appended(machine, log, batches) => {
@@ -196,7 +200,7 @@ impl Simulation {
                 self.witness.opened(self.world.node_id(machine).get(), log, offsets, &mut self.recording);
             }
             Observation::Cleaned(machine, log, to, batches) => {
-                self.steps += batches.len() as u64 / CLEANED_BYTES_A_STEP;
+                self.stored_bytes += SEGMENT_BYTES + batches.len();
                 self.witness.cleaned(self.world.node_id(machine).get(), log, to, &batches, &mut self.recording);
             }
             Observation::Heartbeat { machine, from } => self.heartbeat(machine, from),

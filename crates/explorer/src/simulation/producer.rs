@@ -169,7 +169,8 @@ impl Writer {
                 let (pid, base_seq) =
                     (producer.map(|it| it.id.get()), producer.and_then(|it| Some(it.base_sequence?.get())));
                 let (to, acks, reason, age_us) = (to.get(), acks_name(self.acks), reason_name(reason), info.age_us);
-                (recs, Detail::Request { prod, batch, part, to, acks, pid, base_seq, attempt, reason, age_us })
+                let epoch = producer.map(|it| it.epoch.get());
+                (recs, Detail::Request { prod, batch, part, to, acks, pid, epoch, base_seq, attempt, reason, age_us })
             }
             ProducerEvent::Acked { batch: info, from, base_offset } => {
                 self.batches.remove(&info.id);

@@ -135,3 +135,13 @@ fn a_slow_network_costs_four_hops_with_acks_all_and_loses_nothing() {
         assert_eq!((ledger.longest_wait_us / latency_us, ledger.lost_unacked), (hops, 0), "acks={acks}");
     }
 }
+
+#[test]
+fn sequences_count_by_partition_and_begin_anew_with_a_new_producer_id() {
+    let mut player = player(spec());
+    for (command, expected) in [(send(3), 3), (send(2), 5), (set("prod:shop", "linger.ms", 1), 5), (send(1), 1)] {
+        player.give(command);
+        player.pass(SECOND);
+        assert_eq!(player.state().producers[0].sequences, [0, expected]);
+    }
+}

@@ -94,3 +94,13 @@ fn a_run_ends_before_retries_or_batches_fill_the_memory() {
         assert_eq!(player.go_all_the_way(&Move { t_us: 6 * SECOND, ..Move::default() }), Stopped::Limit, "{config}");
     }
 }
+
+#[test]
+fn a_run_ends_before_compaction_fills_the_memory() {
+    let config = json!({ "cleanup.policy": "compact", "segment.ms": "500", "min.cleanable.dirty.ratio": "0" });
+    let mut player = player(spec_with("/topics/0/config", config));
+    player.give(set("prod:shop", "keys", json!({ "dist": "counter", "prefix": "k".repeat(250), "from": 0 })));
+    player.give(set("prod:shop", "rate", 10));
+    player.give(json!({ "type": "send", "prod": "shop", "count": 500 }));
+    assert_eq!(player.go_all_the_way(&Move { t_us: 60 * SECOND, ..Move::default() }), Stopped::Limit);
+}
