@@ -19,7 +19,7 @@ test("a link and a run file bring back the moment", async ({ page, browser }) =>
   await expect(section(other, "Picked").getByRole("heading")).toHaveText("P1 on Broker 2");
   await other.close();
 
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByText("Save run").click()]);
+  const [download] = await Promise.all([page.waitForEvent("download"), choose(page, "Export", "Run file")]);
   await open(page, "explore/cluster?t=0");
   await page.getByLabel("Run file").setInputFiles(await download.path());
   await expect.poll(() => moment(page)).toEqual(shared);

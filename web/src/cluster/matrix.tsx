@@ -93,7 +93,11 @@ export function Brokers({ plan, t_us, ink }: Layer) {
               label={`${nameOf(id)}, ${trouble ?? "alive"}`}
               box={{ x: box.x + 4, y: box.y + 4, width: plan.headWidth - 8, height: box.height - 8 }}
             >
-              {plan.ringX ? <Ring x={plan.ringX} y={y} left={left} /> : trouble && <Ring x={x + 6} y={y - 17} left={left} />}
+              {plan.ringX ? (
+                <Ring x={plan.ringX} y={y} left={left} />
+              ) : (
+                trouble && y - box.y > 24 && <Ring x={x + 6} y={y - 17} left={left} />
+              )}
               <text class={inked("name", ink === id)} x={x} y={y + 5}>
                 {fit([nameOf(id), String(broker.id)], room + 4, "name")}
               </text>

@@ -55,9 +55,10 @@ const RINGS_FROM = 480;
 const PRODUCER_WIDTH = 136;
 /** Real groups and members have long names, and the live cluster draws no producers. */
 const GROUP_WIDTH = { sim: 156, live: 260 };
+const TIGHT_ROW: [height: number, gap: number] = [60, 6];
 const NARROWEST_COLUMN = 43;
 
-export function plan(state: State, room: number, hide: Omission[], isLow: boolean): Plan {
+export function plan(state: State, room: number, hide: Omission[], { isLow, isTight }: { isLow: boolean; isTight: boolean }): Plan {
   const producers = hide.includes("producers") ? [] : state.producers;
   const groups = hide.includes("groups") ? [] : state.groups;
   const logs = partitionsOf(state);
@@ -70,7 +71,7 @@ export function plan(state: State, room: number, hide: Omission[], isLow: boolea
 
   const above = isStacked ? producersAbove(producers, room) : [];
   const top = (above.at(-1)?.y ?? -22) + (state.topics.length > 1 ? 84 : 68);
-  const [rowHeight, rowGap] = rowSize(state.brokers.length, isStacked || isLow);
+  const [rowHeight, rowGap] = isTight ? TIGHT_ROW : rowSize(state.brokers.length, isStacked || isLow);
   const matrix = {
     x: left,
     y: top,
@@ -117,7 +118,7 @@ function margins(room: number, columns: number, hasProducers: boolean, groupWidt
 }
 
 function rowSize(brokers: number, isLow: boolean): [height: number, gap: number] {
-  if (brokers > 4) return [60, 6];
+  if (brokers > 4) return TIGHT_ROW;
   return isLow || brokers === 4 ? [72, 24] : [92, 44];
 }
 

@@ -21,16 +21,27 @@ export interface ClusterStageProps {
   hide?: Omission[];
   /** Rows are lower, to leave room for something else. By default they are in a low window. */
   isLow?: boolean;
+  /** Rows are as low and as close as they can be, so that two stages fit. */
+  isTight?: boolean;
 }
 
 /** A whole cluster, simulated or live. */
-export function ClusterStage({ state, t_us, ink, told = [], passed, hide = [], isLow = innerHeight < 830 }: ClusterStageProps) {
+export function ClusterStage({
+  state,
+  t_us,
+  ink,
+  told = [],
+  passed,
+  hide = [],
+  isLow = innerHeight < 830,
+  isTight = false,
+}: ClusterStageProps) {
   const rec = ink === undefined ? told[0]?.recs[0] : ink?.startsWith("rec:") ? Number(ink.slice(4)) : undefined;
   const fresh = passed && !passed.isJump ? passed.events.findLast(({ recs }) => rec !== undefined && recs.includes(rec)) : undefined;
   return (
     <Sized>
       {(room) => {
-        const plan = makePlan(state, room, hide, isLow);
+        const plan = makePlan(state, room, hide, { isLow, isTight });
         const layer = { plan, state, t_us, fresh, ink: ink ?? null, journey: rec === undefined ? null : journeyOf(rec, told) };
         const foot = planFoot(plan, state, hide, room);
         return (

@@ -1,8 +1,9 @@
 import { useRef } from "preact/hooks";
+import { toggleComparison } from "../compare/compared";
 import { IconButton } from "../controls/icon";
 import { useKeys } from "../controls/keys";
 import { Facts, Section } from "../panel/facts";
-import { isMotionReduced, isQuiet, isTextMode } from "../shell/preferences";
+import { isGuided, isMotionReduced, isQuiet, isTextMode } from "../shell/preferences";
 import { SPEEDS, type Player } from "../world/player";
 
 const KEYS = {
@@ -16,7 +17,7 @@ const KEYS = {
   "Break something": "F",
   "Why did the last thing happen?": "W",
   "Find events": "/",
-  "Compare a scenario’s variants": "C",
+  "Compare two runs": "C",
   "Change the seed": "S",
   "Copy a link to this moment": "L",
   "Text mode": "T",
@@ -41,6 +42,7 @@ export function useSceneKeys(player: Player) {
     "=": shift(1),
     "-": shift(-1),
     "0": () => (player.pace.value = "story"),
+    c: () => toggleComparison(player),
     f: () => document.querySelector<HTMLElement>('[aria-keyshortcuts="F"]')?.click(),
     t: isTextMode.toggle,
   });
@@ -52,6 +54,7 @@ export function Help() {
   useKeys({ "?": show });
   const switches = {
     "Tables in place of the picture": isTextMode,
+    "Pause at each turn of the story": isGuided,
     "Nothing flies": isMotionReduced,
     "Do not announce the story to a screen reader": isQuiet,
   };

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ClusterTables } from "../cluster/tables";
+import { FurtherDifferences, tellComparison, TwoStages } from "../compare/compared";
 import type { Action } from "../controls/action";
 import { Menu } from "../controls/menu";
 import { faultMenu } from "../panel/actions";
@@ -55,13 +56,14 @@ export function Scene(props: SceneProps) {
   const [view, failure] = [player.view.value, player.failure.value];
   const opening = useOpeningStory(failure !== null);
   const word = wordOf(player.picked.value);
+  const tell = (view: View) => (view.comparison ? tellComparison(view.comparison) : story(view));
   useSceneKeys(player);
   return (
     <Layout
       title={title}
       picked={player.picked}
       isBusy={(!view && !failure) || player.isBusy.value}
-      say={word ? [`${word}.`, GLOSSARY[word].meaning] : view ? story(view) : opening}
+      say={word ? [`${word}.`, GLOSSARY[word].meaning] : view ? tell(view) : opening}
       notice={<Notice player={player} />}
       stage={
         !view ? (
@@ -70,6 +72,8 @@ export function Scene(props: SceneProps) {
             <div />
             <div />
           </div>
+        ) : view.comparison ? (
+          <TwoStages player={player} view={view} comparison={view.comparison} />
         ) : isTextMode.value ? (
           <ClusterTables state={view.state} />
         ) : (
@@ -138,6 +142,7 @@ function Panel({ player, view, panel, hasLedger = true }: SceneProps & { view: V
       )}
       {panel?.(view)}
       {hasLedger && <Ledger state={state} />}
+      {view.comparison && <FurtherDifferences comparison={view.comparison} />}
       <Metrics state={state} t_us={t_us} />
       <Happened player={player} view={view} />
       <ThisRun player={player} view={view} />

@@ -1,15 +1,18 @@
 type Place = readonly [scenario: string, act: string, variant?: string];
 
-/** The moments of scenarios that the text links to. A browser check opens each of them. */
+/** The moments of scenarios that the text links to. A test looks each of them up. */
 export const ACTS = {
   firstOrder: ["kafka-101", "partitioned"],
+  firstCommit: ["kafka-101", "committed"],
   threeReaders: ["scaling-consumers", "three"],
   idleConsumer: ["scaling-consumers", "six"],
   keyMoves: ["add-partitions", "grow"],
+  twoHashes: ["mixed-partitioners", "ordered", "mixed"],
   hotKey: ["hot-partition", "skew", "hot"],
   election: ["broker-crash", "missed", "acks-all"],
   lostWithAcks1: ["broker-crash", "alone", "acks-1"],
   offline: ["broker-crash", "offline", "all-down"],
+  isrShrinks: ["min-insync", "cut"],
   writeRefused: ["min-insync", "refused"],
   twoGroups: ["many-groups", "both"],
   replay: ["many-groups", "audit", "earliest"],
@@ -18,6 +21,7 @@ export const ACTS = {
   storm: ["rebalance-storm", "first", "eager"],
   stuck: ["slow-consumer", "stuck"],
   expired: ["retention", "expired"],
+  compaction: ["compaction", "written"],
   lostWithAcksAll: ["isr-of-one", "acked"],
   nearestReplica: ["rack-aware", "read", "nearest"],
   uncleanElection: ["unclean-election", "elected", "elect"],

@@ -5,6 +5,8 @@ import { Reading } from "../closeups/reading";
 import { Replicas } from "../closeups/replicas";
 import { ClusterStage } from "../cluster/stage";
 import type { State } from "../contract";
+import { duration } from "../words/format";
+import { lastOf, ofKind } from "../world/view";
 import type { DrawingProps } from "./figure";
 
 const only = (state: State, partition: number): State => ({
@@ -23,6 +25,26 @@ export const replicasOf =
       hide={hasController ? ["producers"] : ["producers", "deciders"]}
     />
   );
+
+/** The copies with their controller, and a stopwatch that runs from the leader's crash to the election. */
+export function failoverOf(partition: number) {
+  const Copies = replicasOf(partition, { hasController: true });
+  return ({ moment, ink }: DrawingProps) => {
+    const fault = lastOf(moment.recalled, "fault.injected");
+    const election = ofKind(moment.recalled, "leader.elected").find(
+      ({ seq, d }) => fault && seq > fault.seq && d.part === `orders/${partition}`,
+    );
+    return (
+      <>
+        <Copies moment={moment} ink={ink} />
+        <p class={election ? "stopwatch" : "stopwatch bad"}>
+          {fault?.d.fault === "crash" &&
+            `P${partition} ${election ? "was" : "has been"} unavailable for ${duration((election ?? moment).t_us - fault.t_us)}`}
+        </p>
+      </>
+    );
+  };
+}
 
 export const offsetsOf =
   (partition: number, { isLogOnly = false } = {}) =>

@@ -24,8 +24,7 @@ export function failover({ partition: id, leader }: { partition: number; leader:
     { until: { kinds: ["leader.elected"], d: { part } } },
     {
       ink: whoLeads,
-      say: ({ partition, last, t_us }) =>
-        `Broker ${partition(id).leader} was in sync and is elected. P${id} was unavailable for ${duration(t_us - last("fault.injected").t_us)}.`,
+      say: ({ partition }) => `Broker ${partition(id).leader} was in sync and is elected. P${id} is available again.`,
     },
     {
       do: [send(1, id)],

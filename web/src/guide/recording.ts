@@ -45,7 +45,7 @@ export class Recording {
     this.hasBegun = true;
     this.failure.value = null;
     this.steps.value = [];
-    const world = new World({}, () => {});
+    const world = new World();
     try {
       await this.record(world);
     } catch (error) {

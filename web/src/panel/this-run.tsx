@@ -1,7 +1,9 @@
 import { useEffect, useRef, useState } from "preact/hooks";
+import { toggleComparison } from "../compare/compared";
 import type { Run } from "../contract";
 import { useRefusal } from "../controls/action";
 import { useKeys } from "../controls/keys";
+import { Menu } from "../controls/menu";
 import { readRunFile, writeLink } from "../world/permalink";
 import type { Player } from "../world/player";
 import type { View } from "../world/view";
@@ -34,11 +36,14 @@ export function ThisRun({ player, view }: { player: Player; view: View }) {
         <button class="button" onClick={() => attempt(() => copyLink(player))}>
           Copy link
         </button>
-        <button class="button" onClick={() => saveRun(player)}>
-          Save run
-        </button>
+        <Menu look="button" items={async () => (await import("../export/menu")).exportMenu(player)}>
+          Export
+        </Menu>
         <button class="button" onClick={() => chooser.current?.click()}>
           Open run
+        </button>
+        <button class="button" onClick={() => toggleComparison(player)}>
+          {view.comparison ? "Stop comparing" : "Compare"}
         </button>
         <a class="button" href={location.pathname}>
           Start over
@@ -96,25 +101,19 @@ function Seed({ player, t_us }: { player: Player; t_us: number }) {
 }
 
 async function copyLink(player: Player) {
-  player.pause();
-  const run = await player.query(async () => player.saved());
+  await player.standStill();
+  const run = player.saved();
   if (!run) return;
-  const link = await writeLink(location.pathname, run.spec === player.sceneSpec ? { ...run, spec: undefined } : run, player.picked.value);
+  const short = run.spec === player.sceneSpec ? { ...run, spec: undefined } : run;
+  const link = await writeLink(location.pathname, short, player.picked.value, player.view.value?.comparison?.rival.id);
   history.replaceState(null, "", link);
   // A page without HTTPS has no clipboard, and a browser may deny it.
   const isCopied = await navigator.clipboard?.writeText(link).then(
     () => true,
     () => false,
   );
-  const warning = link.length > LONG_LINK ? " It is long, and may get cut: “Save run” is safer." : "";
+  const warning = link.length > LONG_LINK ? " It is long, and may get cut: a run file from “Export” is safer." : "";
   player.notice.value = `The link to this moment is ${isCopied ? "copied, and " : ""}in the address bar.${warning}`;
-}
-
-function saveRun(player: Player) {
-  const href = URL.createObjectURL(new Blob([`${JSON.stringify(player.saved(), null, 2)}\n`], { type: "application/json" }));
-  const name = player.setup?.spec.name.toLowerCase().replace(/\W+/g, "-");
-  Object.assign(document.createElement("a"), { href, download: `${name}.ottla-run.json` }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
 /** A run of this scene opens here, a scenario on its own page, and any other run in the sandbox. */

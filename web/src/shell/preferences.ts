@@ -34,3 +34,5 @@ export const isMotionReduced = preference("motion", ["reduced", "full"], "(prefe
 export const isTextMode = preference("stage", ["text", "picture"]);
 /** The story is not read out to a screen reader. */
 export const isQuiet = preference("voice", ["quiet", "spoken"]);
+/** Playing pauses wherever the story would hold. */
+export const isGuided = preference("pauses", ["guided", "none"]);

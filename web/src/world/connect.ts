@@ -1,4 +1,4 @@
-import type { Frame, Operations } from "../contract";
+import type { Frame, Operations, Run } from "../contract";
 import { IS_SITE } from "../shell/site";
 import { Connection, type Ask } from "./carrier";
 import { openSocket } from "./socket";
@@ -15,4 +15,10 @@ export async function travel(ask: Ask, move: Move, isWanted = () => true): Promi
     const { frame } = await ask("go", move);
     if (frame.stopped !== "busy" || !isWanted()) return frame;
   }
+}
+
+/** Begins a run, and goes to the end of its story. If the story takes longer than its spec allows, the state has no `ending`. */
+export async function playStory(ask: Ask, run: Run): Promise<Frame> {
+  const { spec, limits } = await ask("init", { run });
+  return travel(ask, { t_us: spec.duration_us ?? limits.duration_us, stop: [{ kinds: ["story.ended"] }] });
 }

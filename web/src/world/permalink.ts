@@ -1,4 +1,4 @@
-// A permalink is `<scene>?variant=&seed=&t=&seq=&digest=&sel=&act=#run=`. The fragment holds what has no short form, the commands and a
+// A permalink is `<scene>?variant=&seed=&t=&seq=&digest=&sel=&vs=&act=#run=`. The fragment holds what has no short form, the commands and a
 // spec, as JSON, deflated (zlib), in base64url. Anybody can write one: the page bounds its size, and the world judges its content.
 
 import type { Id, Run } from "../contract";
@@ -11,14 +11,16 @@ const TOO_LARGE = `This run is larger than ${MAX_RUN_BYTES / 1024} KB, which is 
 export interface Link {
   run: Partial<Run>;
   picked: Id | null;
+  /** The id of the run that it is compared with. */
+  rival: string | null;
   act: string | null;
 }
 
 /** The address of `run` in the scene at `path`, such as `explore/sandbox`. */
-export async function writeLink(path: string, run: Partial<Run>, picked: Id | null = null): Promise<string> {
+export async function writeLink(path: string, run: Partial<Run>, picked?: Id | null, rival?: string): Promise<string> {
   const url = new URL(path, document.baseURI);
   const { variant, seed, t_us, seq, digest, spec, commands } = run;
-  for (const [name, value] of Object.entries({ variant, seed, t: t_us && t_us / SECOND, seq, digest, sel: picked })) {
+  for (const [name, value] of Object.entries({ variant, seed, t: t_us && t_us / SECOND, seq, digest, sel: picked, vs: rival })) {
     if (value != null) url.searchParams.set(name, String(value));
   }
   if (spec || commands?.length) url.hash = `run=${await deflate(JSON.stringify({ v: 1, spec, commands }))}`;
@@ -46,6 +48,7 @@ export async function readLink({ searchParams: query, hash }: URL): Promise<Link
   return {
     run: Object.fromEntries(Object.entries(given).filter(([, value]) => value != null)),
     picked: query.get("sel"),
+    rival: query.get("vs"),
     act: query.get("act"),
   };
 }

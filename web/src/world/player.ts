@@ -1,8 +1,10 @@
 import { computed, signal } from "@preact/signals";
 import type { Command, Event, Filter, Frame, Id, Rec, Run, Spec } from "../contract";
+import { isGuided } from "../shell/preferences";
 import { clock, duration, reason, SECOND } from "../words/format";
 import { Refused, type Ask } from "./carrier";
 import { travel, type Move } from "./connect";
+import { rivalsOf, Twin } from "./rivals";
 import type { Director, View } from "./view";
 import { World } from "./world";
 
@@ -43,6 +45,8 @@ export class Player {
   sceneSpec?: Spec;
 
   private readonly world: World;
+  private readonly twin = new Twin();
+  private rivalId: string | null = null;
   private readonly pending = signal(0);
   private queue: Promise<unknown> = Promise.resolve();
   private isClosed = false;
@@ -102,6 +106,12 @@ export class Player {
     if (!this.isPlaying.value) return;
     this.isPlaying.value = false;
     void this.act(async () => void (this.view.value &&= { ...this.view.value, isJump: true }));
+  }
+
+  /** Pauses, and waits for the moves that are under way. */
+  async standStill() {
+    this.pause();
+    await this.queue;
   }
 
   toggle() {
@@ -167,6 +177,14 @@ export class Player {
     return this.rewatch({ list });
   }
 
+  /** Puts one of the run's rivals into `view.comparison`, for as long as the run has it. */
+  compare(rivalId: string | null): Outcome {
+    return this.act(async () => {
+      this.rivalId = rivalId;
+      if (this.view.value) await this.publish({ ...this.view.value, isJump: true });
+    });
+  }
+
   /** After a failure: replays the run up to this moment. */
   retry(): Outcome {
     return this.rewatch({});
@@ -187,13 +205,18 @@ export class Player {
   /** Pauses and gives the world back to the node. The picture stays, and the next move replays the run. */
   rest() {
     this.pause();
-    void this.enqueue(async () => this.world.disconnect());
+    void this.enqueue(async () => this.disconnect());
   }
 
   close() {
     this.isClosed = true;
     this.isPlaying.value = false;
+    this.disconnect();
+  }
+
+  private disconnect() {
     this.world.disconnect();
+    this.twin.disconnect();
   }
 
   private async arrive(run: Run, { t_us, seq, stop }: Partial<Move>): Promise<Frame> {
@@ -244,14 +267,14 @@ export class Player {
       view = await this.world.view((await this.world.ask("go", { t_us, stop })).frame, false);
       events.push(...view.events);
     } while (view.stopped === "event" && !this.staysAt(view));
-    this.publish({ ...view, events });
+    await this.publish({ ...view, events });
   }
 
   /** Pauses or holds at a beat, if the director wants that. */
   private staysAt(view: View): boolean {
     const hold_ms = this.pace.value === "story" ? this.hold(view) : 0;
     this.holdUntil = performance.now() + hold_ms;
-    if (this.director.pausesAt?.(view)) this.isPlaying.value = false;
+    if (this.director.pausesAt?.(view) || (hold_ms > 0 && isGuided.value)) this.isPlaying.value = false;
     return hold_ms > 0 || !this.isPlaying.value;
   }
 
@@ -268,11 +291,24 @@ export class Player {
   }
 
   private async show(frame: Frame, isJump: boolean) {
-    this.publish(await this.world.view(frame, isJump));
+    await this.publish(await this.world.view(frame, isJump));
   }
 
-  private publish(view: View) {
-    this.view.value = view;
+  /** A rival that fails ends the comparison, not the run. */
+  private async comparisonAt(view: View) {
+    const rival = this.rivalId && rivalsOf(this.setup).find(({ id }) => id === this.rivalId);
+    try {
+      if (rival) return await this.twin.beside(this.world, view, rival);
+    } catch (error) {
+      this.notice.value = `The comparison has ended. ${reason(error)}`;
+    }
+    this.rivalId = null;
+    this.twin.disconnect();
+    return undefined;
+  }
+
+  private async publish(view: View) {
+    this.view.value = { ...view, comparison: await this.comparisonAt(view) };
     this.failure.value = null;
     this.trail = [];
     if (view.stopped === "limit") {

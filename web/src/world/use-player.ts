@@ -33,6 +33,7 @@ export function useScenePlayer(run: Run, director?: Director, begin: (player: Pl
       const act = link.act ? [{ kinds: ["story.act"], d: { id: link.act } }] : undefined;
       if (await player.open({ ...run, ...link.run }, act)) return;
       player.picked.value = link.picked;
+      if (link.rival) await player.compare(link.rival);
       if (link.run.t_us === undefined) begin(player);
     };
     open().catch((error: unknown) => (player.failure.value = reason(error)));

@@ -1,4 +1,5 @@
 import type { Details, Event, Filter, Frame, Level, Rec } from "../contract";
+import type { Comparison } from "./rivals";
 
 /** A moment as a scene draws it. Story and picture are functions of it, so a moment looks the same however one came to it. */
 export interface View extends Frame {
@@ -8,6 +9,8 @@ export interface View extends Frame {
   rec: Rec | null;
   /** The moment was not reached by playing or stepping forward: nothing may be animated. */
   isJump: boolean;
+  /** There while the run is compared with another. */
+  comparison?: Comparison;
 }
 
 /** How a scene is played. */

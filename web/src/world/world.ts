@@ -12,6 +12,8 @@ export interface Setup {
   engine: string;
 }
 
+export const variantOf = ({ run, spec }: Setup) => run.variant ?? spec.variants?.[0]?.id ?? "";
+
 /** A run that outlives its connections: when one is gone, the next request replays the run on another. It takes one request at a time. */
 export class World {
   readonly setup = signal<Setup | null>(null);
@@ -21,8 +23,8 @@ export class World {
   private recalled: { seq: number; lists: Event[][] } | null = null;
 
   constructor(
-    private readonly director: Director,
-    private readonly onRestored: (t_us: number) => void,
+    private readonly director: Director = {},
+    private readonly onRestored?: (t_us: number) => void,
   ) {
     this.watched = { list: director.list ?? [{ level: "info" }], rec: null };
   }
@@ -88,7 +90,7 @@ export class World {
       this.disconnect();
       if (isFresh || !error.wasPutAway) throw error;
       const reply = await this.connected(use);
-      this.onRestored(this.moment.t_us);
+      this.onRestored?.(this.moment.t_us);
       return reply;
     }
   }

@@ -1,4 +1,4 @@
-import { replicasOf } from "../../guide/drawings";
+import { failoverOf } from "../../guide/drawings";
 import { failover } from "../../guide/failover";
 import { Figure } from "../../guide/figure";
 import { allWritten, type Script, send, shop } from "../../guide/script";
@@ -9,7 +9,7 @@ const script: Script = {
   beats: [{ do: [send(7)], until: allWritten }, ...failover({ partition: 0, leader: 1 })],
 };
 
-const drawing = replicasOf(0, { hasController: true });
+const drawing = failoverOf(0);
 
 export function Crash() {
   return (

@@ -50,6 +50,7 @@ export function Keys() {
         A record without a key may go anywhere. The producer sticks to one partition for about a batch, then picks another. That makes
         fewer, larger requests than taking turns would, and evens out over time.
       </p>
+      <Watch at="twoHashes">Watch two clients disagree about a key</Watch>
       <h2>When one key is too busy</h2>
       <p>
         A hash spreads keys, not traffic. If one customer causes most orders, one partition gets most records, and its broker and its

@@ -2,6 +2,7 @@ import { Figure } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
 import { type Script, send, shop } from "../../guide/script";
 import { Heard, Term, Watch } from "../../guide/prose";
+import { capital, some } from "../../words/format";
 
 const script: Script = {
   spec: shop({ brokers: 1, group: { members: 1, process_us: 200_000 } }),
@@ -23,6 +24,7 @@ const script: Script = {
       ink: "group:billing",
       say: "Billing reads it and moves its mark. The record stays where it is.",
     },
+    { do: [{ type: "skip", days: 3 }], until: 2_000_000 },
     {
       do: [
         {
@@ -33,7 +35,8 @@ const script: Script = {
       ],
       until: { kinds: ["consumer.positioned"], d: { group: "audit" } },
       ink: "group:audit",
-      say: "Later, another team wants the orders too. Its service begins at the first one.",
+      say: ({ state, last }) =>
+        `${capital(some(state.skipped_days, "day"))} later, another team wants the orders too. Its service begins at offset ${last("consumer.positioned").d.offset}.`,
     },
     {
       until: { kinds: ["commit.stored"], d: { group: "audit", offset: 6 } },
@@ -64,8 +67,19 @@ export function TheLog() {
         Writers and readers know the brokers, and nothing of each other.
       </p>
       <p>
-        That is why one finds Kafka wherever many systems need the same facts: payments to settle, clicks to analyse, services that must
-        hear of each other’s changes.
+        That is why one finds Kafka wherever many systems need the same facts:{" "}
+        <a class="link" href="explore/sandbox?variant=payments">
+          payments
+        </a>{" "}
+        to settle,{" "}
+        <a class="link" href="explore/sandbox?variant=analytics">
+          clicks
+        </a>{" "}
+        to analyse,{" "}
+        <a class="link" href="explore/sandbox?variant=orders">
+          services
+        </a>{" "}
+        that must hear of each other’s changes.
       </p>
       <Watch at="firstOrder">Follow one order from the shop to billing</Watch>
       <h2>What is real here?</h2>

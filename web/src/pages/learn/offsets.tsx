@@ -60,6 +60,7 @@ export function Offsets() {
         If you alert on one number, take lag, and look at its direction. A steady lag is a delay. A growing one means that the consumers are
         slower than the producers, or stuck, or gone.
       </p>
+      <Watch at="firstCommit">Watch a group commit</Watch>
       <h2>Twice, or not at all</h2>
       <p>
         Working and committing are two steps, and a crash can come between them. Commit after the work, and some records are processed

@@ -53,6 +53,7 @@ export function Replication() {
         <code>replica.lag.time.max.ms</code>) no longer counts. The copies that do count, with the leader, are the in-sync replicas, or ISR.
         Catching up brings a follower back.
       </p>
+      <Watch at="isrShrinks">Watch two followers fall out of sync</Watch>
       <h2>How many copies are enough?</h2>
       <p>
         “Every in-sync copy” can mean just one. If both followers fall behind, the leader is the only copy in sync, and{" "}

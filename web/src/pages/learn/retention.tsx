@@ -54,6 +54,7 @@ export function Retention() {
         outage.
       </p>
       <Watch at="expired">Watch unread records expire</Watch>
+      <Watch at="compaction">Watch compaction keep the newest of each key</Watch>
       <h2>Reading it all again</h2>
       <p>
         Whatever is kept can be read once more. Did a bug spoil Tuesday’s invoices? Fix it, set the group’s offsets back to Tuesday, and let

@@ -33,7 +33,12 @@ export const DIRECTOR: Director = {
   speed: ({ t_us, state }) => (state.ending ? 1 : clamp((t_us - (state.story?.t_us ?? 0)) / (2 * SECOND), 1, 8)),
   steps: () => ACTS,
   pausesAt: ({ event }) => event.kind === "story.ended",
-  recall: [LAG_SAMPLES, { list: INCIDENTS, limit: 48 }, ...Object.values(STAGES).flatMap(({ recall }) => recall ?? [])],
+  recall: [
+    LAG_SAMPLES,
+    { list: ACTS, limit: 200 },
+    { list: INCIDENTS, limit: 48 },
+    ...Object.values(STAGES).flatMap(({ recall }) => recall ?? []),
+  ],
   follow: ({ state }) => (state.story?.ink?.startsWith("rec:") ? Number(state.story.ink.slice(4)) : null),
   list: [{ level: "notice" }],
 };

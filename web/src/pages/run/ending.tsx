@@ -45,6 +45,7 @@ export function Results({ outcomes, labels, hasLag }: { outcomes: VariantOutcome
     );
   return (
     <Section title="The variants compared">
+      <p>Each at the end of its story.</p>
       {labels.map((label, index) => (
         <div class="result" role="group" aria-label={label}>
           <h3>{label}</h3>

@@ -4,9 +4,9 @@ import { useEffect, useState } from "preact/hooks";
 import type { Ending, Event, Run } from "../../contract";
 import { reason } from "../../words/format";
 import type { Ask } from "../../world/carrier";
-import { connect, travel } from "../../world/connect";
+import { connect, playStory } from "../../world/connect";
 import type { View } from "../../world/view";
-import type { Setup } from "../../world/world";
+import { variantOf, type Setup } from "../../world/world";
 import { LAG_SAMPLES } from "./director";
 
 /** While the variant is being played, it has neither `ending` nor `failure`. */
@@ -20,8 +20,6 @@ export interface VariantOutcome extends Played {
   name: string;
   isOnStage: boolean;
 }
-
-export const variantOf = ({ run, spec }: Setup) => run.variant ?? spec.variants?.[0]?.id ?? "";
 
 export function useOutcomes(setup: Setup | null, view: View, isWanted: boolean): VariantOutcome[] {
   const [played, setPlayed] = useState<Record<string, Played>>({});
@@ -49,8 +47,7 @@ export function useOutcomes(setup: Setup | null, view: View, isWanted: boolean):
 }
 
 async function playToEnd(ask: Ask, run: Run): Promise<Played> {
-  const { limits } = await ask("init", { run });
-  const { state } = await travel(ask, { t_us: limits.duration_us, stop: [{ kinds: ["story.ended"] }] });
+  const { state } = await playStory(ask, run);
   if (!state.ending) return { failure: "With this seed the story does not reach its end." };
   return { ending: state.ending, samples: (await ask("events", LAG_SAMPLES)).events };
 }

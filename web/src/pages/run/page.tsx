@@ -1,18 +1,19 @@
-import { useState } from "preact/hooks";
+import { toggleComparison } from "../../compare/compared";
 import { Buttons } from "../../controls/action";
-import { useKeys } from "../../controls/keys";
 import { Setting } from "../../controls/setting";
 import { Scene } from "../../frame/scene";
+import { LagOfGroups } from "../../panel/lag";
 import type { PageProps } from "../../shell/route";
 import type { Say } from "../../words/format";
 import { writeLink } from "../../world/permalink";
 import type { Player } from "../../world/player";
 import { useScenePlayer } from "../../world/use-player";
 import type { View } from "../../world/view";
+import { variantOf } from "../../world/world";
+import { Guess, StorySoFar } from "./acts";
 import { DIRECTOR, readingTime, STAGES, tell } from "./director";
 import { Expectations, Next, Results } from "./ending";
-import { LagOfGroups } from "../../panel/lag";
-import { useOutcomes, variantOf } from "./outcomes";
+import { useOutcomes } from "./outcomes";
 import "./run.css";
 
 const begin = (player: Player) => player.play(player.view.value ? readingTime(player.view.value) : 0);
@@ -42,11 +43,11 @@ async function playVariant(player: Player, variant: string) {
 }
 
 /** The settings sentence: which story this is, how far it has come, and its variant. */
-function Progress({ player, view: { state } }: { player: Player; view: View }) {
+function Progress({ player, view: { state, comparison } }: { player: Player; view: View }) {
   if (!player.setup) return null;
   const { name, acts = [], variants = [] } = player.setup.spec;
   const variant = variantOf(player.setup);
-  const told = acts.filter(({ say, only }) => say && (!only?.length || only.includes(variant)));
+  const told = acts.filter(({ say }) => say);
   const reached = told.findIndex(({ id }) => id === state.story?.id) + 1;
   return (
     <>
@@ -60,10 +61,15 @@ function Progress({ player, view: { state } }: { player: Player; view: View }) {
             choices={variants.map(({ id, name }) => ({ value: id, label: name }))}
             onChange={(id) => playVariant(player, id)}
           />
+          .{" "}
+          <button class="word" onClick={() => toggleComparison(player)}>
+            {comparison ? "Stop comparing" : "Compare"}
+          </button>
           .
         </>
       )}{" "}
       {state.ending && <Next slug={player.setup.run.scenario} />}
+      <Guess player={player} acts={told} now={told[reached - 1]} />
     </>
   );
 }
@@ -71,10 +77,8 @@ function Progress({ player, view: { state } }: { player: Player; view: View }) {
 function Findings({ player, view }: { player: Player; view: View }) {
   const { setup } = player;
   const { ending } = view.state;
-  const [isAsked, setAsked] = useState(false);
-  const isCompared = isAsked || ending !== null;
+  const isCompared = Boolean(view.comparison ?? ending);
   const outcomes = useOutcomes(setup, view, isCompared);
-  useKeys({ c: () => setAsked(!isAsked) });
   if (!setup) return null;
   const { expect = [], results = [], variants = [] } = setup.spec;
   const isAboutLag = [...expect.map(({ that }) => that), ...results.map(({ value }) => value)].some((path) => path.includes(".lag"));
@@ -92,6 +96,7 @@ function Findings({ player, view }: { player: Player; view: View }) {
       )}
       {isCompared && <Results outcomes={outcomes} labels={results.map(({ label }) => label)} hasLag={isAboutLag} />}
       {isAboutLag && !(isCompared && outcomes.length > 1) && <LagOfGroups view={view} length_us={player.length_us.value} />}
+      <StorySoFar player={player} view={view} />
     </>
   );
 }

@@ -8,18 +8,8 @@ import { PARTITIONS_STAY } from "../../controls/choices";
 import { nameOf } from "../../words/names";
 import { change, setter } from "../../world/change";
 import type { Outcome, Player } from "../../world/player";
-
-export const MANY_KEYS: Keys = { dist: "uniform", prefix: "user-", n: 50 };
-
-export const SANDBOX_SPEC: Spec = {
-  v: 1,
-  name: "Sandbox",
-  seed: 1,
-  cluster: { brokers: 3 },
-  topics: [{ id: "orders", partitions: 3, rf: 3 }],
-  producers: [{ id: "Orders", topic: "orders", rate: 3, keys: MANY_KEYS }],
-  groups: [{ id: "billing", topic: "orders", members: 2, commit: "sync" }],
-};
+import { addLatecomer } from "./latecomer";
+import { MANY_KEYS } from "./presets";
 
 export interface Bench {
   player: Player;
@@ -48,10 +38,19 @@ export function benchOf(player: Player): Bench | null {
     group: picked.group ?? state.groups.find((group) => group.topic === topic?.id),
     set: (target, key) => setter(player, target, key),
     rebuild({ rf, ...wanted }) {
-      const cluster = { ...setup.spec.cluster, brokers: state.brokers.length, ...wanted.cluster };
+      const cluster = {
+        ...setup.spec.cluster,
+        brokers: state.brokers.length,
+        ...wanted.cluster,
+        config: { ...setup.spec.cluster.config, ...wanted.cluster?.config },
+      };
       const racks = cluster.racks ?? [];
       const spec: Spec = {
-        ...SANDBOX_SPEC,
+        v: 1,
+        name: "Sandbox",
+        seed: setup.spec.seed,
+        script:
+          state.latency_us > 0 ? [{ at_us: 0, cmd: { type: "set", target: "cluster", key: "latency_us", value: state.latency_us } }] : [],
         cluster: {
           ...cluster,
           racks: racks.length > 0 ? range(0, cluster.brokers).map((index) => racks[index % racks.length] ?? "") : undefined,
@@ -63,13 +62,14 @@ export function benchOf(player: Player): Bench | null {
           config: each.config,
         })),
         producers: state.producers.map(({ id, topic, rate, keys, config }) => ({ id, topic, rate, keys, config: chosenOf(config) })),
-        groups: state.groups.map(({ id, topic, members, commit, process_us, is_static, config }) => ({
+        groups: state.groups.map(({ id, topic, members, commit, process_us, is_static, is_idempotent, config }) => ({
           id,
           topic,
           members: members.length,
           commit: commit ?? undefined,
           process_us: process_us ?? undefined,
           is_static,
+          is_idempotent,
           config,
         })),
       };
@@ -91,10 +91,12 @@ function freeName(names: string[], taken: { id: string }[]): string {
 }
 
 export function additions({ player, state, limits, topic, producer, group }: Bench): Action[] {
-  const add = (kind: "brokers" | "topics" | "producers" | "groups", note: string, cmd: Command & { type: "add" }): Action => ({
+  type Kind = "brokers" | "topics" | "producers" | "groups";
+  const full = (kind: Kind) => (state[kind].length >= limits[kind] ? `A run has at most ${limits[kind]} ${kind}.` : undefined);
+  const add = (kind: Kind, note: string, cmd: Command & { type: "add" }): Action => ({
     label: `Add a ${cmd.what}`,
     note,
-    disabled: state[kind].length >= limits[kind] ? `A run has at most ${limits[kind]} ${kind}.` : undefined,
+    disabled: full(kind),
     run: () => change(player, cmd),
   });
   const remove = (target: Id, note: string): Action => ({
@@ -125,6 +127,12 @@ export function additions({ player, state, limits, topic, producer, group }: Ben
         what: "group",
         spec: { id: freeName(["billing", "analytics", "shipping", "audit"], state.groups), topic: topic.id, members: 1 },
       }),
+    topic && {
+      label: "Add a group a month later",
+      note: `it reads all that ${topic.id} has kept`,
+      disabled: full("groups"),
+      run: () => addLatecomer(player, { id: freeName(["audit"], state.groups), topic: topic.id, members: 1 }),
+    },
     producer && remove(`prod:${producer.id}`, "what it wrote stays"),
     group && remove(`group:${group.id}`, "no other group notices"),
     topic && { ...remove(`part:${topic.id}/${topic.partitions.length - 1}`, ""), label: "Remove a partition", disabled: PARTITIONS_STAY },

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import type { Config, Id } from "../../contract";
 import { Setting } from "../../controls/setting";
+import { duration } from "../../words/format";
 import { nameOf } from "../../words/names";
 import type { Bench } from "./bench";
 import "./sandbox.css";
@@ -10,7 +11,9 @@ type Offers = Record<string, (string | number | boolean)[]>;
 
 const OF_TOPIC: Offers = {
   "unclean.leader.election.enable": [false, true],
-  "retention.ms": [10_000, 30_000, 604_800_000],
+  "cleanup.policy": ["delete", "compact"],
+  "retention.ms": [10_000, 30_000, 604_800_000, -1],
+  "retention.bytes": [1_024, -1],
   "segment.ms": [5_000, 604_800_000],
 };
 const OF_PRODUCER: Offers = {
@@ -31,6 +34,12 @@ const OF_CLASSIC_GROUP: Offers = {
 };
 const OF_CONSUMER_GROUP: Offers = { "group.remote.assignor": ["uniform", "range"] };
 
+const NETWORKS = Object.entries({ "one room": 0, "one region": 2_000, "one continent": 20_000, "across an ocean": 80_000 }).map(
+  ([label, value]) => ({ label, value, note: `adds ${value > 0 ? duration(value) : "nothing"} to each message` }),
+);
+/** Without it, brokers ignore `client.rack`. */
+const NEAREST_REPLICA = { "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector" };
+
 /** The settings that the sentence has no room for. */
 export function FineSettings({ state, topic, producer, group, set, rebuild }: Bench) {
   const configs = (kind: string, target: Id, config: Config, offers: Offers) => (
@@ -45,10 +54,10 @@ export function FineSettings({ state, topic, producer, group, set, rebuild }: Be
       ))}
     </>
   );
-  const racks = new Set(state.brokers.flatMap(({ rack }) => rack ?? [])).size;
+  const racks = [...new Set(state.brokers.flatMap(({ rack }) => rack ?? []))];
   return (
     <section aria-label="More settings">
-      <details class="fine">
+      <details class="fold fine">
         <summary class="quiet">
           <h2>More settings</h2>
         </summary>
@@ -58,7 +67,25 @@ export function FineSettings({ state, topic, producer, group, set, rebuild }: Be
           configs("Group", `group:${group.id}`, group.config, {
             ...OF_GROUP,
             ...(group.config["group.protocol"] === "consumer" ? OF_CONSUMER_GROUP : OF_CLASSIC_GROUP),
+            ...(racks.length > 0 && { "client.rack": racks }),
           })}
+        {group && (
+          <Line name="group.instance.id">
+            <Setting
+              name="group.instance.id"
+              value={group.is_static}
+              choices={[
+                { value: false, label: "not set" },
+                { value: true, label: "set" },
+              ]}
+              onChange={set(`group:${group.id}`, "is_static")}
+            />
+          </Line>
+        )}
+        <h3>Network</h3>
+        <Line name="distance">
+          <Setting name="Network" value={state.latency_us} choices={NETWORKS} onChange={set("cluster", "latency_us")} />
+        </Line>
         <h3>Cluster (the run starts anew)</h3>
         <Line name="controllers">
           <Setting
@@ -71,12 +98,14 @@ export function FineSettings({ state, topic, producer, group, set, rebuild }: Be
         <Line name="racks">
           <Setting
             name="Racks"
-            value={racks}
+            value={racks.length}
             choices={[0, 2, 3]}
-            onChange={(count) => rebuild({ cluster: { racks: ["a", "b", "c"].slice(0, count) } })}
+            onChange={(count) => rebuild({ cluster: { racks: ["a", "b", "c"].slice(0, count), config: NEAREST_REPLICA } })}
           />
         </Line>
-        <p>Transactions and share groups are not built yet.</p>
+        <p>
+          Share groups and transactions are not built yet, so there is no <code>isolation.level</code> to set.
+        </p>
       </details>
     </section>
   );

@@ -6,12 +6,15 @@ import { Menu } from "../../controls/menu";
 import { Scene } from "../../frame/scene";
 import { useScenePlayer } from "../../world/use-player";
 import type { View } from "../../world/view";
-import { additions, benchOf, SANDBOX_SPEC, type Bench } from "./bench";
+import { additions, benchOf, type Bench } from "./bench";
 import { FineSettings } from "./fine-settings";
+import { LATECOMER_RECALL, tellLatecomer } from "./latecomer";
+import { SANDBOX_SPEC } from "./presets";
 import { Sentence } from "./sentence";
 
-const DIRECTOR = clusterDirector();
-const tell = (view: View) => narrate(view, "This cluster is yours: change any dotted word below.");
+const OF_CLUSTER = clusterDirector();
+const DIRECTOR = { ...OF_CLUSTER, recall: OF_CLUSTER.recall?.concat(LATECOMER_RECALL) };
+const tell = (view: View) => tellLatecomer(view) ?? narrate(view, "This cluster is yours: change any dotted word below.");
 
 export default function Page() {
   const player = useScenePlayer({ v: 1, spec: SANDBOX_SPEC }, DIRECTOR);

@@ -4,7 +4,9 @@ import { Setting } from "../../controls/setting";
 import { range } from "../../marks/geometry";
 import { count } from "../../words/format";
 import { change } from "../../world/change";
-import { chosenOf, MANY_KEYS, type Bench } from "./bench";
+import { variantOf } from "../../world/world";
+import { chosenOf, type Bench } from "./bench";
+import { MANY_KEYS, PRESETS, SANDBOX_SPEC } from "./presets";
 
 const ANEW = "the run starts anew";
 
@@ -14,6 +16,7 @@ const KEYS: Record<Keys["dist"], { label: string; keys: Keys }> = {
   hot: { label: "one hot key", keys: { dist: "hot", key: "acme-corp", percent: 80, prefix: "user-", n: 50 } },
   none: { label: "no keys", keys: { dist: "none" } },
 };
+
 export function Sentence(bench: Bench) {
   const { topic, producer, group } = bench;
   return (
@@ -36,7 +39,14 @@ function OfCluster({ player, state, limits, rebuild }: Bench) {
   const choices = amounts(1, limits.brokers, "broker").map((choice) => ({ ...choice, note: choice.value < now ? ANEW : undefined }));
   return (
     <>
-      The cluster has <Setting name="Brokers" value={now} choices={choices} onChange={resize} />.
+      The{" "}
+      <Setting
+        name="Preset"
+        value={(player.setup && variantOf(player.setup)) || "custom"}
+        choices={PRESETS}
+        onChange={(variant) => player.restart({ spec: SANDBOX_SPEC, variant })}
+      />{" "}
+      cluster has <Setting name="Brokers" value={now} choices={choices} onChange={resize} />.
     </>
   );
 }

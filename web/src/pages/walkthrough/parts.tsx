@@ -1,5 +1,5 @@
 import type { ComponentChildren, ComponentType } from "preact";
-import { Members, offsetsOf, replicasOf } from "../../guide/drawings";
+import { failoverOf, Members, offsetsOf, replicasOf } from "../../guide/drawings";
 import type { DrawingProps } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
 import { type BEATS, FOLLOWED } from "./run";
@@ -64,14 +64,14 @@ export const PARTS: Part[] = [
     why: "Two brokers must never both be right that they lead. So one place decides which brokers are alive, which topics exist, and who leads what. A quorum of controllers keeps these facts, and one of them is active.",
     how: "It listens to the brokers’ heartbeats. When a session runs out, it fences that broker and gives each partition that it led to an in-sync follower.",
     watch: "the order. First the silence, then the missed heartbeat, and only then the election.",
-    drawing: replicasOf(FOLLOWED, { hasController: true }),
+    drawing: failoverOf(FOLLOWED),
   },
   {
     id: "group",
     title: "The consumer group",
     why: "Handling an order takes longer than writing it down. A group lets several copies of your program share that work.",
     how: "Its members subscribe to the topic, and each partition is given to one of them. Each fetches from its partitions’ leaders at its own pace, up to the high watermark.",
-    watch: "the records a second, with one member and with three.",
+    watch: "the records a second, with one member, with two and with three.",
     drawing: Members,
   },
   {

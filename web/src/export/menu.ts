@@ -1,0 +1,38 @@
+import type { Action } from "../controls/action";
+import type { Player } from "../world/player";
+import { eventLines } from "./events";
+import { stagePicture } from "./picture";
+import { asTest } from "./test";
+
+const json = (value: unknown) => `${JSON.stringify(value, null, 2)}\n`;
+
+/** The files that can be made of this moment. */
+export function exportMenu(player: Player): Action[] {
+  const file = (label: string, note: string, ending: string, write: () => string | Promise<string | null>): Action => ({
+    label,
+    note,
+    async run() {
+      await player.standStill();
+      const text = await write();
+      if (text === null) throw new Error("The run does not answer.");
+      download(`${player.setup?.spec.name.toLowerCase().replace(/\W+/g, "-")}.${ending}`, text);
+    },
+  });
+  return [
+    file("Run file", "opens here again, or in ottla sim replay", "ottla-run.json", () => json(player.saved())),
+    file("Events", "all so far, one JSON object a line", "ndjson", () => player.query(eventLines)),
+    file(
+      "Test",
+      "ottla sim check fails if the run ends otherwise",
+      "ottla-test.json",
+      async () => player.setup && json(await asTest(player.setup, player.view.value?.t_us ?? 0)),
+    ),
+    file("Picture", "the stage, as SVG", "svg", stagePicture),
+  ];
+}
+
+function download(name: string, text: string) {
+  const href = URL.createObjectURL(new Blob([text], { type: "application/octet-stream" }));
+  Object.assign(document.createElement("a"), { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+}

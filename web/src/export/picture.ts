@@ -1,0 +1,45 @@
+const MARGIN = 24;
+
+/** What the style sheets say of marks. A file has no style sheets, so these become attributes. */
+const PAINT = "fill stroke stroke-width stroke-dasharray stroke-dashoffset stroke-linecap stroke-linejoin opacity".split(" ");
+const TYPE = "font-family font-size font-weight text-anchor text-decoration".split(" ");
+
+/** The drawings of the stage, one under the other, as an SVG file in the present theme. */
+export function stagePicture(): string {
+  const drawings = document.querySelectorAll<SVGSVGElement>(".stage svg.drawing");
+  if (drawings.length === 0) throw new Error("The stage shows tables. Press T for the picture.");
+  const page = getComputedStyle(document.body);
+  const parts = [...document.querySelectorAll("pattern")].map(painted);
+  let [width, y] = [0, MARGIN];
+  for (const drawing of drawings) {
+    const name = drawing.closest("section")?.ariaLabel;
+    if (name) parts.push(element("text", { x: MARGIN, y: (y += 16), fill: page.color, "font-family": page.fontFamily }, name));
+    parts.push(element("g", { transform: `translate(${MARGIN} ${y})` }, ...painted(drawing).children));
+    width = Math.max(width, drawing.width.baseVal.value + 2 * MARGIN);
+    y += drawing.height.baseVal.value + MARGIN;
+  }
+  const title = element("title", {}, document.querySelector("h1")?.textContent ?? "");
+  const paper = element("rect", { width, height: y, fill: page.backgroundColor });
+  return new XMLSerializer().serializeToString(element("svg", { width, height: y, viewBox: `0 0 ${width} ${y}` }, title, paper, ...parts));
+}
+
+/** A copy that carries its looks, without what flies. */
+function painted(original: Element): Element {
+  const style = getComputedStyle(original);
+  const own = [...original.attributes].filter(({ name }) => !/^(class|style|role|tabindex|aria-.*|data-.*)$/.test(name));
+  const looks = [...PAINT, ...(original.closest("text") ? TYPE : []), ...(style.transform === "none" ? [] : ["transform"])];
+  return element(
+    original.tagName,
+    Object.fromEntries([...own.map(({ name, value }) => [name, value]), ...looks.map((name) => [name, style.getPropertyValue(name)])]),
+    ...[...original.childNodes].map((node) =>
+      node instanceof Element ? (node.matches(".flight") ? "" : painted(node)) : node.cloneNode(),
+    ),
+  );
+}
+
+function element(tag: string, attributes: Record<string, string | number>, ...children: (Node | string)[]): Element {
+  const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, String(value));
+  made.append(...children);
+  return made;
+}

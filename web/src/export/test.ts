@@ -1,0 +1,48 @@
+import { partitionsOf } from "../cluster/things";
+import type { Run, Spec, State } from "../contract";
+import { SECOND } from "../words/format";
+import { connect, playStory } from "../world/connect";
+import type { Setup } from "../world/world";
+
+/** The most that a spec may have. */
+const MAX_EXPECTATIONS = 50;
+
+/**
+ * The run as a file for `ottla sim check`. It expects what holds just after `t_us`, or at the end of the story if that comes later. Another
+ * world plays it first, so that the values are those of the very moment at which they will be checked.
+ */
+export async function asTest({ run, spec, limits }: Setup, t_us: number): Promise<Run> {
+  const acts = spec.acts ?? [];
+  const last = { id: "check", when: acts.length > 0 ? { that: `t_us > ${t_us}` } : { after_us: t_us + 1 } };
+  const duration_us = Math.min(limits.duration_us, t_us + (spec.duration_us ?? 0) + SECOND);
+  const testWith = (expect: Spec["expect"]): Run => ({
+    v: 1,
+    spec: { ...spec, duration_us, acts: [...acts, last], expect, results: [], variants: [] },
+    commands: run.commands?.filter(({ at_us }) => at_us <= t_us),
+  });
+  const connection = connect();
+  const { state } = await playStory(connection.ask, testWith([])).finally(() => connection.close());
+  if (!state.ending) throw new Error("This run does not reach the end of its story, so it cannot be a test.");
+  return testWith(expectations(state).slice(0, MAX_EXPECTATIONS));
+}
+
+function expectations(state: State) {
+  const expect = (path: (string | number)[], value: number | null, what: string) =>
+    // A path cannot hold a name with a dot.
+    path.join().includes(".") ? [] : [{ that: `${path.join(".")} == ${value}`, says: `${what}: ${value ?? "none"}.` }];
+  const { acked, lost_acked, rejected, stored_twice } = state.ledger;
+  return [
+    expect(["ledger", "acked"], acked, "Written"),
+    expect(["ledger", "lost_acked"], lost_acked, "Written, then lost"),
+    expect(["ledger", "rejected"], rejected, "Rejected"),
+    expect(["ledger", "stored_twice"], stored_twice, "Stored twice"),
+    ...state.groups.flatMap(({ id, processed, duplicates, skipped }) => [
+      expect(["groups", id, "processed"], processed, `Processed by ${id}`),
+      expect(["groups", id, "duplicates"], duplicates, `Read again by ${id}`),
+      expect(["groups", id, "skipped"], skipped, `Skipped by ${id}`),
+    ]),
+    ...partitionsOf(state).map(({ topic, partition: { id, leader } }) =>
+      expect(["topics", topic.id, "partitions", id, "leader"], leader, `The leader of P${id} of ${topic.id}`),
+    ),
+  ].flat();
+}

@@ -1,0 +1,53 @@
+// The clusters that the sandbox can begin with. They are variants of one spec, so `?variant=payments` opens one.
+
+import type { Keys, Spec } from "../../contract";
+
+export const MANY_KEYS: Keys = { dist: "uniform", prefix: "user-", n: 50 };
+
+type Shape = Required<Pick<Spec, "topics" | "producers" | "groups">>;
+
+const ORDERS: Shape = {
+  topics: [{ id: "orders", partitions: 3, rf: 3, config: { "retention.ms": "-1" } }],
+  producers: [{ id: "Orders", topic: "orders", rate: 3, keys: MANY_KEYS }],
+  groups: [{ id: "billing", topic: "orders", members: 2, commit: "sync" }],
+};
+
+const PAYMENTS: Shape = {
+  topics: [{ id: "payments", partitions: 3, rf: 3, config: { "min.insync.replicas": "2", "retention.ms": "-1" } }],
+  producers: ["Cards", "Transfers"].map((id) => ({ id, topic: "payments", rate: 2, keys: { ...MANY_KEYS, prefix: "account-" } })),
+  groups: [
+    { id: "ledger", topic: "payments", members: 3, commit: "sync", is_idempotent: true },
+    { id: "fraud", topic: "payments", members: 1, commit: "sync", process_us: 50_000 },
+  ],
+};
+
+const ANALYTICS: Shape = {
+  topics: [{ id: "clicks", partitions: 6, rf: 2 }],
+  producers: ["Web", "Mobile"].map((id) => ({
+    id,
+    topic: "clicks",
+    rate: 10,
+    keys: { dist: "none" },
+    config: { acks: "1", "linger.ms": "500", "batch.size": "128" },
+  })),
+  groups: [{ id: "reports", topic: "clicks", members: 3, commit: "auto", config: { "auto.commit.interval.ms": "500" } }],
+};
+
+export const PRESETS = [
+  { value: "orders", note: "one service tells others what has happened", shape: ORDERS },
+  { value: "payments", note: "nothing may be lost, or count twice", shape: PAYMENTS },
+  { value: "analytics", note: "many clicks, of which a few may be lost", shape: ANALYTICS },
+];
+
+export const SANDBOX_SPEC: Spec = {
+  v: 1,
+  name: "Sandbox",
+  seed: 1,
+  cluster: { brokers: 3 },
+  ...ORDERS,
+  variants: PRESETS.map(({ value, shape }) => ({
+    id: value,
+    name: value,
+    set: { "/topics": shape.topics, "/producers": shape.producers, "/groups": shape.groups },
+  })),
+};
