@@ -10,11 +10,7 @@ export const openSocket: OpenCarrier = (on) => {
   socket.onmessage = ({ data }) => on.message(data);
   socket.onclose = ({ code, reason }) => on.closed(new Gone(reason || "The node does not answer.", code === PUT_AWAY));
   return {
-    send: (text) => {
-      // TODO: remove when worlds know this kind. They refuse a filter that names an unknown one.
-      text = text.replaceAll("producer.redirected", "node.failed");
-      return socket.readyState === WebSocket.CONNECTING ? early.push(text) : socket.send(text);
-    },
+    send: (text) => (socket.readyState === WebSocket.CONNECTING ? early.push(text) : socket.send(text)),
     close: () => socket.close(),
   };
 };
