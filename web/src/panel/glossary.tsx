@@ -7,22 +7,21 @@ import { GLOSSARY, wordId, wordOf, WORDS, type Word } from "../words/glossary";
 import type { Player } from "../world/player";
 import type { View } from "../world/view";
 
-/** A word inks the marks that have it as their `data-word`. Where there are none, it inks the things of these kinds. */
+/** A word inks the marks that have it as their `data-word`. Where there are none, it inks the first of these kinds that is drawn. */
 const KINDS: Partial<Record<Word, string[]>> = {
   Producer: ["prod"],
   Topic: ["topic", "part"],
-  Partition: ["part"],
-  Broker: ["broker"],
+  Partition: ["part", "rep"],
+  Broker: ["broker", "rep"],
   "Leader and follower": ["rep"],
   "Consumer group": ["group", "cons"],
   "Offset and lag": ["group"],
-  Rebalance: ["coordinator", "cons"],
+  Rebalance: ["cons"],
 };
 
 function marksOf(word: Word): Element[] {
-  const onStage = (selector: string) => [...document.querySelectorAll(`.stage ${selector}`)];
-  const named = onStage(`[data-word="${word}"]`);
-  return named.length > 0 ? named : (KINDS[word] ?? []).flatMap((kind) => onStage(`[data-id^="${kind}:"]`));
+  const selectors = [`[data-word="${word}"]`, ...(KINDS[word] ?? []).map((kind) => `[data-id^="${kind}:"]`)];
+  return selectors.map((selector) => [...document.querySelectorAll(`.stage ${selector}`)]).find((marks) => marks.length > 0) ?? [];
 }
 
 /** The top of the panel while no thing is picked. */

@@ -3,7 +3,7 @@ import type { Producer, Topic } from "../../contract";
 import { useRefusal } from "../../controls/action";
 import { milliseconds, partitionCounts } from "../../controls/choices";
 import { Setting } from "../../controls/setting";
-import { count } from "../../words/format";
+import { count, SECOND } from "../../words/format";
 import { setter } from "../../world/change";
 import type { Outcome, Player } from "../../world/player";
 
@@ -29,8 +29,7 @@ const PARTITIONERS = [
 const SIZES = [256, 512, 16_384].map((size) => ({ value: String(size), label: count(size, "byte") }));
 const WEEK_MS = "604800000";
 const SEGMENT_AGES = [
-  { value: "10", label: "10 ms", note: "to see it here: segment.bytes is at least 1 MiB, too much to fill by hand" },
-  { value: "1000", label: "1 s", note: "let the clock run between two sends" },
+  { value: "1000", label: "1 s", note: "to see it here: segment.bytes is at least 1 MiB, too much to fill by hand" },
   { value: WEEK_MS, label: "7 days", note: "the default; a segment also ends at segment.bytes" },
 ];
 const RETRIES = [
@@ -67,6 +66,8 @@ export function Sentence({ player, producer, topic, draft }: { player: Player; p
   const config = (name: string) => ({ name, value: producer.config[name] ?? "", onChange: setter(player, `prod:${producer.id}`, name) });
   const [partitioner, partitions] = [config("partitioner"), topic.partitions.length];
   const named = topic.partitions.map(({ id }) => ({ value: id, label: `the program: P${id}` }));
+  // The clock rests between sends, so no segment would grow old by itself.
+  const setSegmentAge = async (ms: string) => (await setter(player, `topic:${topic.id}`, "segment.ms")(ms)) ?? player.advance(SECOND);
   const choose = (choice: string | number) => {
     draft.value = { ...draft.value, partition: typeof choice === "number" ? choice : undefined };
     return typeof choice === "string" && partitioner.onChange(choice);
@@ -90,13 +91,8 @@ export function Sentence({ player, producer, topic, draft }: { player: Player; p
       . A batch leaves after <Setting {...config("linger.ms")} choices={milliseconds(0, 5, 20, 500, 2_000)} /> (<code>linger.ms</code>) or
       at <Setting {...config("batch.size")} choices={SIZES} /> (<code>batch.size</code>). If it is sent twice, it is{" "}
       <Setting {...config("enable.idempotence")} choices={RETRIES} /> (<code>enable.idempotence</code>). A log begins a new segment after{" "}
-      <Setting
-        name="segment.ms"
-        value={topic.config["segment.ms"] ?? WEEK_MS}
-        choices={SEGMENT_AGES}
-        onChange={setter(player, `topic:${topic.id}`, "segment.ms")}
-      />{" "}
-      (<code>segment.ms</code>).
+      <Setting name="segment.ms" value={topic.config["segment.ms"] ?? WEEK_MS} choices={SEGMENT_AGES} onChange={setSegmentAge} /> (
+      <code>segment.ms</code>).
     </p>
   );
 }
