@@ -5,12 +5,12 @@ import { actLink, ACTS } from "../src/guide/acts";
 import type { CHAPTERS } from "../src/pages/learn/chapters";
 import { caption, captionsOf, chooseIn, figure } from "./harness/figure";
 import { expectAccessible, expectTidy } from "./harness/looks";
-import { open, story } from "./harness/scene";
+import { open, press, story } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 /** What the text of a chapter claims, as its figure must say it of a real run. */
 const CLAIMS: Record<Exclude<(typeof CHAPTERS)[number]["slug"], "misconceptions">, RegExp> = {
-  "what-is-kafka": /Audit has read the same six/,
+  "what-is-kafka": /Three days later.*begins at offset 0.*Audit has read the same six/,
   topics: /offset 5 in P2.*younger, yet gets offset 2/,
   keys: /points to P2.*goes to P0.*goes to P2, behind her first/,
   replication: /leader alone.*watermark moves/,
@@ -84,17 +84,24 @@ test("a figure without a world says why, and can try again", async ({ page }) =>
   await expect(shown.getByRole("img", { name: "P0 on Broker 1, 4 records" })).toBeVisible();
 });
 
-test("every watch link reaches its act", async ({ page }) => {
-  test.slow();
+// The world's own tests play every variant to its end, and so through each of its acts.
+test("every watch link names an act of its variant, and leads there", async ({ page }) => {
   for (const place of Object.values(ACTS)) {
-    const [scenario, id, variant] = place;
-    const { acts = [] } = JSON.parse(readFileSync(`../crates/explorer/scenarios/${scenario}.json`, "utf8")) as Spec;
-    const sentence = acts.find((act) => act.id === id && (!act.only || act.only.includes(variant ?? "")))?.say?.[0];
-    if (!sentence) throw new Error(`${actLink(place)} names no act that says something.`);
-    // With a time in it, a link opens paused.
-    await open(page, `${actLink(place)}&t=0`);
-    for (const words of sentence.split(/{.*?}/)) await expect(story(page), actLink(place)).toContainText(words);
+    const { acts = [], variants = [] } = JSON.parse(readFileSync(`../crates/explorer/scenarios/${place[0]}.json`, "utf8")) as Spec;
+    const [, id, variant = variants[0]?.id ?? ""] = place;
+    expect(["", ...variants.map(({ id }) => id)], actLink(place)).toContain(variant);
+    expect(
+      acts.filter(({ say, only }) => say && (only?.includes(variant) ?? true)).map(({ id }) => id),
+      actLink(place),
+    ).toContain(id);
   }
+  // With a time in it, a link opens paused.
+  await open(page, `${actLink(ACTS.compaction)}&t=0`);
+  await expect(story(page)).toContainText("Six records tell of three customers");
+  await expect(page.locator(".stage").getByText(/^\d ann$/)).toHaveCount(3);
+  await press(page, "]", "]");
+  await expect(story(page)).toContainText("The cleaner has removed 3 records");
+  await expect(page.locator(".stage").getByText(/^\d ann$/)).toHaveText(["5 ann"]);
 });
 
 function countWorlds(page: Page) {

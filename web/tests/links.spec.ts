@@ -1,9 +1,19 @@
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import type { Page } from "@playwright/test";
 import { CLUSTER_SPEC } from "../src/cluster/spec";
 import { expectTidy } from "./harness/looks";
+import { OTTLA } from "./harness/node";
 import { advance, choose, clock, fragment, moment, open, press, section, settled, story, thing } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
-test("a link and a run file bring back the moment", async ({ page, browser }) => {
+/** The path of the file that an item of "Export" gives. */
+async function exported(page: Page, item: string): Promise<string> {
+  const [download] = await Promise.all([page.waitForEvent("download"), choose(page, "Export", item)]);
+  return download.path();
+}
+
+test("a link and a run file bring back the moment, which exports as test, picture and events", async ({ page, browser }) => {
   await open(page, "explore/cluster?t=0");
   await press(page, ".", ".");
   await choose(page, "Break something", "Stop Broker 2");
@@ -19,10 +29,20 @@ test("a link and a run file bring back the moment", async ({ page, browser }) =>
   await expect(section(other, "Picked").getByRole("heading")).toHaveText("P1 on Broker 2");
   await other.close();
 
-  const [download] = await Promise.all([page.waitForEvent("download"), choose(page, "Export", "Run file")]);
+  const file = await exported(page, "Run file");
   await open(page, "explore/cluster?t=0");
-  await page.getByLabel("Run file").setInputFiles(await download.path());
+  await page.getByLabel("Run file").setInputFiles(file);
   await expect.poll(() => moment(page)).toEqual(shared);
+
+  expect(execFileSync(OTTLA, ["sim", "check", await exported(page, "Test")], { encoding: "utf8" })).toContain("1 checked, 0 failed");
+  expect(readFileSync(await exported(page, "Picture"), "utf8")).toMatch(/^<svg xmlns.*<text [^>]*fill="rgb[^>]*>Broker 2</);
+  await advance(page, 30);
+  const lines = readFileSync(await exported(page, "Events"), "utf8")
+    .trimEnd()
+    .split("\n");
+  const [first, last] = [lines[0], lines.at(-1)].map((line) => JSON.parse(line!));
+  expect(lines.length, "more than one request gives").toBeGreaterThan(2000);
+  expect([first.kind, last.seq - first.seq + 1]).toEqual(["run.began", lines.length]);
 });
 
 test("a world that was put away comes back with the same digest", async ({ page }) => {

@@ -1,12 +1,16 @@
 import type { Spec } from "../src/contract";
 import { expectTidy } from "./harness/looks";
-import { advance, choose, fragment, open, story, thing } from "./harness/scene";
+import { advance, choose, fragment, open, press, section, story, thing } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test("the sentence changes partitions, copies, acks and consumers", async ({ page }) => {
   await open(page, "explore/sandbox?t=1");
   await choose(page, /^Partitions/, "4 partitions");
   await expect(thing(page, "P3 of orders")).toBeVisible();
+  await press(page, "c");
+  await expect(story(page)).toHaveText("Above, orders has 4 partitions. Below, orders has 3 partitions.");
+  await expect(section(page, "Below: without partitions=4 for orders")).not.toContainText("P3");
+  await press(page, "c");
   await choose(page, /^Consumers/, "5 consumers");
   await choose(page, /^Replication factor/, "2 copies");
   await expect(thing(page, /^P\d on Broker/)).toHaveCount(8);
@@ -44,6 +48,20 @@ test("what Kafka cannot do is refused with the reason", async ({ page }) => {
   await page.getByText("More settings").click();
   await choose(page, /^enable.idempotence/, "true");
   await expect(page.getByRole("alert")).toContainText("acks");
+});
+
+test("a group that comes a month later gets what its preset has kept", async ({ page }) => {
+  await open(page, "explore/sandbox?variant=analytics&t=2");
+  await choose(page, "Add or remove", "Add a group a month later");
+  await expect(story(page)).toContainText(/30 days later.*too late for \d+ records/);
+  await choose(page, /^Preset/, "payments");
+  await page.getByText("More settings").click();
+  await choose(page, /^Network/, "one region");
+  await choose(page, /^cleanup.policy/, "compact");
+  await expect(section(page, "More settings")).toContainText(/compact.*one region/);
+  await choose(page, "Add or remove", "Add a group a month later");
+  await advance(page, 5);
+  await expect(story(page)).toContainText(/audit has read \d+ records.*still starts at offset 0/);
 });
 
 test("the largest cluster stays tidy", async ({ page }) => {

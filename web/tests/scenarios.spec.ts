@@ -65,8 +65,15 @@ test("the keyboard alone opens a scenario, changes its variant, picks, breaks an
 });
 
 test("a late group gets the whole log with earliest, and only what follows with latest", async ({ page }) => {
-  await open(page, "explore/run/many-groups?variant=latest&act=replay&t=0");
+  await open(page, "explore/run/many-groups?variant=latest&act=audit&t=0");
+  await page.getByLabel("Pause at each turn of the story").check();
+  await choose(page, "Guess", "all of them");
+  await expect(page.locator(".rule")).toContainText("Which of the 30 orders will audit get? You guessed: all of them.");
+  await expect(page.getByRole("button", { name: "Play", exact: true })).toBeVisible();
   await expect(story(page)).toContainText("Audit begins at the end");
+  await page.getByText("The story so far").click();
+  await section(page, "The story so far").getByText("The orders are still in the log.").click();
+  await expect(story(page)).toContainText("Both groups have read all 30 orders");
   await press(page, "c");
   const [retained] = await compared(page, "Records in the log");
   expect(await compared(page, "Read by audit")).toEqual([retained, 5]);
@@ -76,6 +83,14 @@ test("without an unclean election the partition is offline; with one, records ar
   await open(page, "explore/run/unclean-election?act=offline&t=0");
   await expect(page.locator(".stage")).toContainText("offline");
   await expect(page.getByTestId("ledger-lost-acked")).toHaveText("0");
+  await press(page, "c", "]", "l");
+  await expect(page).toHaveURL(/vs=elect/);
+  await expect(story(page)).toHaveText("Above, P0 has lost no acknowledged record. Below, P0 has lost acknowledged records.");
+  await expect(section(page, "What else differs")).toContainText(/Above, P0 is offline. Below, Broker \d leads P0./);
+  await expect(section(page, "Above: halt")).toContainText("offline");
+  await expect(section(page, "Below: elect").locator(".now").first()).toHaveText("P0");
+  await expectTidy(page);
+  await choose(page, /^Compared with/, "stop comparing");
   await choose(page, /^Variant/, "elect");
   await playToEnd(page);
   await expect(page.getByTestId("ledger-lost-acked")).toHaveText(/^[1-9]/);
@@ -83,8 +98,7 @@ test("without an unclean election the partition is offline; with one, records ar
 });
 
 test("a rebalance storm costs most lag with the eager protocol", async ({ page }) => {
-  await open(page, "explore/run/rebalance-storm?t=0");
-  await press(page, "c");
+  await open(page, "explore/run/rebalance-storm?t=0&vs=static");
   const [eager, ...others] = await compared(page, /^Lag area/);
   expect(others).toHaveLength(3);
   expect(Math.max(...others)).toBeLessThan(eager!);

@@ -15,10 +15,14 @@ test("the walkthrough shows causes first, ends at 42 − 42 = 0, and hands its r
   const missedAt = await showStep(controller, 2);
   await expect(caption(controller)).toContainText("No heartbeat for 9 s");
   await expect(controller.getByRole("img", { name: /Broker [13], leader/ })).toHaveCount(0);
+  await expect(controller).toContainText("P1 has been unavailable for");
   expect(await showStep(controller, 3)).toBeGreaterThanOrEqual(missedAt);
   await expect(controller.getByRole("img", { name: /Broker [13], leader/ })).toHaveCount(1);
+  await expect(controller).toContainText(/P1 was unavailable for 9(\.\d)? s/);
 
-  expect(await read("The consumer group")).toMatch(/processes 4 records a second.*process 1[12] records a second/);
+  expect(await read("The consumer group")).toMatch(
+    /processes 4 records a second.*two process [78] records a second.*process 1[12] records a second/,
+  );
   expect(await read("The offset store")).toMatch(/position is 38; the committed offset stays 36.*Offset 38 is stored/);
   expect(await read("The lag monitor")).toMatch(/42 − committed 38 = 4.*42 − committed 42 = 0/);
   await expect(page.getByRole("heading", { name: "log end 42 − committed 42 = 0" })).toBeVisible();

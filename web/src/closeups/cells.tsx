@@ -1,5 +1,6 @@
+import type { Cell } from "../contract";
 import type { Box } from "../marks/geometry";
-import { textWidth } from "../marks/measure";
+import { fit, textWidth } from "../marks/measure";
 import { Strip, type StripProps } from "../marks/strip";
 import { number } from "../words/format";
 import type { Axis, Span } from "./axis";
@@ -42,14 +43,19 @@ export function Absent({ axis, y, height, from, to }: Lane & Span) {
   return right > left ? <path class="late" d={`M${left} ${y - height / 2 + 0.5}H${right}m0 ${height - 1}H${left}`} /> : null;
 }
 
-/** The offset of each column. Where the numbers are wider than a cell, their last two digits. */
-export function OffsetNumbers({ axis, y }: { axis: Axis; y: number }) {
+/** The offset of each column. Where the numbers are wider than a cell, their last two digits. Those of `keyed` have their key too. */
+export function OffsetNumbers({ axis, y, keyed = [] }: { axis: Axis; y: number; keyed?: Cell[] }) {
   const isShort = textWidth(number(axis.offsets.at(-1))) > axis.pitch - 4;
+  const caption = (offset: number) => {
+    const digits = isShort && offset > 99 ? `’${String(offset).slice(-2)}` : number(offset);
+    const key = keyed.find((cell) => cell.offset === offset)?.key;
+    return key ? fit([`${digits} ${key}`, key, digits], axis.pitch - 8) : digits;
+  };
   return (
     <g class="mid" aria-hidden="true">
       {axis.offsets.map((offset) => (
         <text x={cellMiddle(axis, offset)} y={y}>
-          {isShort && offset > 99 ? `’${String(offset).slice(-2)}` : number(offset)}
+          {caption(offset)}
         </text>
       ))}
     </g>

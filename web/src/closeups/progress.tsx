@@ -20,6 +20,8 @@ interface ProgressProps extends Point {
   isInk: boolean;
   /** Larger cells, each with its offset and with what became of its record. */
   isTall?: boolean;
+  /** Keys stand beside the offsets. In a compacted log they decide what stays. */
+  showsKeys?: boolean;
   /** The offsets that the group got more than once. */
   again?: (offset: number) => boolean;
   /** The offsets that were committed and never processed. */
@@ -53,7 +55,7 @@ export function Progress(props: ProgressProps) {
   return (
     <>
       <LagBracket from={axis.x(base) - 1} to={endX} y={y + 19} lag={offsets.lag} />
-      {isTall && <OffsetNumbers axis={axis} y={y + 44} />}
+      {isTall && <OffsetNumbers axis={axis} y={y + 44} keyed={props.showsKeys ? leaderOf(partition)?.tail : []} />}
       {isTall && <SegmentEdges {...lane} partition={partition} />}
       {isTall && <Unwritten {...lane} from={endX + 64} to={right} isEmpty={leo === 0} />}
       <Absent {...lane} from={0} to={start} />

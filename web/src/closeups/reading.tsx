@@ -85,6 +85,7 @@ function Picture(props: ReadingProps & TopicPartition & { group: Group | undefin
           partition={partition}
           offsets={offsets}
           again={again}
+          showsKeys={topic.config["cleanup.policy"]?.includes("compact")}
           isInk
           isTall
         />

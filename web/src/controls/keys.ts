@@ -13,7 +13,7 @@ export function useKeys(keys: Record<string, () => unknown>) {
     const onKeyDown = (event: KeyboardEvent) => {
       const action = latest.current[event.key] ?? latest.current[event.key.toLowerCase()];
       const isChord = (event.ctrlKey || event.metaKey || event.altKey) && !event.getModifierState("AltGraph");
-      const owners = `input, textarea, select${event.key === " " && !isFocusByPointer ? ", button, summary" : ""}`;
+      const owners = `input:not([type=checkbox]), textarea, select${event.key === " " && !isFocusByPointer ? ", button, summary, input" : ""}`;
       if (!action || isChord || event.defaultPrevented || (event.target as Element).closest(owners)) return;
       if (document.querySelector(":popover-open, dialog[open]")) return;
       event.preventDefault();
