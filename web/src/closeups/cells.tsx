@@ -49,7 +49,7 @@ export function OffsetNumbers({ axis, y, keyed = [] }: { axis: Axis; y: number; 
   const caption = (offset: number) => {
     const digits = isShort && offset > 99 ? `’${String(offset).slice(-2)}` : number(offset);
     const key = keyed.find((cell) => cell.offset === offset)?.key;
-    return key ? fit([`${digits} ${key}`, key, digits], axis.pitch - 8) : digits;
+    return key ? fit([axis.pitch < 54 ? key : `${digits} ${key}`, key, digits], axis.pitch - 8) : digits;
   };
   return (
     <g class="mid" aria-hidden="true">

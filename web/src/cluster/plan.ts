@@ -135,9 +135,11 @@ function producersAbove(producers: Producer[], room: number): ProducerPlace[] {
 
 function producersBeside(producers: Producer[], rows: Row[]): ProducerPlace[] {
   const [first, last] = [rows[0]?.y ?? 0, rows.at(-1)?.y ?? 0];
+  // A long name takes some of its threads' room.
+  const widthOf = ({ id }: Producer) => clamp(textWidth(id, "name") + 6, PRODUCER_WIDTH, PRODUCER_WIDTH + 24);
   const apart = clamp((last - first) / Math.max(1, producers.length - 1), 60, 136);
   const top = Math.max(24, (first + last - apart * (producers.length - 1)) / 2);
-  return producers.map((producer, index) => ({ producer, x: 0, y: Math.round(top + index * apart), width: PRODUCER_WIDTH }));
+  return producers.map((producer, index) => ({ producer, x: 0, y: Math.round(top + index * apart), width: widthOf(producer) }));
 }
 
 function groupsBelow(groups: Group[], matrix: Box): GroupPlace[] {
