@@ -14,16 +14,21 @@ export const isRebalancing = ({ rebalance, state }: Group) => rebalance?.ended_u
 export const freshMoves = ({ rebalance }: Group, t_us: number): Move[] =>
   rebalance?.ended_us && t_us - rebalance.ended_us < MOVES_SHOWN_US ? rebalance.moved : [];
 
-export const silence = ({ heard_us }: Member, t_us: number) => t_us - (heard_us ?? t_us);
+/** It has stopped, and keeps its partitions until its session ends. */
+export const isMissed = ({ state, assigned }: Member) => state === "dead" && assigned.length > 0;
+
+const silence = ({ heard_us }: Member, t_us: number) => t_us - (heard_us ?? t_us);
 
 export function memberRing(group: Group, member: Member, t_us: number): number {
   const isOut = member.state === "out" || (member.state === "dead" && member.assigned.length === 0);
+  // No session runs out while its consumer waits for the answer to its JoinGroup.
+  if (["paused", "joining"].includes(member.state) && member.faults.length === 0) return 1;
   return isOut ? 0 : sessionLeft(t_us, member.heard_us, group.session_us);
 }
 
 /** The red words at a consumer. */
 export function memberTrouble(member: Member, t_us: number): string | null {
-  if (member.state === "dead" && member.assigned.length > 0) return `silent for ${duration(silence(member, t_us))}`;
+  if (isMissed(member)) return `silent for ${duration(silence(member, t_us))}`;
   const words = [faultCaption(member.faults, t_us), member.state === "out" && "out of the group"];
   return words.filter(Boolean).join(", ") || null;
 }
@@ -47,7 +52,7 @@ const PHASES: Record<string, string> = {
 
 /** All that a `Listener` needs to be the group's coordinator, but its place. */
 export function coordinatorOf(group: Group, ink?: string | null) {
-  const missed = group.members.find(({ state, assigned }) => state === "dead" && assigned.length > 0);
+  const missed = group.members.find(isMissed);
   const doing = PHASES[group.state] ?? (missed && `waits ${duration(group.session_us)} for ${missed.id}`);
   const [id, isGone] = [`coordinator:${group.id}`, group.coordinator === null];
   const words = isGone

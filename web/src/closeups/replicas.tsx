@@ -56,9 +56,9 @@ function lay(props: ReplicasProps, log: TopicPartition, width: number) {
   const slots = clamp(Math.floor(room / 27), 4, 10);
   const told = findCell(partition, ink);
   const lost = partition.replicas.flatMap(({ tail }) => tail).filter((cell) => isLost(partition, cell));
-  const end = Math.max(partition.leo, ...partition.replicas.map(({ leo }) => leo ?? 0));
   const alone = partition.replicas.flatMap((replica) => stranded(partition, replica, brokerOf(state, replica.id)));
   const cut = ofKind(props.past ?? [], "log.truncated").findLast(({ d, t_us }) => d.part === log.part && t_us === props.t_us);
+  const end = Math.max(partition.leo, cut?.d.from ?? 0, ...partition.replicas.map(({ leo }) => leo ?? 0));
   const marks = [partition.hw, told?.offset, (lost[0] ?? alone[0])?.offset, lost.at(-1)?.offset, cut?.d.to].flatMap(
     (offset) => offset ?? [],
   );

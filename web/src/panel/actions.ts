@@ -80,7 +80,12 @@ function brokerFaults(broker: Broker, state: State): Offer[] {
   return [
     fault("crash", id, `Stop ${name}`, loss),
     fault("slow", id, "Slow it down", "writes with acks=all wait for it"),
-    fault("freeze", id, `Freeze ${name}`, "it wakes up and still thinks it leads"),
+    fault(
+      "freeze",
+      id,
+      `Freeze ${name}`,
+      led.length > 0 ? "it wakes up and still thinks it leads" : "it copies nothing, and sends no heartbeats",
+    ),
     fault("cut", id, `Cut ${name} off from the other brokers`, "copies fall behind on both sides", "brokers"),
     fault("kill", id, `Kill the process of ${name}`, "its sockets close, so the controller knows at once"),
     fault("stop", id, `Shut ${name} down`, "it hands its partitions over first"),

@@ -41,8 +41,7 @@ export function LagOfGroups({
       <Section title="Lag over time">
         {hasThreshold && (
           <p>
-            An alert’s line stands at{" "}
-            <Setting<number> name="Lag threshold" value={threshold} choices={THRESHOLDS} onChange={setThreshold} />.
+            Worth an alert above <Setting<number> name="Lag threshold" value={threshold} choices={THRESHOLDS} onChange={setThreshold} />.
           </p>
         )}
         <LagCharts series={series} length_us={length_us} threshold={hasThreshold ? threshold : undefined} />

@@ -1,6 +1,6 @@
 // The story of groups. A rebalance comes first; else why lag grows; else the rule that the picture shows.
 
-import { isRebalancing, MOVES_SHOWN_US } from "../../closeups/member-facts";
+import { isMissed, isRebalancing, MOVES_SHOWN_US } from "../../closeups/member-facts";
 import { tellIncident, telling, type Telling } from "../../cluster/incidents";
 import { memberId } from "../../cluster/things";
 import type { EventOf, Group, State } from "../../contract";
@@ -39,8 +39,7 @@ export function tell(view: View): Telling {
   );
 }
 
-const isUnsettled = (group: Group) =>
-  isRebalancing(group) || group.members.some(({ state, assigned }) => state === "dead" && assigned.length > 0);
+const isUnsettled = (group: Group) => isRebalancing(group) || group.members.some(isMissed);
 const isStandingStill = ({ members, offsets }: Group) =>
   members.some(({ state }) => state === "paused") && offsets.every(({ owner }) => owner === null);
 const partitions = (ids: number[]) => (ids.length > 3 ? some(ids.length, "partition") : list(ids.map((id) => `P${id}`)));
@@ -54,6 +53,13 @@ function ofRebalancing(group: Group, { recalled }: View): Telling | null {
       ink,
       `Nobody in ${group.id} reads anything now.`,
       "All have given up their partitions, and wait for the new assignment.",
+    );
+  const silent = group.members.find(isMissed);
+  if (silent && group.members.some(({ state }) => state === "paused"))
+    return telling(
+      ink,
+      `The others pause, and wait for the silent ${silent.id}.`,
+      "An eager rebalance ends only when all have joined again, or timed out.",
     );
   if (group.delivered === 0)
     return telling(ink, `The group ${group.id} is forming.`, "Its coordinator gathers the consumers, and each gets its partitions.");

@@ -73,5 +73,13 @@ function faults(state: State, player: Player) {
   const mendings = group.members
     .filter(({ faults }) => faults.length > 0)
     .flatMap((member) => faultsOf(memberId(group, member), state).slice(0, 1));
-  return bind(player, [...(well ? faultsOf(memberId(group, well), state) : []), ...mendings]);
+  if (!well) return bind(player, mendings);
+  const target = memberId(group, well);
+  // Healthy consumers rebalance within milliseconds. The pause is long only when all wait for one.
+  const replacement = {
+    label: `Stop ${well.id}, and start another`,
+    note: "an eager group stands still until the old session ends",
+    run: () => player.command({ type: "fault", fault: "crash", target }, { type: "add", what: "member", group: group.id }),
+  };
+  return [...bind(player, faultsOf(target, state)), replacement, ...bind(player, mendings)];
 }

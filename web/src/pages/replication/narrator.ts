@@ -49,14 +49,19 @@ const UNSAFE_RULE = telling(
 function ofPhantoms({ recalled, t_us }: View, { part, partition }: TopicPartition, incident?: Event): Telling | null {
   const election = lastOf(recalled, "leader.elected");
   if (!election?.d.clean || t_us - election.t_us > STAYS_US.phantoms || (incident && incident.t_us > election.t_us + SECOND)) return null;
-  const { length } = phantomsOf(partition, recalled).filter(({ epoch }) => epoch === election.d.epoch - 1);
-  return length === 0
-    ? null
-    : telling(
-        `part:${part}`,
-        `An unsafe reader would hold ${some(length, "record")} that vanished.`,
-        "Real readers saw none of that: they stop at the high watermark.",
-      );
+  const phantoms = phantomsOf(partition, recalled).filter(({ epoch }) => epoch === election.d.epoch - 1);
+  if (phantoms.length === 0) return null;
+  if (phantoms.every(({ resentTo }) => resentTo !== undefined))
+    return telling(
+      null,
+      "The producer has sent the vanished records again.",
+      "It had not heard “written”. With acks=1 they would be gone for good.",
+    );
+  return telling(
+    `part:${part}`,
+    `An unsafe reader would hold ${some(phantoms.length, "record")} that vanished.`,
+    "Real readers saw none of that: they stop at the high watermark.",
+  );
 }
 
 function incidentOf({ recalled, t_us }: View): Event | undefined {
@@ -75,7 +80,13 @@ function ofIncident(event: Event, view: View, log: TopicPartition): Telling | nu
     return telling(null, `${list(stopped)} have stopped.`, "Nobody knows yet: only their missing heartbeats will tell.");
   if (event.kind === "fault.injected") return ofUncopiedStop(event, view, log) ?? tellIncident(event, state);
   if (event.kind === "leader.elected" && event.d.clean) return ofElection(event, view);
-  if (event.kind === "loss.detected" && event.d.acked) {
+  if (event.kind === "loss.detected" && !event.d.acked)
+    return telling(
+      null,
+      `${capital(some(state.ledger.lost_unacked, "record is", "records are"))} lost so far.`,
+      "The producer asked for no answer, so it will never know.",
+    );
+  if (event.kind === "loss.detected") {
     const why =
       acksOf(view) === "1"
         ? "With acks=1 the producer heard “written” before anybody had a copy."
