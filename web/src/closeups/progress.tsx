@@ -47,7 +47,8 @@ export function Progress(props: ProgressProps) {
   const marks = [base, reached, ...(isTall && start > 0 ? [start] : []), ...others.flatMap(({ position }) => position ?? [])];
   const axis = layAxis({ x, slots, pitch: Math.floor(room / slots) }, leo, marks);
   const isGap = compactedOn(leaderOf(partition));
-
+  // After a seek back, what is read again lies below the commit.
+  const inked = axis.offsets.filter((offset) => isInk && (offset >= base || (reached < base && offset < reached && props.again?.(offset))));
   const lane = { axis, y: y + (isTall ? 69 : 45), height: isTall ? 34 : 28 };
   const [under, endX] = [lane.y + lane.height / 2, axis.x(leo) - 1];
   const filled = clamp(offsets.position ?? Math.max(base, reached), start, leo);
@@ -59,13 +60,13 @@ export function Progress(props: ProgressProps) {
       {isTall && <SegmentEdges {...lane} partition={partition} />}
       {isTall && <Unwritten {...lane} from={endX + 64} to={right} isEmpty={leo === 0} />}
       <Absent {...lane} from={0} to={start} />
-      <Cells {...lane} from={start} to={filled} isLeader isGap={isGap} ink={axis.offsets.filter((offset) => isInk && offset >= base)} />
+      <Cells {...lane} from={start} to={filled} isLeader isGap={isGap} ink={inked} />
       <Cells {...lane} from={filled} to={hw} isLeader={false} isGap={isGap} />
       <Cells {...lane} from={Math.max(filled, hw)} to={leo} isLeader hw={hw} />
       {axis.offsets
         .filter((offset) => offset < start || !isGap(offset))
         .map((offset) => (
-          <Fate {...props} lane={lane} offset={offset} base={base} reached={reached} />
+          <Fate {...props} lane={lane} offset={offset} isInk={inked.includes(offset)} reached={reached} />
         ))}
       <path class="mark" d={`M${endX} ${under - lane.height - 3}V${under + 3}`} />
       <text class="label strong" x={endX + 10} y={lane.y - 3} data-testid="leo">
@@ -130,9 +131,8 @@ function Fate({
   skipped,
   lane,
   offset,
-  base,
   reached,
-}: ProgressProps & { lane: Lane; offset: number; base: number; reached: number }) {
+}: ProgressProps & { lane: Lane; offset: number; reached: number }) {
   const word = (words: string[], look: string) =>
     isTall && (
       <text class={`mid ${look}`} x={cellMiddle(lane.axis, offset)} y={lane.y + 4}>
@@ -147,7 +147,7 @@ function Fate({
         {word(["skipped", "skip"], "bad")}
       </>
     );
-  if (!isInk || offset < base || offset >= offsets.delivered_to) return null;
+  if (!isInk || offset >= offsets.delivered_to) return null;
   if (offset < reached)
     return <>{word([again?.(offset) ? "again" : offset <= (offsets.last_processed ?? -1) ? "done" : "read"], "on-ink")}</>;
   return (

@@ -1,23 +1,20 @@
 import type { TopicPartition } from "../cluster/things";
-import type { Event, Group, GroupOffset, Member } from "../contract";
+import type { Event, Group, GroupOffset, Member, Partition } from "../contract";
 import { Drawing, Pick, Sized } from "../marks/drawing";
-import { Flights } from "../marks/flights";
-import { curve, type Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { Plate, Ring } from "../marks/shapes";
 import { count, number } from "../words/format";
-import { ofKind, type View } from "../world/view";
+import { ofKind } from "../world/view";
+import { Commits } from "./commits";
 import { Choices, CHOICES_HEIGHT, focusGroup, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
 import { Listener } from "./listener";
 import { coordinatorOf, MEMBER_WORDS, memberRing, memberTrouble } from "./member-facts";
 import { Progress, progressHeight, spokenProgress } from "./progress";
-import { segmentsOf } from "./replica-facts";
+import { leaderOf, segmentsOf } from "./replica-facts";
 
 interface ReadingProps extends CloseUpProps {
-  /** Earlier polls and commits. With them, repeated records are named and replaced commits are shown. */
+  /** Earlier polls, stops and processing. With them, repeated and skipped records are named. */
   past?: Event[];
-  /** With it, commits fly. */
-  passed?: Pick<View, "events" | "isJump">;
   /** Leaves out the consumer and its coordinator. */
   isLogOnly?: boolean;
 }
@@ -56,8 +53,9 @@ function Picture(props: ReadingProps & TopicPartition & { group: Group | undefin
     .flat();
   const top = choices.length > 0 ? CHOICES_HEIGHT : 0;
   const bottom = top + 40 + progressHeight(true);
-  const own = ofKind(past, "consumer.polled", "commit.stored").filter(({ d }) => d.part === part && d.group === group?.id);
-  const again = (offset: number) => ofKind(own, "consumer.polled").some(({ d }) => d.offset <= offset && offset < d.offset + d.again);
+  const own = ofKind(past, "consumer.polled", "consumer.processed", "consumer.stopped").filter(({ d }) => d.group === group?.id);
+  const again = (offset: number) =>
+    ofKind(own, "consumer.polled").some(({ d }) => d.part === part && d.offset <= offset && offset < d.offset + d.again);
   const title = fit(`P${id} of ${topic.id}`, width / 2, "name");
   const segments = segmentsOf(partition).length;
   const remark =
@@ -86,13 +84,21 @@ function Picture(props: ReadingProps & TopicPartition & { group: Group | undefin
           offsets={offsets}
           again={again}
           showsKeys={topic.config["cleanup.policy"]?.includes("compact")}
+          skipped={skippedIn(partition, own)}
           isInk
           isTall
         />
       </Pick>
-      {group && !isLogOnly && <Keepers {...props} past={own} group={group} offsets={offsets} y={bottom + 20} />}
+      {group && !isLogOnly && <Keepers {...props} group={group} offsets={offsets} y={bottom + 20} />}
     </Drawing>
   );
+}
+
+/** The newest offsets whose records were committed, stopped with their consumer, and have never been processed. */
+function skippedIn(partition: Partition, past: Event[]): number[] {
+  const concerns = (kind: Event["kind"], rec: number) => ofKind(past, kind).some(({ recs }) => recs.includes(rec));
+  const tail = leaderOf(partition)?.tail ?? [];
+  return tail.filter(({ rec }) => concerns("consumer.stopped", rec) && !concerns("consumer.processed", rec)).map(({ offset }) => offset);
 }
 
 /** Who knows which offset: the consumer its position, the coordinator the commit. */
@@ -100,15 +106,11 @@ function Keepers({ y, ...laid }: Laid & { y: number }) {
   const { group, offsets, ink, passed, width } = laid;
   const member = group.members.find(({ id }) => id === offsets.owner) ?? group.members[0];
   const [ringY, listenerY] = [y + PLATE_HEIGHT / 2, y + PLATE_HEIGHT + 40];
-  const path = `${curve({ x: RING_X, y: ringY }, { x: RING_X, y: listenerY + 46 })}H${TEXT_X + 20}`;
   return (
     <>
       {member && <Consumer {...laid} member={member} y={y} />}
       <Listener {...coordinatorOf(group, ink)} rings={member ? [ringY] : []} x={RING_X} y={listenerY} width={width} />
-      <Commits {...laid} x={TEXT_X} y={listenerY + 30} />
-      {passed && (
-        <Flights view={passed} route={(event) => (event.kind === "commit.stored" && event.d.group === group.id ? { path } : null)} />
-      )}
+      <Commits group={group} partition={offsets.id} passed={passed} x={TEXT_X} y={listenerY + 30} room={width - TEXT_X} senderY={ringY} />
     </>
   );
 }
@@ -144,42 +146,6 @@ function Consumer({ group, offsets, member, t_us, width, y }: Laid & { member: M
           last processed
         </text>
       </Pick>
-    </>
-  );
-}
-
-/** The group's records in `__consumer_offsets`. All have one key, so each replaces the one before. */
-function Commits({ group, offsets, past = [], width, x, y }: Laid & Point) {
-  const { id, committed } = offsets;
-  const [room, pitch] = [width - x, 46];
-  const wordings = [
-    `group: ${group.id}, topic: ${group.topic}, partition: ${id}, offset: ${committed}`,
-    `${group.id}, ${group.topic}, ${id}: ${committed}`,
-  ];
-  const record = committed === null ? "no commit yet" : fit(wordings, room - 24, "label");
-  const length = textWidth(record, "label") + 24;
-  const older = ofKind(past, "commit.stored").slice(-1 - Math.min(5, Math.floor((room - length) / pitch)), -1);
-  const newestX = x + older.length * pitch;
-  return (
-    <>
-      {older.map(({ d }, index) => (
-        <>
-          <rect class="late" x={x + index * pitch + 0.5} y={y + 0.5} width={pitch - 4} height={32} rx={3} />
-          <text class="mid replaced" x={x + index * pitch + 21} y={y + 21}>
-            {number(d.offset)}
-          </text>
-        </>
-      ))}
-      <rect class={committed === null ? "late" : "held"} x={newestX + 0.5} y={y + 0.5} width={length} height={32} rx={3} />
-      <text class={committed === null ? "mid" : "label mid"} x={newestX + length / 2} y={y + 21}>
-        {record}
-      </text>
-      <text x={x} y={y + 54}>
-        P{group.offsets_partition} of <tspan class="code">__consumer_offsets</tspan>
-      </text>
-      <text x={x} y={y + 72}>
-        {fit(["a compacted topic: only the newest commit has to stay", "compacted: the newest commit stays"], room)}
-      </text>
     </>
   );
 }

@@ -88,6 +88,7 @@ function GroupTable({ group }: { group: Group }) {
           row("Committed", "committed"),
           row("Position", "position"),
           row("Lag", "lag"),
+          ...(group.commits.length > 0 ? [["Last commits kept", ...group.offsets.map(({ id }) => keptCommits(group, id))]] : []),
         ]}
       />
       <p>
@@ -99,6 +100,16 @@ function GroupTable({ group }: { group: Group }) {
         <Name id={`coordinator:${group.id}`} words="Coordinator" />: {group.coordinator === null ? "none" : `Broker ${group.coordinator}`}.
       </p>
     </div>
+  );
+}
+
+function keptCommits({ commits }: Group, partition: number): string {
+  const kept = commits.filter((commit) => commit.partition === partition && !commit.is_compacted);
+  return (
+    kept
+      .slice(-3)
+      .map(({ committed }) => committed)
+      .join(", ") || "—"
   );
 }
 

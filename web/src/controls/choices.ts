@@ -15,7 +15,8 @@ export const ACKS = [
 export const COMMITS = [
   { value: "sync", label: "after processing", note: "a crash repeats records" },
   { value: "before", label: "before processing", note: "a crash skips records" },
-  { value: "auto", label: "on a timer", note: "enable.auto.commit" },
+  { value: "auto", label: "on a timer", note: "enable.auto.commit: a crash repeats records" },
+  { value: "background", label: "on a timer, while another thread works", note: "enable.auto.commit: a crash can skip records" },
 ];
 
 export const amounts = (from: number, to: number, one: string, many?: string) =>

@@ -3,7 +3,8 @@ import { memberId } from "../../cluster/things";
 import type { Event, Group, Spec } from "../../contract";
 import { Buttons } from "../../controls/action";
 import { Facts, Section, type Fact } from "../../panel/facts";
-import { capital, count, duration } from "../../words/format";
+import { Rewind } from "../../panel/rewind";
+import { capital, duration, some } from "../../words/format";
 import { change } from "../../world/change";
 import type { Player } from "../../world/player";
 import { ofKind } from "../../world/view";
@@ -29,7 +30,7 @@ export function Owners({ group, t_us, player }: { group: Group; t_us: number; pl
     <Section title={`Who reads for ${group.id}?`}>
       <p>
         Generation <span data-testid="generation">{group.gen}</span>.{" "}
-        {unowned > 0 ? `${count(unowned, "partition has", "partitions have")} no owner.` : "Every partition has one owner."}
+        {unowned > 0 ? `${capital(some(unowned, "partition has", "partitions have"))} no owner.` : "Every partition has one owner."}
       </p>
       <Facts
         rows={[
@@ -41,6 +42,7 @@ export function Owners({ group, t_us, player }: { group: Group; t_us: number; pl
       />
       <div class="row">
         <Buttons actions={leavers} />
+        <Rewind t_us={t_us} seek={(to) => change(player, { type: "seek", target: `group:${group.id}`, to })} />
       </div>
     </Section>
   );

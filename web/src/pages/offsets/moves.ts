@@ -59,21 +59,22 @@ export function keys(player: Player, { commit, members, offsets: [offsets] }: Gr
   ];
 }
 
-/** The same crash under each way to commit. Each begins a new run, and plays it. */
-export function crashes(player: Player): Action[] {
-  const commands = [
+/** A crash under each way to commit. Each begins a new run, and plays it. */
+export function crashes(player: Player, isIdempotent?: boolean): Action[] {
+  const commands = (crash_us: number) => [
     { at_us: 0.2 * SECOND, cmd: { type: "send", prod: PRODUCER, count: 8 } satisfies Command },
-    { at_us: 4.5 * SECOND, cmd: CRASH },
-    { at_us: 5.5 * SECOND, cmd: RESTART },
+    { at_us: crash_us, cmd: CRASH },
+    { at_us: crash_us + SECOND, cmd: RESTART },
   ];
-  const crash = (commit: CommitMode, label: string, outcome: string): Action => ({
+  const crash = (commit: CommitMode, label: string, outcome: string, crash_us = 4.5 * SECOND): Action => ({
     label,
     note: `a new run: ${outcome}`,
-    run: async () => (await player.restart({ spec: specWith(commit), commands })) ?? player.play(),
+    run: async () => (await player.restart({ spec: specWith(commit, isIdempotent), commands: commands(crash_us) })) ?? player.play(),
   });
   return [
     crash("sync", "Crash before the commit", "records are read twice"),
     crash("before", "Crash after an early commit", "records are never processed"),
-    crash("auto", "Crash between two auto-commits", "up to 5 s of work is repeated"),
+    crash("auto", "Crash between two auto-commits", "all work since the last one is repeated", 7.5 * SECOND),
+    crash("background", "Crash after an auto-commit", "what another thread had yet to do is never done"),
   ];
 }

@@ -15,11 +15,12 @@ const STEPS = [
   "consumer.positioned",
 ] as const;
 const BEATS = [{ kinds: [...STEPS] }];
+const COMPACTIONS = [{ kinds: ["offsets.compacted"] }];
 
 export const DIRECTOR: Director = {
-  recall: [...recall, { list: BEATS, limit: 1 }],
-  list: [{ level: "notice" }, { kinds: ["log.appended", "consumer.", "commit.stored"] }],
-  beats: () => BEATS,
+  recall: [...recall, { list: BEATS, limit: 1 }, { list: COMPACTIONS, limit: 1 }],
+  list: [{ level: "notice" }, { kinds: ["log.appended", "consumer.", "commit.stored", "offsets.compacted"] }],
+  beats: ({ state }) => (state.groups[0]?.commit === "manual" ? [...BEATS, ...COMPACTIONS] : BEATS),
   hold: ({ event }) => (event.kind === "consumer.stopped" ? 4000 : event.kind === "consumer.processed" ? 400 : 2200),
 };
 
@@ -33,6 +34,13 @@ export function tell({ state, recalled, t_us }: View): Say {
       group.commit === "manual"
         ? "Send a few records. Then poll, process and commit for C1."
         : "Send a few records, and crash it while it works.",
+    ];
+  // While C1 works by itself, the story stays with it.
+  const compaction = group.commit === "manual" && lastOf(recalled, "offsets.compacted");
+  if (compaction && compaction.seq > step.seq && step.kind === "commit.stored")
+    return [
+      `Compaction has removed ${some(compaction.d.offsets.length, "older commit")}.`,
+      "Group, topic and partition are the key. Only its newest value counts.",
     ];
   switch (step.kind) {
     case "hw.advanced":
@@ -51,30 +59,43 @@ export function tell({ state, recalled, t_us }: View): Say {
             "Only C1 knows that. The commit has not moved, and neither has lag.",
           ];
     case "consumer.processed":
-      return (
-        (t_us - step.t_us > 2 * SECOND && ofEnd(group)) || [
-          `C1 has processed offset ${number(step.d.offset)}.`,
-          step.d.offset < (offsets.committed ?? 0)
-            ? "It was committed before the work was done."
-            : "It is not committed yet, so a crash now would repeat it.",
-        ]
-      );
+      return (t_us - step.t_us > 2 * SECOND && ofEnd(group)) || ofProcessing(step, group, offsets);
     case "commit.stored":
-      return (t_us - step.t_us > 2 * SECOND && ofEnd(group)) || ofCommit(step, offsets);
+      return (t_us - step.t_us > 2 * SECOND && ofEnd(group)) || ofCommit(step, group, offsets);
     case "commit.failed":
       return ["The commit has failed.", `The coordinator answered ${step.d.code}.`];
     case "consumer.stopped":
       return ofCrash(step, offsets);
     case "consumer.positioned":
-      return ofStart(step, offsets);
+      return ofStart(step, group, offsets);
   }
 }
 
 const span = (from: number, to: number) =>
   to - from > 1 ? `offsets ${number(from)} ${to - from > 2 ? "to" : "and"} ${number(to - 1)}` : `offset ${number(from)}`;
 
-function ofCommit({ d }: EventOf<"commit.stored">, { last_processed }: GroupOffset): Say {
+function ofProcessing({ d }: EventOf<"consumer.processed">, { is_idempotent }: Group, { committed }: GroupOffset): Say {
+  const fact = `C1 has processed offset ${number(d.offset)}`;
+  if (d.is_again)
+    return [
+      `${fact} a second time.`,
+      is_idempotent
+        ? "An idempotent sink knows the record, and ignores it."
+        : "Unless the sink is idempotent, the record takes effect twice.",
+    ];
+  return [
+    `${fact}.`,
+    d.offset < (committed ?? 0) ? "It was committed before the work was done." : "It is not committed yet, so a crash now would repeat it.",
+  ];
+}
+
+function ofCommit({ d }: EventOf<"commit.stored">, group: Group, { last_processed }: GroupOffset): Say {
   const isEarly = d.offset > (last_processed ?? -1) + 1;
+  if (isEarly && group.commit === "background")
+    return [
+      `The timer commits ${number(d.offset)}: all that C1 has polled.`,
+      "The other thread is not that far. A crash now would skip records.",
+    ];
   return [
     `C1 commits ${number(d.offset)}, the next offset to read.`,
     isEarly
@@ -95,18 +116,25 @@ function ofCrash({ d }: EventOf<"consumer.stopped">, { committed, delivered_to }
   ];
 }
 
-function ofStart({ d }: EventOf<"consumer.positioned">, { delivered_to }: GroupOffset): Say {
+function ofStart({ d }: EventOf<"consumer.positioned">, { skipped }: Group, { delivered_to }: GroupOffset): Say {
   const offset = number(d.offset);
   if (d.why === "seek") return [`C1 seeks to offset ${offset}.`, "Reading removes nothing, so a consumer may go anywhere in the log."];
   if (d.why !== "committed")
     return [`C1 starts over at offset ${offset}.`, "It finds no commit to go on from, so auto.offset.reset decides."];
   return [
     `C1 starts again at the committed offset, ${offset}.`,
-    delivered_to > d.offset ? `It will read ${span(d.offset, delivered_to)} a second time.` : "Everything before that counts as done.",
+    delivered_to > d.offset
+      ? `It will read ${span(d.offset, delivered_to)} a second time.`
+      : skipped > 0
+        ? `All before that counts as done, even ${some(skipped, "skipped record")}.`
+        : "Everything before that counts as done.",
   ];
 }
 
-function ofEnd({ lag, commit, duplicates, skipped }: Group): Say | null {
-  if (lag > 0 || commit === "manual") return null;
-  return ["C1 has caught up: lag is 0.", `It has read ${some(duplicates, "record")} twice, and skipped ${some(skipped, "record")}.`];
+function ofEnd({ lag, commit, delivered, processed, duplicates, skipped, absorbed, applied_twice }: Group): Say | null {
+  // After an early commit, lag is 0 while work is left.
+  const isAtWork = processed - absorbed - applied_twice + skipped < delivered - duplicates;
+  if (lag > 0 || commit === "manual" || isAtWork) return null;
+  const harm = absorbed > 0 && applied_twice + skipped === 0 ? "none took effect twice" : `skipped ${some(skipped, "record")}`;
+  return ["C1 has caught up: lag is 0.", `It has read ${some(duplicates, "record")} twice, and ${harm}.`];
 }

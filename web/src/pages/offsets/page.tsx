@@ -5,7 +5,9 @@ import { Setting } from "../../controls/setting";
 import { Scene } from "../../frame/scene";
 import { range } from "../../marks/geometry";
 import { Facts, Section } from "../../panel/facts";
+import { Rewind } from "../../panel/rewind";
 import { number } from "../../words/format";
+import { setter } from "../../world/change";
 import type { Player } from "../../world/player";
 import { useScenePlayer } from "../../world/use-player";
 import { crashes, keys, make } from "./moves";
@@ -17,6 +19,10 @@ const MODES = [
   { value: "manual", label: "when you say so", note: "you poll, process and commit" },
   ...COMMITS,
   { value: "transaction", label: "in a transaction", disabled: "Transactions are not built yet." },
+];
+const SINKS = [
+  { value: false, label: "takes effect twice", note: "the customer pays twice" },
+  { value: true, label: "is ignored", note: "an idempotent sink knows each record by its id" },
 ];
 
 export default function Page() {
@@ -38,8 +44,8 @@ export default function Page() {
           </span>
         )
       }
-      faults={() => crashes(player)}
-      panel={() => read && <Account {...read} />}
+      faults={() => crashes(player, group?.is_idempotent)}
+      panel={({ t_us }) => read && <Account {...read} t_us={t_us} player={player} />}
       hasLedger={false}
     />
   );
@@ -52,32 +58,38 @@ function Sentence({ group, partition: { start, hw }, player }: { group: Group; p
     note: value === start ? "the log start" : value === hw ? "the log end" : undefined,
   }));
   return (
-    <p>
-      C1 commits{" "}
-      <Setting<string>
-        name="Commit mode"
-        value={group.commit ?? ""}
-        choices={MODES}
-        onChange={(value) => make(player, { type: "set", target: GROUP, key: "commit", value }, "consumer.positioned")}
-      />{" "}
-      (<code>{group.commit === "auto" ? "enable.auto.commit" : "commitSync()"}</code>).{" "}
-      {position != null && (
-        <>
-          Its next poll begins at offset{" "}
-          <Setting
-            name="Seek"
-            value={position}
-            choices={offsets}
-            onChange={(to) => make(player, { type: "seek", target: CONSUMER, to }, "consumer.positioned")}
-          />{" "}
-          (<code>seek()</code>).
-        </>
-      )}
-    </p>
+    <>
+      <p>
+        C1 commits{" "}
+        <Setting<string>
+          name="Commit mode"
+          value={group.commit ?? ""}
+          choices={MODES}
+          onChange={(value) => make(player, { type: "set", target: GROUP, key: "commit", value }, "consumer.positioned")}
+        />{" "}
+        (<code>{group.commit === "auto" || group.commit === "background" ? "enable.auto.commit" : "commitSync()"}</code>).{" "}
+        {position != null && (
+          <>
+            Its next poll begins at offset{" "}
+            <Setting
+              name="Seek"
+              value={position}
+              choices={offsets}
+              onChange={(to) => make(player, { type: "seek", target: CONSUMER, to }, "consumer.positioned")}
+            />{" "}
+            (<code>seek()</code>).
+          </>
+        )}
+      </p>
+      <p>
+        A record that it processes a second time{" "}
+        <Setting<boolean> name="Sink" value={group.is_idempotent} choices={SINKS} onChange={setter(player, GROUP, "is_idempotent")} />.
+      </p>
+    </>
   );
 }
 
-function Account({ group, partition: { leo } }: { group: Group; partition: Partition }) {
+function Account({ group, partition: { leo }, t_us, player }: { group: Group; partition: Partition; t_us: number; player: Player }) {
   const committed = group.offsets[0]?.committed ?? null;
   return (
     <>
@@ -101,13 +113,21 @@ function Account({ group, partition: { leo } }: { group: Group; partition: Parti
             { name: "Read", value: group.delivered },
             { name: "Processed", value: group.processed, testId: "processed" },
             { name: "Read again", value: group.duplicates, testId: "duplicates" },
-            { name: "Committed, never processed", value: group.skipped, look: group.skipped > 0 ? "bad" : undefined, testId: "lost" },
+            {
+              name: "Took effect twice",
+              value: group.applied_twice,
+              look: group.applied_twice > 0 ? "bad" : undefined,
+              testId: "applied-twice",
+            },
+            (group.is_idempotent || group.absorbed > 0) && { name: "Ignored by the sink", value: group.absorbed, testId: "absorbed" },
+            { name: "Skipped by a crash", value: group.skipped, look: group.skipped > 0 ? "bad" : undefined, testId: "lost" },
           ]}
         />
-        {group.duplicates > 0 && (
-          <p>A commit after the work gives “at least once”. Make processing idempotent, and a repeat does no harm.</p>
-        )}
-        {group.skipped > 0 && <p>A commit before the work gives “at most once”. Seek back: the log still has the records.</p>}
+        {group.duplicates > 0 && <p>A commit after the work gives “at least once”. With an idempotent sink, a repeat does no harm.</p>}
+        {group.skipped > 0 && <p>A commit before the work gives “at most once”. Rewind: the log still has the records.</p>}
+        <div class="row">
+          <Rewind t_us={t_us} seek={(to) => make(player, { type: "seek", target: CONSUMER, to }, "consumer.positioned")} />
+        </div>
       </Section>
     </>
   );

@@ -5,17 +5,27 @@ export const CONSUMER = "cons:billing/C1";
 export const GROUP = "group:billing";
 export const PRODUCER = "Orders";
 
-export const specWith = (commit: CommitMode): Spec => ({
+export const specWith = (commit: CommitMode, is_idempotent = false): Spec => ({
   v: 1,
   name: "Offsets",
   stage: "offsets",
   seed: 1,
   duration_us: 30 * SECOND,
-  cluster: { brokers: 1 },
-  topics: [{ id: "orders", partitions: 1, rf: 1 }],
+  // Only closed segments are compacted. Those of __consumer_offsets close after 500 ms here, and those of orders after the usual week.
+  cluster: { brokers: 1, config: { "log.roll.ms": "500", "log.cleaner.min.cleanable.ratio": "0.01" } },
+  topics: [{ id: "orders", partitions: 1, rf: 1, config: { "segment.ms": "604800000" } }],
   producers: [{ id: PRODUCER, topic: "orders", keys: { dist: "counter", prefix: "order-", from: 1000 } }],
   // A static member takes its own place again, so a restart need not wait for the old session to end.
   groups: [
-    { id: "billing", topic: "orders", members: 1, commit, is_static: true, process_us: SECOND, config: { "max.poll.records": "3" } },
+    {
+      id: "billing",
+      topic: "orders",
+      members: 1,
+      commit,
+      is_idempotent,
+      is_static: true,
+      process_us: SECOND,
+      config: { "max.poll.records": "3" },
+    },
   ],
 });
