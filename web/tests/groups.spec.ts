@@ -1,29 +1,46 @@
 import type { Page } from "@playwright/test";
 import { some } from "../src/words/format";
 import { expectPresentable } from "./harness/looks";
-import { advance, choose, click, expectReadouts, open, readout, stepUntil, story, thing } from "./harness/scene";
+import { advance, choose, click, expectReadouts, open, press, readout, section, stepUntil, story, thing } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test.beforeEach(({ page }) => open(page, "explore/groups?t=8"));
 
 async function expectOneOwnerEach(page: Page) {
-  for (const name of ["P0", "P1", "P2"]) await expect(thing(page, /of billing/).getByText(name, { exact: true })).toHaveCount(1);
+  await expect
+    .poll(async () =>
+      (
+        await thing(page, /of billing/)
+          .getByText(/^P\d$/)
+          .allTextContents()
+      ).sort(),
+    )
+    .toEqual(["P0", "P1", "P2"]);
 }
 
-test("a fourth consumer is idle, and one of two holds two partitions", async ({ page }) => {
+test("partitions are shared out anew as consumers come and go, and each key keeps its order", async ({ page }) => {
   await expectOneOwnerEach(page);
   await click(page, "Add a consumer");
   await stepUntil(page, "Nobody in billing reads anything now");
   await expect(page.getByText("paused for the rebalance")).toHaveCount(3);
   await stepUntil(page, "C4 is idle");
   await expect(page.getByText("idle: no partition left")).toHaveCount(1);
-  await expectReadouts(page, { idle: "1", paused: /[1-9].* paused/ });
+  await expectReadouts(page, { idle: "1", "owner-orders-0": "C1", moved: "0 moved", paused: /[1-9].* paused/ });
   await expectOneOwnerEach(page);
 
   await click(page, "Remove a consumer", "Remove a consumer");
   await advance(page, 10);
   await expect(thing(page, /holds P\d, P\d$/)).toHaveCount(1);
   await expectOneOwnerEach(page);
+
+  await choose(page, "Routing", "by their keys");
+  await choose(page, "Break something", "Stop C2, and start another");
+  await advance(page, 6);
+  await expect(story(page)).toContainText("The others pause, and wait for the silent C2.");
+  await expect(section(page, "Lag over time")).toContainText("above the line");
+  await expect(section(page, "Records processed").getByText(/^[01](\.\d)? a second/)).toBeVisible();
+  await advance(page, 10);
+  await expectReadouts(page, { overtaken: /^[1-9]/, "out-of-order": "0" });
 });
 
 test("the newer protocols pause nobody when nothing moves", async ({ page }) => {
@@ -38,11 +55,11 @@ test("the newer protocols pause nobody when nothing moves", async ({ page }) => 
   }
 });
 
-test("lag grows while a consumer is silent, and its heir repeats what was not committed", async ({ page }) => {
+test("an heir starts at the last commit, and a new group where auto.offset.reset says", async ({ page }) => {
   await thing(page, "C3 of billing").click();
   let uncommitted = 0;
   for (let steps = 0; steps < 12 && !uncommitted; steps++) {
-    await click(page, "Step");
+    await press(page, ".");
     uncommitted = (await readout(page, "position")) - (await readout(page, "committed"));
   }
   expect(uncommitted).toBeGreaterThan(0);
@@ -53,10 +70,7 @@ test("lag grows while a consumer is silent, and its heir repeats what was not co
   await advance(page, 2);
   await expect(story(page)).toContainText(`repeats ${some(uncommitted, "record")}`);
   await expectReadouts(page, { duplicates: String(uncommitted) });
-  await expectPresentable(page);
-});
 
-test("a new group gets the whole log with earliest, and only new records with latest", async ({ page }) => {
   await choose(page, "Add a group", "audit, which reads from the beginning");
   await stepUntil(page, "audit starts at the first record");
   await choose(page, "Add a group", "shipping, which reads from now on");
@@ -68,4 +82,6 @@ test("a new group gets the whole log with earliest, and only new records with la
   };
   expect(await missed(/^audit/)).toBeLessThan(3);
   expect(await missed(/^shipping/)).toBeGreaterThanOrEqual(24);
+  await expect(page.getByText(/^(audit|shipping)’s position$/)).toHaveCount(2);
+  await expectPresentable(page);
 });

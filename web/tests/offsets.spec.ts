@@ -1,5 +1,5 @@
 import { expectPresentable } from "./harness/looks";
-import { advance, choose, click, expectReadouts, open, press, story, thing } from "./harness/scene";
+import { advance, choose, click, expectReadouts, open, press, stepUntil, story, thing } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test.beforeEach(({ page }) => open(page, "explore/offsets"));
@@ -21,19 +21,29 @@ test("only a commit lowers lag, and what is not committed is read again after a 
   await expect(thing(page, /^P0/).getByText("again")).toHaveCount(2);
   await expectReadouts(page, { position: "5", duplicates: "2", lost: "0" });
 
+  await click(page, "Commit");
   await choose(page, "Seek", "4");
-  await expectReadouts(page, { position: "4", committed: "3" });
+  await expectReadouts(page, { position: "4", committed: "5" });
+  await choose(page, "Rewind", "By 2 records");
+  await expectReadouts(page, { position: "2" });
+  await expect(page.getByRole("img", { name: "Commit of 3, still in the log" })).toBeVisible();
+  // The next commit closes the segment of the one before.
+  await click(page, "Commit");
+  await stepUntil(page, "Compaction has removed one older commit.");
+  await expect(page.getByRole("img", { name: "Commit of 3, removed by compaction" })).toBeVisible();
   await expectPresentable(page);
 });
 
 test("the way to commit decides whether a crash repeats records or skips them", async ({ page }) => {
-  for (const [crash, readouts] of Object.entries({
-    "Crash before the commit": { duplicates: "3", lost: "0" },
-    "Crash after an early commit": { duplicates: "0", lost: "2" },
-    "Crash between two auto-commits": { duplicates: /^[1-9]/, lost: "0" },
-  })) {
-    await choose(page, "Break something", crash);
+  const crash = async (name: string, readouts: Record<string, string | RegExp>) => {
+    await choose(page, "Break something", name);
     await advance(page, 30);
     await expectReadouts(page, { ...readouts, committed: "8" });
-  }
+  };
+  await crash("Crash before the commit", { duplicates: "3", "applied-twice": "1", lost: "0" });
+  await crash("Crash after an early commit", { duplicates: "0", lost: "2" });
+  await expect(thing(page, /^P0/).getByText(/^skip/)).toHaveCount(2);
+  await crash("Crash after an auto-commit", { duplicates: "0", lost: /^[1-9]/ });
+  await choose(page, "Sink", "is ignored");
+  await crash("Crash between two auto-commits", { duplicates: /^[1-9]/, absorbed: /^[1-9]/, "applied-twice": "0", lost: "0" });
 });

@@ -4,8 +4,9 @@ import { expect, type Page } from "@playwright/test";
 import { deflateSync } from "node:zlib";
 import type { Run } from "../../src/contract";
 
-/** Waits until the world has answered all that it was asked. */
-export const settled = (page: Page) => expect(page.getByRole("main")).toHaveAttribute("aria-busy", "false", { timeout: 120_000 });
+/** Waits until the world has answered all that it was asked. An assertion would look less and less often, and oversleep. */
+export const settled = (page: Page) =>
+  page.waitForFunction(() => document.querySelector('main[aria-busy="false"]') !== null, null, { polling: 5, timeout: 120_000 });
 
 /** Opens a scene, such as `explore/cluster?t=5`. A link with `t` opens paused. */
 export async function open(page: Page, path: string) {
@@ -31,7 +32,9 @@ export async function choose(page: Page, menu: string | RegExp, item: string | R
 export async function advance(page: Page, seconds: number) {
   const times = (count: number, key: string) => Array<string>(Math.floor(count)).fill(key);
   await page.getByRole("slider", { name: "Time" }).focus();
-  await press(page, ...times(seconds / 10, "PageUp"), ...times(seconds % 10, "ArrowRight"));
+  // The player makes its moves in order, so only the last one is waited for.
+  for (const key of [...times(seconds / 10, "PageUp"), ...times(seconds % 10, "ArrowRight")]) await page.keyboard.press(key);
+  await settled(page);
 }
 
 /** The fragment of a link, made without the page's own code. */
@@ -75,5 +78,5 @@ export const readout = async (page: Page, id: string) => Number(await page.locat
 
 /** What readouts show, by their test ids. */
 export async function expectReadouts(page: Page, readouts: Record<string, string | RegExp>) {
-  for (const [id, text] of Object.entries(readouts)) await expect(page.getByTestId(id), id).toHaveText(text);
+  await Promise.all(Object.entries(readouts).map(([id, text]) => expect(page.getByTestId(id), id).toHaveText(text)));
 }
