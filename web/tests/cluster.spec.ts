@@ -1,8 +1,9 @@
+import type { Page } from "@playwright/test";
 import { expectTidy } from "./harness/looks";
-import { advance, choose, clock, moment, open, press, section, settled, story, thing } from "./harness/scene";
+import { choose, chooseByKeys, clock, moment, open, press, reach, section, settled, stepUntil, story, thing } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
-test("the first cluster has all its parts, and arrows reach each of them", async ({ page }) => {
+test("the first cluster has all its parts, arrows reach each of them, and the glossary points at them", async ({ page }) => {
   await open(page, "explore/cluster?t=2");
   const names = [
     ...["Producer Orders, acks=all, idempotent", "Producer Payments, key=userId", "Producer Web, linger.ms=20"],
@@ -15,7 +16,8 @@ test("the first cluster has all its parts, and arrows reach each of them", async
     ...["analytics C1 reads P0 and P1", "analytics C2 reads P2", "Controller, hears all 3 brokers", "Coordinator, hears 5 consumers"],
     ...["Schema registry", "Stream processor", "Connect", "Transactions"],
   ];
-  for (const name of names) await expect(thing(page, name)).toBeVisible();
+  const spoken = await page.locator(".drawing").ariaSnapshot();
+  for (const name of names) expect(spoken).toContain(`button "${name}`);
   const reached = await page.locator('.drawing [tabindex="0"]').evaluate((first) => {
     const seen = new Set([first]);
     for (const from of seen) {
@@ -35,6 +37,15 @@ test("the first cluster has all its parts, and arrows reach each of them", async
   await press(page, "Escape");
   await expect(page.getByText("Pick anything in the picture.")).toBeVisible();
   await expect(thing(page, "Transactions")).toBeFocused();
+
+  await choose(page, "Glossary", "High watermark");
+  await expect(story(page)).toContainText("Consumers read no further.");
+  await expect(page.locator(".stage [data-meant]")).toHaveText(Array(3).fill(/^high watermark \d+$/));
+
+  await thing(page, "P0 on Broker 2, follower").press("Enter");
+  await expect(page.locator(".stage [data-meant]")).toHaveCount(0);
+  await page.getByRole("button", { name: "Send a record here" }).press("Enter");
+  await stepUntil(page, "Broker 2 answers NOT_LEADER_OR_FOLLOWER");
 });
 
 test("Space plays and pauses, except in a text field", async ({ page }) => {
@@ -93,29 +104,38 @@ test("a moment is the same each time the scrubber comes to it, until the seed ch
   expect(await moment(page)).toEqual(first);
 });
 
-test("a stopped leader is replaced, and Why? leads back to the fault", async ({ page }) => {
+test("by keyboard alone: a stopped leader is replaced, text mode agrees, and Why? leads back to the fault", async ({ page }) => {
   await open(page, "explore/cluster?t=2");
-  await choose(page, "Break something", "Stop Broker 2");
+  await chooseByKeys(page, "f", "Stop Broker 2");
   await expect(story(page)).toContainText("Broker 2 has stopped");
-  await advance(page, 10);
+  await stepUntil(page, "learns that Broker 3 leads P1");
   await expect(thing(page, "P1 on Broker 3, leader")).toBeVisible();
   await expect(section(page, "What would have told you")).toContainText(/UnderReplicatedPartitions\s*0\sto\s3/);
   await expect(page.getByTestId("ledger-lost-acked")).toHaveText("0");
+
+  await reach(page, "Shift+Tab", "Producer Orders");
+  await reach(page, "ArrowRight", "Broker 1");
+  await reach(page, "ArrowDown", "Controller");
+  await press(page, "Enter");
+  await expect(section(page, "Picked")).toContainText(/PARTITION_CHANGE_RECORD\s*P1/);
   await expectTidy(page);
 
-  await choose(page, /^Show/, "changes");
+  await reach(page, "Tab", "Show");
+  await chooseByKeys(page, "Enter", "changes");
+  await expectSameInTextMode(page);
+  await reach(page, "Tab", "Broker 3 leads P1");
+  await press(page, "Tab", "Enter");
   const happened = section(page, "What happened");
-  await happened.getByRole("listitem").filter({ hasText: "Broker 3 leads P1" }).getByText("Why?").click();
   await expect(happened.getByText(/^because .*(heartbeat|silent)/)).toBeVisible();
-  await happened.getByText(/^because you .*Broker 2/).click();
+  await expect(happened.getByText(/^because you .*Broker 2/)).toBeVisible();
+  await reach(page, "Tab", "because you");
+  await press(page, "Enter");
   await expect(clock(page)).toHaveText("2.000 s");
   await expect(happened.getByText("Broker 3 leads P1")).toBeVisible();
 });
 
-test("text mode has the leaders, in-sync sets, offsets and lag of the picture", async ({ page }) => {
-  await open(page, "explore/cluster?t=2");
-  await choose(page, "Break something", "Stop Broker 2");
-  await advance(page, 12);
+/** The tables have the leaders, in-sync sets, offsets and lag of the picture, in which Broker 2 is out of sync. */
+async function expectSameInTextMode(page: Page) {
   const said = async (name: string) => (await thing(page, name).getAttribute("aria-label"))!.split(", ")[1]!;
   const roles = await Promise.all([1, 2, 3].map((broker) => Promise.all([0, 1, 2].map((p) => said(`P${p} on Broker ${broker}`)))));
   const [records, lag] = [parseInt(await said("P0 of orders")), await said("Group analytics")];
@@ -126,4 +146,4 @@ test("text mode has the leaders, in-sync sets, offsets and lag of the picture", 
   await expect(cells("Broker 1").first()).toHaveText(`leader, log end ${records}`);
   await expect(cells("In sync")).toHaveText(["1, 3", "1, 3", "1, 3"]);
   await expect(page.locator("caption", { hasText: "analytics" })).toContainText(lag);
-});
+}

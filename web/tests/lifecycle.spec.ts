@@ -1,6 +1,6 @@
 import type { Page } from "@playwright/test";
 import { expectAccessible, expectTidy } from "./harness/looks";
-import { open, settled, story } from "./harness/scene";
+import { open, press, settled, story } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 const button = (page: Page, name: string | RegExp) => page.getByRole("button", { name, exact: true });
@@ -15,12 +15,12 @@ test.beforeEach(async ({ page }) => {
   await expect(story(page)).toContainText("hands order-1003 to its producer");
 });
 
-test("Next leads through nine steps to commitSync(), and Back returns", async ({ page }) => {
+test("Next and the arrow lead through nine steps to commitSync(), and Back returns", async ({ page }) => {
   await expect(button(page, "Back")).toBeDisabled();
   for (let step = 1; step < 9; step++) {
     await expect(page.getByText(`Step ${step} / 9`)).toBeVisible();
     await expectTidy(page);
-    await push(page, "Next");
+    await (step === 1 ? push(page, "Next") : press(page, "ArrowRight"));
   }
   await expect(page.getByText("Step 9 / 9")).toBeVisible();
   await expect(page.getByText("consumer.commitSync();")).toBeVisible();

@@ -83,7 +83,7 @@ test.describe.serial("three nodes with a real client", () => {
     await consumer.commitOffsets(committed.map((offset, partition) => ({ topic: "orders", partition, offset: String(offset) })));
   }
 
-  test("the first topic brings the stage, with the verdict, brokers and lag", async ({ page }) => {
+  test("the first topic brings the stage, with the verdict, brokers and lag, and its things can be picked", async ({ page }) => {
     await expect(page.getByText("Three brokers wait for a first record.")).toBeVisible();
     await fill();
     await expect(story(page)).toHaveText("Your cluster is healthy. Only analytics is behind, by 7 records on orders.");
@@ -91,9 +91,7 @@ test.describe.serial("three nodes with a real client", () => {
     await expect(thing(page, "P0 on Broker 3, leader")).toBeVisible();
     await expectTidy(page);
     await expectAccessible(page);
-  });
 
-  test("picking names a thing, and Escape gives the focus back", async ({ page }) => {
     const picked = page.getByRole("region", { name: "Picked" });
     await thing(page, "Broker 2, alive").click();
     await expect(picked.getByRole("heading")).toHaveText("Broker 2");

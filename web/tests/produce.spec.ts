@@ -1,13 +1,27 @@
 import type { Page } from "@playwright/test";
 import { expectPresentable } from "./harness/looks";
-import { advance, choose, click, expectReadouts, open, settled, story, thing } from "./harness/scene";
+import {
+  advance,
+  choose,
+  chooseByKeys,
+  expectReadouts,
+  open,
+  press,
+  reach,
+  section,
+  settled,
+  stepUntil,
+  story,
+  thing,
+} from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test.beforeEach(({ page }) => open(page, "explore/produce?t=0"));
 
 async function send(page: Page, key: string, button = "Send") {
   await page.getByRole("textbox", { name: "key" }).fill(key);
-  await click(page, button);
+  await page.getByRole("button", { name: button, exact: true }).press("Enter");
+  await settled(page);
   await advance(page, 1);
 }
 
@@ -30,32 +44,51 @@ test("a key goes where its hash says, until the hash or the number of partitions
   await advance(page, 2);
   await send(page, "user-42");
   await expectReadouts(page, { "sum-partition": "1459644460 % 6 = 4", "leo-4": "log end 1" });
+  await expect(story(page)).toContainText("This key is in P1 too");
+  await expect(section(page, "Records with its key")).toContainText(/P1\s*offsets 0, 1\s*P4\s*offset 0/);
   await expectPresentable(page);
 });
 
-test("records without a key stick to one partition, unless they go round", async ({ page }) => {
+test("records without a key stick to one partition, unless they go round; a lone one leaves after linger.ms", async ({ page }) => {
   await send(page, "", "Send 10");
   await expect(thing(page, /log end 0,/)).toHaveCount(2);
   await choose(page, "Partitioner", "round-robin");
   await send(page, "", "Send 10");
   await expect(thing(page, /log end 1?[34],/)).toHaveCount(3);
-});
 
-test("a lone record leaves after linger.ms, and its key is only text", async ({ page }) => {
   await choose(page, "linger.ms", "20 ms");
   await send(page, "<b>bold</b>");
   await expectReadouts(page, { "batch-age": "20 ms (linger)", batch: /^1 record,/, "ack-latency": /\d ms/, "sum-key": "<b>bold</b>" });
 });
 
-test("a lost answer stores a record twice, unless the producer is idempotent", async ({ page }) => {
+test("by keyboard on a phone: a lost answer, a new segment, and a send to a follower", async ({ page }) => {
+  await page.setViewportSize({ width: 390, height: 844 });
   const loseAnswer = async () => {
-    await choose(page, "Break something", "Send, and lose the answer");
+    await chooseByKeys(page, "f", "Send, and lose the answer");
     await advance(page, 2);
   };
   await loseAnswer();
   await expect(story(page)).toContainText("sent twice and stored once");
-  await choose(page, "enable.idempotence", "stored again");
+  await reach(page, "Shift+Tab", "enable.idempotence");
+  await chooseByKeys(page, "Enter", "stored again");
   await loseAnswer();
   await expect(story(page)).toContainText("is in P1 twice");
   await expectReadouts(page, { "leo-1": "log end 3" });
+
+  await reach(page, "Shift+Tab", "segment.ms");
+  await chooseByKeys(page, "Enter", "1 s");
+  await reach(page, "Shift+Tab", "count");
+  await press(page, "0", "Enter");
+  await expect(page.getByRole("alert")).toContainText("Send from 1 to");
+  await press(page, "4", "Enter");
+  await advance(page, 1);
+  await expect(story(page)).toContainText("so a new one begins");
+  await expectReadouts(page, { offset: "6, in segment 3" });
+  await expect(story(page)).toBeInViewport();
+  const [broker, time] = await Promise.all([thing(page, /^Broker 3/).boundingBox(), section(page, "Time").boundingBox()]);
+  expect(broker!.y + broker!.height).toBeLessThan(time!.y);
+
+  await chooseByKeys(page, "f", "Send to a follower");
+  await stepUntil(page, "Orders learns that Broker 1 leads P0");
+  await expect(thing(page, "Producer Orders, NOT_LEADER_OR_FOLLOWER")).toBeVisible();
 });

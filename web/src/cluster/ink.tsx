@@ -21,7 +21,9 @@ export function RecordInk({ plan, journey, fresh }: Layer) {
   const arrival = request && !stored && !failed && !isTurnedAway && rowOf(plan, request.d.to);
   return (
     <g aria-hidden="true">
-      {request && !acked && !failed && !isTurnedAway && <path class="told" d={writePath(plan, request.d.prod, request.d.to)} />}
+      {request && !acked && !failed && !(isTurnedAway && redirected) && (
+        <path class="told" d={writePath(plan, request.d.prod, request.d.to)} />
+      )}
       {isTurnedAway && redirected && <path class="told-next" d={writePath(plan, redirected.d.prod, redirected.d.to)} />}
       {arrival && (
         <g class={fresh?.kind === "producer.request" ? "after-flight" : ""}>

@@ -144,7 +144,7 @@ function Name({ id, words = nameOf(id) }: { id: Id; words?: string }) {
   const picked = useContext(Picking);
   return picked ? (
     <button class="pick" data-id={id} aria-current={picked.value === id} onClick={() => (picked.value = id)}>
-      {words}{" "}
+      {words}
     </button>
   ) : (
     <>{words}</>

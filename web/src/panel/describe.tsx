@@ -14,7 +14,7 @@ import {
 import type { Broker, Config, Group, Id, Member, Producer, State, Topic } from "../contract";
 import { capital, count, duration, number } from "../words/format";
 import { faultCaption, nameOf, partName } from "../words/names";
-import type { Fact } from "./facts";
+import { wrappable, type Fact } from "./facts";
 
 export interface Description {
   title?: string;
@@ -109,7 +109,7 @@ function ofBroker(broker: Broker, state: State, t_us: number): Description {
     facts: [
       { name: "At the controller", value: broker.is_fenced ? "fenced" : "active" },
       { name: "Leads", value: count(led, "partition") },
-      { name: "Follows", value: count(held - led, "partition") },
+      { name: "Has copies of", value: count(held - led, "partition") },
       broker.rack !== null && { name: "Rack", value: broker.rack },
       ...heartbeat(t_us, broker.heard_us, broker.session_us),
     ],
@@ -196,7 +196,7 @@ function ofController(state: State): Description {
         .map(({ offset, name, about }) => ({
           name: (
             <code>
-              {offset} {name}
+              {offset} {wrappable(name)}
             </code>
           ),
           value: about ? nameOf(about).replace(" ", "\u00a0") : "",

@@ -33,6 +33,9 @@ export function Facts({ rows }: { rows: (Fact | false)[] }) {
   );
 }
 
+/** Lets a name such as NOT_LEADER_OR_FOLLOWER wrap between its words. */
+export const wrappable = (text: string) => text.split(/(?<=[A-Z]_)/).map((piece, index) => [index > 0 && <wbr />, piece]);
+
 export function Section({ title, children }: { title: string; children: ComponentChildren }) {
   return (
     <section aria-label={title}>

@@ -6,6 +6,7 @@ import { lookUp } from "../cluster/things";
 import { seconds } from "../words/format";
 import type { Player } from "../world/player";
 import type { View } from "../world/view";
+import { wrappable } from "./facts";
 
 const SHOWN = 12;
 /** The most that a world gives at once. */
@@ -62,7 +63,7 @@ export function Happened({ player, view }: { player: Player; view: View }) {
             <li key={event.seq} class={look} aria-current={look === "because" && event.seq === view.seq}>
               <time>{seconds(event.t_us)}</time>
               <button class="line" onClick={() => player.seek(event.t_us, event.seq)}>
-                {words}
+                {wrappable(words)}
               </button>
               {button && <button onClick={button[1]}>{button[0]}</button>}
             </li>

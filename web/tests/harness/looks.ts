@@ -6,10 +6,11 @@ export async function expectTidy(page: Page) {
   await expect.poll(() => page.evaluate(flaws), { timeout: 10_000 }).toEqual([]);
 }
 
-export async function expectAccessible(page: Page) {
+/** With `only`, just those rules of axe are run. */
+export async function expectAccessible(page: Page, only?: string[]) {
   const { violations } = await new AxeBuilder({ page })
     .setLegacyMode()
-    .options({ resultTypes: ["violations"] })
+    .options({ resultTypes: ["violations"], runOnly: only })
     .analyze();
   const grave = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
   expect(grave.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html).join(" ")}`)).toEqual([]);

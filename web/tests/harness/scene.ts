@@ -28,6 +28,21 @@ export async function choose(page: Page, menu: string | RegExp, item: string | R
   await settled(page);
 }
 
+/** Presses a key, such as Tab or an arrow, until the focus is on something whose name begins so. */
+export async function reach(page: Page, key: string, name: string) {
+  const focused = () => page.evaluate(() => document.activeElement?.ariaLabel ?? document.activeElement?.textContent ?? "");
+  for (let presses = 0; presses < 40 && !(await focused()).startsWith(name); presses++) await page.keyboard.press(key);
+  expect((await focused()).slice(0, name.length)).toBe(name);
+}
+
+/** Opens a menu with a key, and takes an item with arrows and Enter. */
+export async function chooseByKeys(page: Page, opener: string, item: string) {
+  await page.keyboard.press(opener);
+  await expect(page.getByRole("menu").locator(":focus")).toBeVisible();
+  await reach(page, "ArrowDown", item);
+  await press(page, "Enter");
+}
+
 /** Pauses, and moves the time line by whole seconds. */
 export async function advance(page: Page, seconds: number) {
   const times = (count: number, key: string) => Array<string>(Math.floor(count)).fill(key);

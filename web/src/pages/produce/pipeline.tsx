@@ -72,7 +72,9 @@ export function Pipeline(props: PipelineProps) {
       {logs.map((log) => (
         <Column {...laid} {...log} />
       ))}
-      {trip.isOpen && trip.request && <path class="told" d={thread(partitionOf(trip.request.d.part), trip.request.d.to)} />}
+      {(trip.isOpen || (trip.isTurnedAway && !trip.redirected)) && trip.request && (
+        <path class="told" d={thread(partitionOf(trip.request.d.part), trip.request.d.to)} />
+      )}
       {trip.isTurnedAway && trip.redirected && (
         <path class="told-next" d={thread(partitionOf(trip.redirected.d.part), trip.redirected.d.to)} />
       )}
@@ -226,7 +228,7 @@ function ActiveSegment({
   const [x, y, name] = [columnX(partition.id), brokerY(leader.id), `segment ${number(base)}`];
   const [tick, width] = [Math.max(0, base - first) * pitch, textWidth(name)];
   const inkLine = told === undefined ? Infinity : (told - first + 0.5) * pitch;
-  const isFree = (at: number) => at >= 0 && at + width <= column - 4 && (at > inkLine || at + width + 3 < inkLine);
+  const isFree = (at: number) => at >= -10 && at + width <= column && (at > inkLine || at + width + 3 < inkLine);
   const at = [tick + 3, tick - 5 - width, inkLine + 5].find(isFree);
   return (
     <>
