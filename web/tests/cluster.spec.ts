@@ -31,6 +31,8 @@ test("the first cluster has all its parts, arrows reach each of them, and the gl
   });
   await expect(thing(page, /./)).toHaveCount(reached);
 
+  await thing(page, "Producer Orders").press("Enter");
+  await expect(section(page, "Picked")).toContainText(/epoch 0\s*Next sequence\s*P0:\s\d/);
   await thing(page, "Transactions").click();
   await expect(section(page, "Picked")).toContainText("not built yet");
   await page.getByRole("button", { name: "Copy link" }).focus();

@@ -76,6 +76,7 @@ function controllers(state: State): Decider[] {
 /** One diamond stands for the coordinators of all groups. Its panel says which broker has that role for which group. */
 function coordinator({ groups, rows }: Plan): Decider[] {
   const gone = rows.find(({ broker }) => !broker.is_running && groups.some(({ group }) => group.coordinator === broker.id));
+  const trouble = gone ? `was on Broker ${gone.broker.id}` : groups.every(({ group }) => group.coordinator === null) && "on no broker";
   const heard = new Set(
     groups.flatMap(({ group }) =>
       group.members.filter(({ state }) => state !== "dead" && state !== "out").map((member) => memberId(group, member)),
@@ -84,8 +85,8 @@ function coordinator({ groups, rows }: Plan): Decider[] {
   return groups.slice(0, 1).map(({ group }) => ({
     id: `coordinator:${group.id}`,
     name: "Coordinator",
-    caption: gone ? `was on Broker ${gone.broker.id}` : `hears ${count(heard.size, "consumer")}`,
-    isBroken: gone !== undefined,
+    caption: trouble || `hears ${count(heard.size, "consumer")}`,
+    isBroken: Boolean(trouble),
   }));
 }
 

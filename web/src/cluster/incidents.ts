@@ -4,7 +4,7 @@ import type { Details, Event, Fault, Filter, Id, State } from "../contract";
 import { capital, count, duration, list, SECOND, spelled, type Say } from "../words/format";
 import { endsProcess, nameOf, partName } from "../words/names";
 import { tellRedirect } from "./journey";
-import { findPartition, lookUp } from "./things";
+import { findPartition, lookUp, partitionsOf } from "./things";
 
 /** The story, and its subject. */
 export interface Telling {
@@ -58,9 +58,12 @@ export function tellIncident(event: Event, state: State): Telling | null {
       const { target } = event.d;
       if (target === "cluster")
         return telling(null, "Everything is mended.", "Followers copy what they missed, and consumers join their groups again.");
+      const back = `${fullName(target, state)} is back.`;
+      if (target.startsWith("broker:") && partitionsOf(state).some(({ partition }) => partition.leader === null))
+        return telling(target, back, "An offline partition still waits, if another replica may have more records.");
       return telling(
         target,
-        `${fullName(target, state)} is back.`,
+        back,
         target.startsWith("broker:")
           ? "It copies what it has missed, and only then counts as in sync."
           : "It finds the others again, and goes on with its work.",

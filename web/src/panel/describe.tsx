@@ -116,13 +116,15 @@ function ofBroker(broker: Broker, state: State, t_us: number): Description {
   };
 }
 
-function ofProducer({ topic, rate, sent, acked, pid, config, error, batches }: Producer): Description {
+function ofProducer({ topic, rate, sent, acked, pid, config, error, batches, epoch, sequences }: Producer): Description {
   return {
     what: `A program that writes to ${topic}${rate > 0 ? `, ${count(rate, "record")} a second` : " when you tell it to"}.`,
     facts: [
       { name: "Sent", value: sent },
       { name: "Heard “written”", value: acked },
-      pid !== null && { name: "Producer id", value: String(pid) },
+      pid !== null && { name: "Producer id", value: `${pid}, epoch ${number(epoch)}` },
+      pid !== null &&
+        sequences.length > 0 && { name: "Next sequence", value: sequences.map((next, id) => `P${id}:\u00a0${number(next)}`).join(", ") },
       { name: "Batches in flight", value: batches.filter(({ to }) => to !== null).length },
       ...settings(config, "acks", "enable.idempotence", "linger.ms"),
     ],

@@ -10,7 +10,6 @@ const SCENES = {
   offsets: "Offsets",
   replication: "Replication",
   lifecycle: "One record",
-
   sandbox: "Sandbox",
 };
 

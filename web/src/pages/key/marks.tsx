@@ -13,6 +13,16 @@ const Leader = (props: Partial<StripProps>) => <Strip x={0} y={32} pitch={26} he
 const Follower = (props: Partial<StripProps>) => <Leader height={18} isLeader={false} {...props} />;
 const ACROSS = { from: { x: 0, y: 32 }, to: { x: 200, y: 32 } };
 
+const Ticked = ({ name }: { name: string }) => (
+  <>
+    <Leader y={43} />
+    <path class="mark" d="M103 14v16M103 14h10" />
+    <text x={118} y={18}>
+      {name}
+    </text>
+  </>
+);
+
 function Broker({ left, trouble }: { left: number; trouble?: string }) {
   return (
     <>
@@ -95,15 +105,12 @@ export const MARKS: Record<string, Mark[]> = {
     {
       name: "Epoch",
       meaning: "A tick where a new leader began, with its number.",
-      picture: (
-        <>
-          <Leader y={43} />
-          <path class="mark" d="M103 14v16M103 14h10" />
-          <text x={118} y={18}>
-            epoch 5
-          </text>
-        </>
-      ),
+      picture: <Ticked name="epoch 5" />,
+    },
+    {
+      name: "Segment",
+      meaning: "A tick where a file of the log begins, named by its first offset.",
+      picture: <Ticked name="segment 4" />,
     },
     {
       name: "In sync",

@@ -195,7 +195,9 @@ function Column(laid: Laid & TopicPartition) {
             <Copies {...laid} x={x + (offset - first) * pitch} leader={leader.id} />
           ))}
           <Strip x={x} y={brokerY(leader.id)} pitch={pitch} height={26} first={first} end={leo} hw={hw} ink={ink} isLeader />
-          {sameKey.length > 0 && !laid.isSmall && <SameKey x={x + ((ink.at(-1) ?? leo) - first) * pitch} y={brokerY(leader.id) + 30} />}
+          {sameKey.length > 0 && !laid.isSmall && (
+            <SameKey x={x + (Math.min(...ink, (sameKey.at(-1)?.offset ?? 0) + 1) - first) * pitch} y={brokerY(leader.id) + 30} />
+          )}
           {leo === 0 && (
             <text x={x + 12} y={brokerY(leader.id) + 4}>
               {fit(["leader, no records", "leader", ""], column - 16)}
@@ -242,7 +244,7 @@ function ActiveSegment({
   );
 }
 
-/** It ends before the told record, so that the line to the copies does not cross it. */
+/** It ends with the last such record, and before the told one, so that the line to the copies does not cross it. */
 const SameKey = ({ x, y }: Point) => (
   <text class="now end" x={x - 2} y={y}>
     same key
