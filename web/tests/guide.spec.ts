@@ -25,12 +25,15 @@ const CLAIMS: Record<Exclude<(typeof CHAPTERS)[number]["slug"], "misconceptions"
 test.describe("on a phone", () => {
   test.use({ viewport: { width: 390, height: 844 } });
 
-  for (const [slug, claim] of Object.entries(CLAIMS)) {
-    test(`the figure of "${slug}" bears out its text, and is tidy at each step`, async ({ page }) => {
-      await page.goto(`learn/${slug}`);
-      expect(await captionsOf(await figure(page))).toMatch(claim);
-    });
-  }
+  test("the figure of each chapter bears out its text, and is tidy at each step", async ({ page }) => {
+    test.slow();
+    for (const [slug, claim] of Object.entries(CLAIMS)) {
+      await test.step(slug, async () => {
+        await page.goto(`learn/${slug}`);
+        expect(await captionsOf(await figure(page))).toMatch(claim);
+      });
+    }
+  });
 
   test("the key is tidy and accessible", async ({ page }) => {
     await page.goto("explore/key");
