@@ -2,6 +2,11 @@ import { render, type ComponentType } from "preact";
 import { Hatch } from "./marks/strip";
 import { Apology, Guarded } from "./shell/apology";
 import { route, type PageProps } from "./shell/route";
+import { IS_SITE } from "./shell/site";
+import { startWorker } from "./world/worker";
+
+// The engine takes longest to load, so it begins first.
+if (IS_SITE) startWorker();
 
 // Each page is a chunk of its own. Links are plain links: leaving a page closes its worlds.
 const pages = import.meta.glob<ComponentType<PageProps>>("./pages/*/page.tsx", { import: "default" });

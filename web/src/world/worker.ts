@@ -3,9 +3,16 @@ import type { FromWorld } from "./worker-main";
 
 let shared: Worker | undefined;
 
-/** A world in the browser itself. The worlds of a page share one worker, which loads and compiles the engine once. */
+/** The worlds of a page share one worker, which loads and compiles the engine as soon as it starts. */
+export function startWorker(): Worker {
+  shared ??= new Worker(new URL("./worker-main.ts", import.meta.url));
+  shared.onerror = () => (shared = undefined);
+  return shared;
+}
+
+/** A world in the browser itself. */
 export const openWorker: OpenCarrier = (on) => {
-  const worker = (shared ??= new Worker(new URL("./worker-main.ts", import.meta.url)));
+  const worker = startWorker();
   const fail = (why: string) => {
     // The next world loads the engine anew.
     shared = undefined;
