@@ -50,10 +50,10 @@ export function Headings(layer: Layer) {
 }
 
 function PartitionHeading({ plan, ink, column: { x, part, topic, partition } }: Layer & { column: Column }) {
-  const { leo, start, rate, lost, leader } = partition;
+  const { rate, lost, leader } = partition;
   const [id, name, y] = [`part:${part}`, `P${partition.id}`, plan.matrix.y - 18];
-  const records = count(leo - start, "record");
-  const amount = rate ? [`${number(rate)} a second`, `${number(rate)}/s`] : [records, number(leo - start)];
+  const records = count(partition.records, "record");
+  const amount = rate ? [`${number(rate)} a second`, `${number(rate)}/s`] : [records, number(partition.records)];
   const loss = lost.length > 0 && `${lost.length}${lost.length === MAX_LOST ? "+" : ""} lost`;
   const label = [`${name} of ${topic.id}`, records, leader === null && "offline", loss].filter(Boolean).join(", ");
   return (

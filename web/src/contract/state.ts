@@ -90,6 +90,8 @@ export interface Partition {
   start: number;
   hw: number;
   leo: number;
+  /** How many records it has. In the live cluster: how many offsets, with those that compaction has emptied. */
+  records: number;
   /** The preferred leader first. */
   replicas: Replica[];
   /** The last 12 records that were acknowledged and are lost. */

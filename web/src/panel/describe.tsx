@@ -85,7 +85,7 @@ function ofTopic({ id, partitions, rf, min_isr, config }: Topic): Description {
     title: `Topic ${id}`,
     what: `A name for ${count(partitions.length, "partition")}. Records with the same key go to the same one.`,
     facts: [
-      { name: "Records kept", value: partitions.reduce((sum, { leo, start }) => sum + leo - start, 0) },
+      { name: "Records kept", value: partitions.reduce((sum, { records }) => sum + records, 0) },
       { name: "Replication factor", value: rf },
       ...settings(
         { ...config, "min.insync.replicas": String(min_isr) },

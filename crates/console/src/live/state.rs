@@ -129,6 +129,7 @@ fn partition(id: PartitionId, known: &image::Partition, offsets: Option<&Offsets
         start,
         hw,
         leo,
+        records: usize::try_from(leo - start).unwrap_or(0),
         replicas: known.replicas.iter().map(replica).collect(),
         rate: offsets.and_then(|offsets| offsets.rate),
         ..Partition::default()

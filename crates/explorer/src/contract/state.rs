@@ -122,6 +122,8 @@ pub struct Partition {
     pub hw: i64,
     /// The log end offset.
     pub leo: i64,
+    /// How many records it has. In the live cluster: how many offsets, with those that compaction has emptied.
+    pub records: usize,
     /// The preferred leader first.
     pub replicas: Vec<Replica>,
     /// The last records that were acknowledged and are lost.
@@ -138,6 +140,9 @@ pub struct Replica {
     pub start: i64,
     /// Unknown only in the live cluster.
     pub leo: Option<i64>,
+    /// How many records it has. Only the leader's number is told, as that of the partition.
+    #[serde(skip)]
+    pub records: usize,
     /// When the leader last saw that this follower had everything.
     pub caught_up_us: Option<u64>,
     /// The base offsets of its segments.

@@ -48,8 +48,10 @@ fn apply_to_partition(partition: &mut Partition, event: &Event) {
         Lost { acked: true, cells, .. } => extend_tail(&mut partition.lost, cells.iter().cloned()),
         _ => {}
     }
-    if let Some(&Replica { start, leo: Some(leo), .. }) = partition.leader.and_then(|id| partition.replica(id)) {
+    if let Some(&Replica { start, leo: Some(leo), records, .. }) = partition.leader.and_then(|id| partition.replica(id))
+    {
         (partition.start, partition.hw, partition.leo) = (start, partition.hw.min(leo).max(start), leo);
+        partition.records = records;
     }
 }
 
@@ -61,6 +63,7 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, key_of: impl Fn(Rec) -
                 |offset: &i64| matches!(&event.detail, Copied { gaps, .. } if gaps.binary_search(offset).is_ok());
             extend_tail(&mut replica.tail, (*base..).filter(|it| !is_gap(it)).zip(&event.recs).map(cell));
             replica.leo = Some(*leo);
+            replica.records += event.recs.len();
         }
         Rolled { segment, .. } if !replica.segments.contains(segment) => replica.segments.push(*segment),
         Truncated { to, tail, .. } => {
@@ -79,6 +82,9 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, key_of: impl Fn(Rec) -
         }
         CaughtUp { at_us, .. } => replica.caught_up_us = Some(*at_us),
         _ => {}
+    }
+    if matches!(event.detail, Truncated { .. } | Expired { .. } | Compacted { .. }) {
+        replica.records -= event.recs.len();
     }
     if replica.segments.first() != Some(&replica.start) {
         replica.segments.insert(0, replica.start);

@@ -52,7 +52,7 @@ fn a_follower_copies_a_compacted_log_with_its_gaps_and_that_is_no_loss() {
         let cells: Vec<_> = replica.tail.iter().map(|it| (it.offset, it.key.as_deref().unwrap())).collect();
         assert_eq!(cells, [(1, "b"), (3, "c"), (4, "a"), (5, "d")], "on broker {}", replica.id);
     }
-    assert_eq!((partition.leader, player.state().ledger.lost_acked), (Some(2), 0));
+    assert_eq!((partition.leader, partition.records, player.state().ledger.lost_acked), (Some(2), 4, 0));
 }
 
 #[test]

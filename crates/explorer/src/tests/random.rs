@@ -71,6 +71,7 @@ fn after_any_commands_the_cluster_heals_and_the_run_repeats() {
             "{run}"
         );
         for (_, partition) in state.partitions() {
+            assert_eq!(Ok(partition.records), partition.leo.try_into(), "{run}");
             assert!(
                 partition
                     .replicas
