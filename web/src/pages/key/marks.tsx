@@ -92,6 +92,11 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
     {
+      name: "Compacted",
+      meaning: "The record is gone, and its offset stays unused.",
+      picture: <Leader isGap={(offset) => offset === 1 || offset === 3} />,
+    },
+    {
       name: "High watermark",
       meaning: "One line through every copy. Right of it: hatched, not yet readable.",
       picture: (
@@ -174,6 +179,11 @@ export const MARKS: Record<string, Mark[]> = {
           <path class="record" d="M80 28h8v8h-8zM89 28h8v8h-8zM98 28h8v8h-8z" />
         </>
       ),
+    },
+    {
+      name: "Fetch",
+      meaning: "A follower asks for the next offset, and so confirms the last.",
+      picture: <circle class="request" cx={8} cy={32} r={3} />,
     },
     {
       name: "Request and answer",

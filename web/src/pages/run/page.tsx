@@ -81,7 +81,7 @@ function Findings({ player, view }: { player: Player; view: View }) {
   const outcomes = useOutcomes(setup, view, isCompared);
   if (!setup) return null;
   const { expect = [], results = [], variants = [] } = setup.spec;
-  const isAboutLag = [...expect.map(({ that }) => that), ...results.map(({ value }) => value)].some((path) => path.includes(".lag"));
+  const isAboutLag = [...expect.map(({ that }) => that), ...results.map(({ value }) => value)].some((path) => /\.(lag|idle)/.test(path));
   const next = variants[variants.findIndex(({ id }) => id === variantOf(setup)) + 1];
   return (
     <>
