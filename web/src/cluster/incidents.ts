@@ -97,7 +97,7 @@ export function tellIncident(event: Event, state: State): Telling | null {
         `Broker ${event.d.to} leads ${partName(event.d.part)} now.`,
         event.d.clean
           ? "The controller chose it: it has every record below the high watermark."
-          : "It was out of sync. What it never copied is gone.",
+          : "It was not sure to have every record. Any that it lacks are gone.",
       );
     case "producer.redirected":
       return telling(`prod:${event.d.prod}`, ...tellRedirect(event));
