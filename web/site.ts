@@ -3,23 +3,32 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Plugin } from "vite";
+import { recordOpening } from "./src/pages/cluster/opening";
 import { CHAPTERS } from "./src/pages/learn/chapters";
+import { Connection } from "./src/world/carrier";
+import { instantiate } from "./src/world/wasm";
 
 /** `cargo xtask site` builds it before it runs Vite. */
-export const ENGINE = "../target/wasm32-unknown-unknown/wasm/ottla_wasm.wasm";
+const ENGINE = "../target/wasm32-unknown-unknown/wasm/ottla_wasm.wasm";
 export const SITE = "../target/site";
 
 /** The node's policy, as far as a meta element can say it. */
 const POLICY = "default-src 'self'; object-src 'none'; base-uri 'self'; form-action 'none'";
 
-/** Makes the bundle a static site: it adds the engine, and a document for each route. */
+/** Makes the bundle a static site: it adds the engine, the first moment of the first scene, and a document for each route. */
 export function site(): Plugin {
   // With gzip it would be half as large again, and Brotli needs the help of the host.
   const engine = execFileSync("xz", ["--check=crc32", "--lzma2=preset=6e,pb=0,lc=4", "--stdout", ENGINE], { maxBuffer: Infinity });
   const name = `engine-${createHash("sha256").update(engine).digest("hex").slice(0, 8)}.xz`;
   return {
     name: "site",
-    config: () => ({ define: { "import.meta.env.ENGINE_FILE": JSON.stringify(name) }, build: { outDir: SITE, emptyOutDir: true } }),
+    config: async () => ({
+      define: {
+        "import.meta.env.ENGINE_FILE": JSON.stringify(name),
+        "import.meta.env.OPENING": JSON.stringify(await recordOpening(connectToEngine)),
+      },
+      build: { outDir: SITE, emptyOutDir: true },
+    }),
     transformIndexHtml: (html) => html.replace("<base", `<meta http-equiv="Content-Security-Policy" content="${POLICY}" />\n    $&`),
     writeBundle() {
       writeFileSync(join(SITE, "assets", name), engine);
@@ -31,6 +40,14 @@ export function site(): Plugin {
       }
     },
   };
+}
+
+let compiled: WebAssembly.Module | undefined;
+
+/** A world of the site's engine, in this process. */
+export function connectToEngine(): Connection {
+  const handle = instantiate((compiled ??= new WebAssembly.Module(readFileSync(ENGINE))));
+  return new Connection((on) => ({ send: (text) => on.message(handle(text)), close() {} }));
 }
 
 export const scenarios = () => readdirSync("../crates/explorer/scenarios").map((file) => basename(file, ".json"));

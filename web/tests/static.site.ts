@@ -2,15 +2,13 @@
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { createInterface } from "node:readline";
-import { ENGINE, SITE, scenarios } from "../site";
+import { connectToEngine, SITE, scenarios } from "../site";
 import { travel } from "../src/world/connect";
-import { Connection } from "../src/world/carrier";
-import { instantiate } from "../src/world/wasm";
 import { OTTLA } from "./harness/node";
-import { open, story } from "./harness/scene";
+import { open, settled, story } from "./harness/scene";
 import { expect, test as withNode } from "./harness/test";
 
 /** In place of a node there is the plainest of hosts: it compresses nothing, and has the site under a prefix. */
@@ -30,6 +28,22 @@ test("records move without a node", async ({ page }) => {
   await page.goto("explore");
   const moved = await page.waitForFunction(() => document.querySelector(".flight") && performance.now());
   console.log(`The first record moved after ${Math.round(Number(await moved.jsonValue()))} ms.`);
+  await settled(page);
+  console.log(`The engine had caught up after ${await page.evaluate(() => Math.round(performance.now()))} ms.`);
+  await expect(story(page)).toContainText(/Broker \d stores order/);
+});
+
+test("the moment that comes with the site is the one that its engine reaches", async ({ page, context }) => {
+  const shown = () => page.locator("main .drawing, .panel").allTextContents();
+  await context.route("**/engine-*", (route) => route.fulfill({ status: 503 }));
+  await page.goto("explore");
+  await expect(page.getByRole("alert")).toBeVisible();
+  await expect(story(page)).toContainText("Orders sends order");
+  const broughtAlong = await shown();
+  await context.unrouteAll();
+  await page.getByRole("button", { name: "Try again" }).click();
+  await expect(page.getByRole("alert")).toBeHidden();
+  expect(await shown()).toEqual(broughtAlong);
 });
 
 test("scenarios, the guide and the first page have addresses of their own", async ({ page }) => {
@@ -43,7 +57,7 @@ test("scenarios, the guide and the first page have addresses of their own", asyn
 
 test("an engine that does not load is told of, and tried again", async ({ page, context }) => {
   await context.route("**/engine-*", (route) => route.fulfill({ status: 503 }));
-  await page.goto("explore");
+  await page.goto("explore/groups");
   await expect(page.getByRole("alert")).toContainText("answers 503");
   await context.unrouteAll();
   await page.getByRole("button", { name: "Try again" }).click();
@@ -52,11 +66,9 @@ test("an engine that does not load is told of, and tried again", async ({ page, 
 
 test("WebAssembly and the native build have the same digests over 100 seeds", async () => {
   test.setTimeout(30 * 60_000);
-  const engine = await WebAssembly.compile(readFileSync(ENGINE));
   const slugs = scenarios();
   for (let seed = 0; seed < 100; seed++) {
-    const handle = instantiate(engine);
-    const { ask } = new Connection((on) => ({ send: (text) => on.message(handle(text)), close() {} }));
+    const { ask } = connectToEngine();
     const scenario = slugs[seed % slugs.length];
     const variants = (await ask("catalogue", {})).scenarios.find(({ slug }) => slug === scenario)?.variants ?? [];
     const run = { v: 1, scenario, variant: variants[Math.floor(seed / slugs.length) % variants.length]?.id, seed } as const;

@@ -107,7 +107,24 @@ function joining(plan: Plan, column: Column, x: number, some: Row[]) {
   });
 }
 
-export function flightOf(event: Event, { plan, journey }: Layer): Flight | null {
+/** The way of the told record from the leader's cell to a follower's, if this event is its copy. */
+function copyWay(event: Event, { plan, journey }: Layer) {
+  if (event.kind !== "log.copied" || !journey || !event.recs.includes(journey.rec)) return null;
+  const column = columnOf(plan, event.d.part);
+  const [from, to] = [rowOf(plan, column?.partition.leader), rowOf(plan, event.d.broker)];
+  if (!column || !from || !to) return null;
+  const x = cellX(plan, column, event.d.base + event.recs.indexOf(journey.rec));
+  return { leader: { x, y: from.y }, follower: { x, y: to.y } };
+}
+
+/** The follower's next fetch, by which the leader learns of the copy. */
+export function fetchOf(event: Event, layer: Layer): Flight | null {
+  const way = copyWay(event, layer);
+  return way && { path: line(way.follower, way.leader), look: "request", delay_ms: FLIGHT_MS };
+}
+
+export function flightOf(event: Event, layer: Layer): Flight | null {
+  const { plan, journey } = layer;
   const isTold = journey !== null && event.recs.includes(journey.rec);
   const along = (path: string | undefined, look: Flight["look"], delay_ms = 0): Flight | null => {
     if (!path) return null;
@@ -122,11 +139,8 @@ export function flightOf(event: Event, { plan, journey }: Layer): Flight | null 
     case "consumer.polled":
       return along(pathOfRead(plan, event), "told", FLIGHT_MS);
     case "log.copied": {
-      const column = columnOf(plan, event.d.part);
-      const [from, to] = [rowOf(plan, column?.partition.leader), rowOf(plan, event.d.broker)];
-      if (!isTold || !column || !from || !to) return null;
-      const x = cellX(plan, column, event.d.base + event.recs.indexOf(journey.rec));
-      return along(line({ x, y: from.y }, { x, y: to.y }), "told");
+      const way = copyWay(event, layer);
+      return way && { path: line(way.leader, way.follower), look: "told" };
     }
     default:
       return null;

@@ -16,7 +16,7 @@ const LISTED: Filter[] = [{ level: "notice" }, { kinds: [...JOURNEY_KINDS] }];
 const NEWS: Filter[] = [...INCIDENTS, { kinds: ["producer.redirected"] }];
 /** Less lag than this comes and goes with every commit. */
 const NOTABLE_LAG = 30;
-const HOLD_MS = { record: 2800, incident: 3600 };
+export const HOLD_MS = { record: 2800, incident: 3600 };
 
 /** Follows the records that a person sends, and now and then one of the producer `hero`. */
 export function clusterDirector(hero?: string): Director {

@@ -4,7 +4,7 @@ import { Flights } from "../marks/flights";
 import type { View } from "../world/view";
 import { Groups, Producers, Threads } from "./clients";
 import { Foot, planFoot } from "./foot";
-import { flightOf, RecordInk } from "./ink";
+import { fetchOf, flightOf, RecordInk } from "./ink";
 import { journeyOf } from "./journey";
 import { Brokers, Headings, Replicas } from "./matrix";
 import { plan as makePlan, type Omission } from "./plan";
@@ -57,6 +57,7 @@ export function ClusterStage({
               <RecordInk {...layer} />
             </g>
             {passed && <Flights view={passed} route={(event) => flightOf(event, layer)} />}
+            {passed && <Flights view={passed} route={(event) => fetchOf(event, layer)} />}
           </Drawing>
         );
       }}

@@ -4,6 +4,7 @@ import { ClusterTables } from "../cluster/tables";
 import { FurtherDifferences, tellComparison, TwoStages } from "../compare/compared";
 import type { Action } from "../controls/action";
 import { Menu } from "../controls/menu";
+import { prepareFonts } from "../marks/measure";
 import { faultMenu } from "../panel/actions";
 import { Glossary } from "../panel/glossary";
 import { Happened } from "../panel/happened";
@@ -58,6 +59,7 @@ export function Scene(props: SceneProps) {
   const word = wordOf(player.picked.value);
   const tell = (view: View) => (view.comparison ? tellComparison(view.comparison) : story(view));
   useSceneKeys(player);
+  useEffect(prepareFonts, []);
   return (
     <Layout
       title={title}

@@ -23,6 +23,17 @@ export function textWidth(text: string, font: Font = "caption"): number {
   return width ?? text.length * 8;
 }
 
+/** A browser looks each size and weight up when it first needs it, which may take 50 ms. A page that waits for its world has that time. */
+export function prepareFonts() {
+  if (!canvas) return;
+  const style = getComputedStyle(document.body);
+  const ofPage = ["story", "title", "body"].map((token) => style.getPropertyValue(`--t-${token}`));
+  for (const font of [...ofPage, ...Object.values(FONTS).map((font) => `${font} ${style.fontFamily}`)]) {
+    canvas.font = font;
+    canvas.measureText("0");
+  }
+}
+
 /** The first of the wordings that fits into `room`. If none does, the last one ends in an ellipsis. */
 export function fit(wordings: string | string[], room: number, font: Font = "caption"): string {
   const all = [wordings].flat();

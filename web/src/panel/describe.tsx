@@ -126,6 +126,7 @@ function ofProducer({ topic, rate, sent, acked, pid, config, error, batches, epo
       pid !== null &&
         sequences.length > 0 && { name: "Next sequence", value: sequences.map((next, id) => `P${id}:\u00a0${number(next)}`).join(", ") },
       { name: "Batches in flight", value: batches.filter(({ to }) => to !== null).length },
+      { name: "Most requests in flight", value: `${config["max.in.flight.requests.per.connection"]} a broker` },
       ...settings(config, "acks", "enable.idempotence", "linger.ms"),
     ],
     more: error ? `Its last try ended with ${error}.` : undefined,

@@ -6,7 +6,7 @@ import { Refused, type Ask } from "./carrier";
 import { travel, type Move } from "./connect";
 import { rivalsOf, Twin } from "./rivals";
 import type { Director, View } from "./view";
-import { World } from "./world";
+import { World, type Still } from "./world";
 
 /** Seconds of the run for each real second, or "story": hold at each beat. */
 export type Pace = "story" | number;
@@ -81,6 +81,13 @@ export class Player {
       }
       this.holdUntil = 0;
     });
+  }
+
+  /** Shows a moment at once, and replays its run up to there meanwhile. Later moves wait for that. */
+  resume(still: Still) {
+    this.world.adopt(still);
+    this.view.value = still.view;
+    void this.act(async () => void (await this.world.watch({})));
   }
 
   /** Begins anew without the commands so far, with another `spec`, `seed` or `variant`, and at `t_us` if that is given. */

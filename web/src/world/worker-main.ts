@@ -6,6 +6,8 @@ import { instantiate, type Handle } from "./wasm";
 export type FromWorld = { reply: string } | { failure: string };
 
 const engine = load();
+// Each world tells of a failure when it is asked, which may be much later.
+engine.catch(() => {});
 
 /** The engine is unpacked here, since many hosts do not compress WebAssembly. */
 async function load() {
@@ -15,12 +17,13 @@ async function load() {
   return WebAssembly.compileStreaming(new Response(unpacked, { headers: { "Content-Type": "application/wasm" } }));
 }
 
-function serve(port: MessagePort, world: Promise<Handle>) {
+function serve(port: MessagePort) {
+  let world: Promise<Handle> | undefined;
   const send = (message: FromWorld) => port.postMessage(message);
   // `null` ends the world.
   port.onmessage = async ({ data: request }: MessageEvent<string | null>) => {
     try {
-      if (request !== null) return send({ reply: (await world)(request) });
+      if (request !== null) return send({ reply: (await (world ??= engine.then(instantiate)))(request) });
     } catch (error) {
       send({ failure: `The world has failed: ${(error as Error).message}` });
     }
@@ -29,4 +32,4 @@ function serve(port: MessagePort, world: Promise<Handle>) {
   };
 }
 
-onmessage = ({ data: port }: MessageEvent<MessagePort>) => serve(port, engine.then(instantiate));
+onmessage = ({ data: port }: MessageEvent<MessagePort>) => serve(port);

@@ -12,6 +12,12 @@ export interface Setup {
   engine: string;
 }
 
+/** A moment of a run that can be shown without a world. */
+export interface Still {
+  setup: Setup | null;
+  view: View;
+}
+
 export const variantOf = ({ run, spec }: Setup) => run.variant ?? spec.variants?.[0]?.id ?? "";
 
 /** A run that outlives its connections: when one is gone, the next request replays the run on another. It takes one request at a time. */
@@ -25,6 +31,7 @@ export class World {
   constructor(
     private readonly director: Director = {},
     private readonly onRestored?: (t_us: number) => void,
+    private readonly open = connect,
   ) {
     this.watched = { list: director.list ?? [{ level: "info" }], rec: null };
   }
@@ -40,6 +47,12 @@ export class World {
     this.setup.value = { run, spec, limits, engine };
     this.recalled = null;
     return this.watch({ rec: null });
+  }
+
+  /** Takes over a run as if it had been put away at this moment. */
+  adopt({ setup, view: { t_us, seq, rec } }: Still) {
+    this.disconnect();
+    [this.setup.value, this.moment, this.watched.rec] = [setup, { t_us, seq }, rec];
   }
 
   async command(cmd: Command): Promise<Frame> {
@@ -96,7 +109,7 @@ export class World {
   }
 
   private async reconnect(): Promise<Connection> {
-    const connection = (this.connection = connect());
+    const connection = (this.connection = this.open());
     if (this.setup.value) {
       await connection.ask("init", { run: this.setup.value.run });
       await connection.ask("watch", this.watched);
