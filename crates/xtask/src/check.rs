@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 
-use crate::process::{Background, cargo, command, finish, output};
+use crate::process::{Background, build_node, cargo, command, finish, output};
 use crate::web;
 
 /// Installs cargo-deny where none is on the path. It runs for two seconds: to optimize it would take minutes.
@@ -94,11 +94,6 @@ fn build_ahead(root: &Path) -> Result<Vec<(&'static str, Background)>> {
 fn fuzz(root: &Path) -> Result<()> {
     cargo(root, &["test", "--manifest-path", "fuzz/Cargo.toml"])?;
     command(root, "fuzz/run", &["--seconds", "5"])
-}
-
-/// Builds `target/debug/ottla` as the step `tests` does. `cargo build` would choose other features, and compile the engine a second time.
-fn build_node(root: &Path) -> Result<()> {
-    cargo(root, &["test", "--workspace", "--no-run", "--test", "node"])
 }
 
 fn explorer(root: &Path) -> Result<()> {

@@ -9,6 +9,11 @@ pub(crate) fn cargo(root: &Path, args: &[&str]) -> Result<()> {
     command(root, "cargo", args)
 }
 
+/// Builds `target/debug/ottla` as the tests do. `cargo build` would choose other features, and compile the engine a second time.
+pub(crate) fn build_node(root: &Path) -> Result<()> {
+    cargo(root, &["test", "--workspace", "--no-run", "--test", "node"])
+}
+
 pub(crate) fn command(folder: &Path, program: &str, args: &[&str]) -> Result<()> {
     finish(Command::new(program).args(args).current_dir(folder), program)
 }

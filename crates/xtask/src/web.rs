@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::process::{cargo, command, finish, output, require};
+use crate::process::{build_node, cargo, command, finish, output, require};
 
 const OLDEST_NODE: u32 = 20;
 const WASM_TARGET: &str = "wasm32-unknown-unknown";
@@ -62,7 +62,7 @@ pub(crate) fn site(root: &Path) -> Result<()> {
 /// Tests `target/site` in a browser, and compares its worlds with those of the native build.
 pub(crate) fn check_site(root: &Path) -> Result<()> {
     require_browser()?;
-    cargo(root, &["build", "--package", "ottla"])?;
+    build_node(root)?;
     npm(root, &["exec", "--", "playwright", "test", "--project", "site"])
 }
 
