@@ -49,6 +49,8 @@ pub const LIMITS: Limits = Limits {
     events: 200_000,
 };
 
+/// The most that the network adds to every message: half way round the earth. A fault makes single nodes slower.
+pub(crate) const LATENCY_MAX_US: u64 = 200_000;
 /// Every frame names every segment.
 const SEGMENT_MS_MIN: i64 = 500;
 

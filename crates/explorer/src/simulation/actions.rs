@@ -177,7 +177,9 @@ impl Simulation {
 
     pub(super) fn reader_ended(&mut self, reader: &Reader) {
         let (id, group, member) = (reader.id(), reader.group.clone(), reader.member.clone());
-        let skipped = reader.committed_in_hand(self.recording.state());
+        let mut skipped = reader.committed_in_hand(self.recording.state());
+        // After a seek it may hold records that were processed before.
+        skipped.retain(|rec| !self.sinks.get(&group).is_some_and(|sink| sink.has(*rec)));
         self.recording.record_about(
             id.clone(),
             &skipped,

@@ -8,8 +8,8 @@ use super::actions::Action;
 use super::producer::Order;
 use super::{Simulation, admin};
 use crate::contract::{
-    Addition, Code, Command, CommitMode, GroupSpec, Id, LIMITS, Name, Part, ProducerSpec, Refusal, Target, TopicSpec,
-    check_text, check_topic_config, within,
+    Addition, Code, Command, CommitMode, GroupSpec, Id, LATENCY_MAX_US, LIMITS, Name, Part, ProducerSpec, Refusal,
+    Target, TopicSpec, check_text, check_topic_config, within,
 };
 use crate::witness::OFFSETS_TOPIC;
 
@@ -20,8 +20,6 @@ const MACHINES_MAX: usize = 20;
 const PROCESSES_MAX: usize = 120;
 /// Of one jump.
 const DAYS_MAX: u32 = 366;
-/// Half way round the earth. A fault makes single nodes slower.
-const LATENCY_MAX_US: u64 = 200_000;
 
 impl Simulation {
     pub(super) fn decide(&self, command: &Command) -> Result<Action, Refusal> {

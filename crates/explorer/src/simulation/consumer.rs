@@ -117,9 +117,9 @@ impl Reader {
         for partition in &meant {
             if let Some(to) = self.place_of(to, partition, cx) {
                 self.consumer.seek(cx.now, partition, to);
+                self.in_hand.retain(|(part, ..)| part.partition != partition.partition.get());
             }
         }
-        self.in_hand.retain(|(part, ..)| !is_meant(part.partition));
     }
 
     /// `None`: it has no position yet to go back from.

@@ -137,8 +137,7 @@ impl Writer {
                 cx.recording.record_about(self.id(), &recs, redirected);
             }
             if let Detail::Acked { part, from, base_offset, .. } = &detail {
-                let (part, recs) = (part.clone(), recs.clone());
-                let t_us = cx.recording.now + cx.recording.state().latency_us;
+                let (part, recs, t_us) = (part.clone(), recs.clone(), cx.recording.now);
                 let sent =
                     Sent { producer: self.id(), broker: *from, part, recs, is_acked: base_offset.is_some(), t_us };
                 cx.witness.promised(sent, cx.recording);

@@ -22,6 +22,10 @@ pub(super) struct Arrival {
 }
 
 impl Sink {
+    pub(super) fn has(&self, rec: Rec) -> bool {
+        self.records.contains(&rec)
+    }
+
     pub(super) fn take(&mut self, rec: Rec, key: Option<Name>, partition: i32) -> Arrival {
         if !self.records.insert(rec) {
             return Arrival { is_again: true, ..Arrival::default() };

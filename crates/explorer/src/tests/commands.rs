@@ -145,3 +145,14 @@ fn sequences_count_by_partition_and_begin_anew_with_a_new_producer_id() {
         assert_eq!(player.state().producers[0].sequences, [0, expected]);
     }
 }
+
+#[test]
+fn a_record_behind_a_slow_one_is_not_taken_for_lost() {
+    let mut player = player(spec_with("/producers/0/config", json!({ "acks": "0" })));
+    for command in [send(1), set("cluster", "latency_us", 200_000), send(1), set("cluster", "latency_us", 0), send(1)] {
+        player.give(command);
+        player.pass(SECOND / 100);
+    }
+    player.pass(SECOND);
+    assert_eq!((player.state().groups[0].processed, player.state().ledger.lost_unacked), (3, 0));
+}

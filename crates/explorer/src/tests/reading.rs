@@ -68,3 +68,29 @@ fn only_a_cooperative_consumer_reads_on_while_its_group_waits_for_a_member() {
         assert_eq!((group.processed, group.lag), (5, 0), "{strategy}");
     }
 }
+
+#[test]
+fn a_crash_during_a_second_reading_skips_nothing() {
+    let mut player = player(spec());
+    player.give(send(3));
+    player.pass(SECOND);
+    player.give(json!({ "type": "seek", "target": "group:billing", "to": "earliest" }));
+    player.until("consumer.polled");
+    player.give(fault("crash", "owner:billing/1"));
+    let group = &player.state().groups[0];
+    assert_eq!((group.processed, group.duplicates, group.skipped), (3, 3, 0));
+}
+
+#[test]
+fn a_thread_in_the_background_finishes_a_revoked_partition_despite_a_seek() {
+    let group =
+        json!({ "id": "billing", "topic": "orders", "members": 1, "commit": "background", "process_us": SECOND });
+    let mut player = player(spec_with("/groups", vec![group]));
+    let seek = json!({ "type": "seek", "target": "cons:billing/C1", "to": "earliest" });
+    for command in [send(20), set("group:billing", "members", 3), seek] {
+        player.give(command);
+        player.pass(8 * SECOND);
+    }
+    let group = &player.state().groups[0];
+    assert_eq!((group.offsets[1].owner.as_deref(), group.processed), (Some("C2"), 20));
+}

@@ -6,14 +6,14 @@ use ottla_sim::world::HeldWorld;
 
 use super::Witness;
 use super::logs::places_of;
-use crate::contract::{Detail, Event, Fault, Id, Part, Rec};
+use crate::contract::{Detail, Event, Fault, Id, LATENCY_MAX_US, Part, Rec};
 use crate::projection;
 use crate::recording::Recording;
 
 /// A new leader may still be writing what it fetched as a follower. That takes less than this.
 const SETTLED_AFTER_US: u64 = 10_000;
 /// A request that nothing holds back has arrived after this time, or never will.
-const ARRIVED_AFTER_US: u64 = 100_000;
+const ARRIVED_AFTER_US: u64 = LATENCY_MAX_US + 50_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Promises {
@@ -33,7 +33,6 @@ pub(crate) struct Sent {
     pub(crate) part: Part,
     pub(crate) recs: Vec<Rec>,
     pub(crate) is_acked: bool,
-    /// When it can reach the broker at the earliest.
     pub(crate) t_us: u64,
 }
 
@@ -86,7 +85,7 @@ impl Witness {
             if state.broker(sent.broker).is_some_and(|it| it.is_running)
                 && state.faults_between(&sent.producer, &broker).any(|(_, it)| holds_back(it.fault))
             {
-                sent.t_us = sent.t_us.max(now);
+                sent.t_us = now;
             }
             if now < sent.t_us + ARRIVED_AFTER_US {
                 self.promises.under_way.push(sent);
