@@ -148,8 +148,8 @@ function remarkOn({ part, topic, partition, replica, broker, t_us, past }: RowPr
     (event) => event.t_us > Math.max(0, t_us - NEWS_SHOWN_US) && event.d.part === part && event.d.broker === replica.id,
   );
   if (!partition.isr.includes(replica.id)) {
-    const cut = lastOf(news, "log.truncated")?.d;
-    if (cut) return { words: [`dropped ${count(cut.from - cut.to, "record")}`, `dropped ${number(cut.from - cut.to)}`] };
+    const cut = lastOf(news, "log.truncated")?.recs.length;
+    if (cut) return { words: [`dropped ${count(cut, "record")}`, `dropped ${number(cut)}`] };
     const lacks = missingOn(partition, replica);
     return { words: lacks > 0 ? [`left ISR, ${number(lacks)} missing`, "left ISR"] : ["left ISR"] };
   }

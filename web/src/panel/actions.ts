@@ -111,10 +111,12 @@ function sendsTo(id: Id, state: State): Offer[] {
   const { log, broker } = lookUp(state, id);
   const producer = state.producers.find(({ topic }) => topic === log?.topic.id);
   if (!log || !producer || !broker?.is_running || [null, broker.id].includes(log.partition.leader)) return [];
+  // A compacted topic takes no record without a key.
+  const key = log.topic.config["cleanup.policy"]?.includes("compact") ? "by-hand" : null;
   return [
     {
       label: "Send a record here",
-      cmd: { type: "send", prod: producer.id, key: null, value: SENT_BY_HAND, partition: log.partition.id, to: broker.id },
+      cmd: { type: "send", prod: producer.id, key, value: SENT_BY_HAND, partition: log.partition.id, to: broker.id },
     },
   ];
 }

@@ -8,8 +8,7 @@ import type { Player } from "../world/player";
 import type { View } from "../world/view";
 import { wrappable } from "./facts";
 
-/** Of all events. A picked thing shows all that a frame has of it. */
-const SHOWN = 12;
+const SHOWN = 20;
 /** The most that a world gives at once. */
 const SEARCHED = 2000;
 
@@ -27,8 +26,7 @@ export function Happened({ player, view }: { player: Player; view: View }) {
   const [pointedAt, setPointedAt] = useState<Event[] | null>(null);
   const found = useSearch(player, text, view.seq);
   const inquiry = asked && [asked, ...asked.chain].some(({ seq }) => seq === view.seq) ? asked : null;
-  const events =
-    inquiry?.events ?? ((player.isPlaying.value && pointedAt) || (found ?? view.recent).slice(0, player.picked.value ? undefined : SHOWN));
+  const events = inquiry?.events ?? ((player.isPlaying.value && pointedAt) || (found ?? view.recent).slice(0, SHOWN));
   useLayoutEffect(() => setAsked(null), [player.setup, text]);
   useLayoutEffect(() => {
     if (!inquiry) setAsked(null);

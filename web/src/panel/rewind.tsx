@@ -11,7 +11,7 @@ export function Rewind({ t_us, seek }: { t_us: number; seek(to: Destination): un
     { label: "To the earliest record", note: "seekToBeginning()", run: () => seek("earliest") },
     ...seconds.slice(0, 2).map((second) => ({
       label: `To the time ${second} s`,
-      note: "offsetsForTimes(): the first record sent since then",
+      note: "offsetsForTimes(): the first record sent since then, even past unread ones",
       run: () => seek({ t_us: second * SECOND }),
     })),
     ...[2, 10].map((back) => ({ label: `By ${back} records`, note: "seek(), in each partition", run: () => seek({ back }) })),

@@ -303,8 +303,8 @@ export class Player {
 
   /** A rival that fails ends the comparison, not the run. */
   private async comparisonAt(view: View) {
-    const rival = this.rivalId && rivalsOf(this.setup).find(({ id }) => id === this.rivalId);
     try {
+      const rival = this.rivalId && rivalsOf(this.setup).find(({ id }) => id === this.rivalId);
       if (rival) return await this.twin.beside(this.world, view, rival);
     } catch (error) {
       this.notice.value = `The comparison has ended. ${reason(error)}`;

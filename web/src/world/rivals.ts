@@ -40,7 +40,11 @@ export function rivalsOf(setup: Setup | null): Rival[] {
   const setting = commands[index]?.cmd;
   if (setting?.type === "set") {
     const { key, value, target } = setting;
-    without("unset", `${key}=${typeof value === "object" ? value.dist : value} for ${nameOf(target)}`, commands.toSpliced(index, 1));
+    without(
+      "unset",
+      `${key}=${value && typeof value === "object" ? value.dist : value} for ${nameOf(target)}`,
+      commands.toSpliced(index, 1),
+    );
   }
   if (commands.length > (setting ? 1 : 0)) without("untouched", "what you did", []);
   return rivals;

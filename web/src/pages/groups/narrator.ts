@@ -80,12 +80,20 @@ function ofNews(view: View): Telling | null {
   const news = lastOf(view.recalled, ...NEWS, "command.given");
   if (!news) return null;
   const age_us = view.t_us - news.t_us;
-  if (news.kind === "command.given" && news.d.cmd.type === "seek" && age_us < MOVES_SHOWN_US)
-    return telling(
-      news.d.cmd.target,
-      `The group ${nameOf(news.d.cmd.target)} goes back in the log.`,
-      "Reading removed nothing, so it can read those records again.",
-    );
+  if (news.kind === "command.given" && news.d.cmd.type === "seek" && age_us < MOVES_SHOWN_US) {
+    const { target, to } = news.d.cmd;
+    return typeof to === "object" && "t_us" in to
+      ? telling(
+          target,
+          `The group ${nameOf(target)} seeks to the time ${duration(to.t_us)}.`,
+          "It reads all that was sent since then, and passes over older records.",
+        )
+      : telling(
+          target,
+          `The group ${nameOf(target)} goes back in the log.`,
+          "Reading removed nothing, so it can read those records again.",
+        );
+  }
   if (news.kind !== "rebalance.finished") return age_us < 2 * SECOND ? tellIncident(news, view.state) : null;
   const group = view.state.groups.find(({ id }) => id === news.d.group);
   if (!group?.rebalance || group.members.length === 0 || age_us >= MOVES_SHOWN_US) return null;
@@ -163,7 +171,7 @@ function ofLag(group: Group, state: State): Telling | null {
       if (member.assigned.some((id) => (group.offsets[id]?.lag ?? 0) > BACKLOG))
         return telling(
           memberId(group, member),
-          `${member.id} is far behind, and nobody can help it.`,
+          `${member.id} is far behind, and ${member.assigned.length > 1 ? "more consumers could" : "nobody can"} help it.`,
           "The keys decide which partition gets the work.",
         );
     } else if (arriving > handled)

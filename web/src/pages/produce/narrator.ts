@@ -104,7 +104,7 @@ function reason({ d: { how, part, n } }: EventOf<"producer.partitioned">): strin
 }
 
 function ofDeparture({ d, recs }: EventOf<"producer.request">, { redirected }: Trip): Say {
-  if (redirected?.d.to === d.to)
+  if (redirected?.d.to === d.to && d.attempt > 1)
     return [`The batch goes to Broker ${d.to}, the leader.`, "The producer retries by itself: its program notices only the delay."];
   if (d.attempt > 1)
     return [`The batch goes to Broker ${d.to} once more.`, "Without a “written”, the producer cannot know whether it was stored."];
@@ -118,7 +118,8 @@ function ofArrival(trip: Trip, partitioned: EventOf<"producer.partitioned">, vie
     return [`${nameOf(trip)} is in ${part} twice.`, "Without idempotence, the leader cannot tell a retry from a new record."];
   const where = `${nameOf(trip)} is in ${part}, at offset ${number(trip.offset)}.`;
   if (lastOf(view.told, "log.deduplicated")) return [where, "It was sent twice and stored once, because the producer is idempotent."];
-  if (trip.redirected) return [where, `It reached the leader after a try at Broker ${trip.redirected.d.from}.`];
+  if (trip.redirected && lastOf(view.told, "producer.retry"))
+    return [where, `It reached the leader after a try at Broker ${trip.redirected.d.from}.`];
   if (hasRolled(trip)) return [where, ROLLED];
   const other = [...historyOf(view, trip.sent?.d.key).keys()].find((each) => each !== partitioned.d.part);
   return [where, other ? `This key is in ${partName(other)} too, so its records have no common order.` : reason(partitioned)];
