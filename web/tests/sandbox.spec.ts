@@ -88,3 +88,16 @@ test("the largest cluster stays tidy", async ({ page }) => {
     await expectTidy(page);
   }
 });
+
+test("a compacted topic says what it waits for, and what it has removed", async ({ page }) => {
+  await open(page, "explore/sandbox?t=0");
+  await page.getByText("More settings").click();
+  await choose(page, "cleanup.policy", "compact");
+  await expect(story(page)).toContainText("Compaction has removed nothing from orders yet.");
+  await choose(page, "segment.ms", "5000");
+  await choose(page, "Keys", "one hot key");
+  await advance(page, 20);
+  await expect(story(page)).toContainText(/Compaction has removed \d+ records/);
+  await choose(page, "Keys", "no keys");
+  await expect(story(page)).toContainText("rejects records without a key");
+});

@@ -1,6 +1,6 @@
 // The story of a cluster without a script. An incident comes first; else the record that is followed; else how things stand.
 
-import type { Event, Filter, State } from "../contract";
+import type { Event, Filter, State, Topic } from "../contract";
 import { capital, count, list, SECOND, some, type Say } from "../words/format";
 import { partName } from "../words/names";
 import { lastOf, ofKind, type Director, type View } from "../world/view";
@@ -95,8 +95,19 @@ function overview(state: State, invitation: string): Say {
       `${capital(crowded.id)} has ${some(crowded.idle, "idle consumer")}.`,
       "Within a group a partition has one reader, and none is left over.",
     ];
+  const compacted = state.topics.find(({ config }) => config["cleanup.policy"] === "compact");
+  if (compacted) return compaction(compacted, state);
   const hot = state.producers.map(({ keys }) => keys).find((keys) => keys.dist === "hot");
   if (hot && (hot.salts ?? 1) <= 1)
     return [`The key ${hot.key} is hot.`, "All its records go to one partition, and so to one consumer of a group."];
   return [`Records flow into ${some(partitionsOf(state).length, "partition")} on ${some(state.brokers.length, "broker")}.`, invitation];
+}
+
+function compaction({ id, partitions }: Topic, { producers }: State): Say {
+  if (producers.some(({ topic, keys }) => topic === id && keys.dist === "none"))
+    return [`Topic ${id} rejects records without a key.`, "It is compacted, and compaction goes by key."];
+  const removed = partitions.reduce((sum, { start, leo, records }) => sum + leo - start - records, 0);
+  return removed > 0
+    ? [`Compaction has removed ${count(removed, "record")} from ${id}.`, "The newest record of each key stays, at its offset."]
+    : [`Compaction has removed nothing from ${id} yet.`, "A key must repeat, and its segment must be closed: see segment.ms."];
 }
