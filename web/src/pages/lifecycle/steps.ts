@@ -14,6 +14,8 @@ export const SENT_US = 2 * SECOND;
 export const SPEC: Spec = {
   v: 1,
   name: "One record",
+  // The answer to the producer races the consumer's fetch. With this seed they arrive in the order of the steps.
+  seed: 1,
   cluster: { brokers: 3 },
   topics: [{ id: "orders", partitions: 3, rf: 3, config: { "min.insync.replicas": "2" } }],
   producers: [

@@ -14,6 +14,8 @@ const ROUND = 12;
 const WAY = ["log.appended", "log.copied", "hw.advanced", "consumer.polled"] as const;
 /** A fault soon gives way to what it causes. */
 const STAYS_US = { record: SECOND / 2, fault: 2 * SECOND, incident: 5 * SECOND, phantoms: 10 * SECOND };
+/** A loss is reported within this time of the election that causes it. */
+const LOSS_KNOWN_US = SECOND / 2;
 /** The group is only there to show what can be read. Its own troubles belong to another scene. */
 const isOfGroup = ({ on }: Event) => /^(group|cons):/.test(on);
 
@@ -117,12 +119,11 @@ function ofUncopiedStop({ d, t_us }: EventOf<"fault.injected">, { recalled }: Vi
   );
 }
 
-function ofElection({ d: { part, from, to } }: EventOf<"leader.elected">, view: View): Telling {
+function ofElection({ t_us, d: { part, from, to } }: EventOf<"leader.elected">, view: View): Telling {
   const old = brokerOf(view.state, from);
   const cause = !old || old.faults.length === 0 ? "" : `Broker ${from} ${old.is_running ? "fell silent" : "stopped"}, so `;
   const { lost_acked, lost_unacked } = view.state.ledger;
-  // A loss is reported right after the election that causes it.
-  const isLossDue = acksOf(view) !== "all" && view.event.kind === "leader.elected";
+  const isLossDue = acksOf(view) !== "all" && view.t_us - t_us < LOSS_KNOWN_US;
   const outcome =
     lost_acked + lost_unacked > 0 || isLossDue
       ? "It is the first copy in the list that can lead."
