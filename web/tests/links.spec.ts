@@ -4,7 +4,7 @@ import type { Page } from "@playwright/test";
 import { CLUSTER_SPEC } from "../src/cluster/spec";
 import { expectTidy } from "./harness/looks";
 import { OTTLA } from "./harness/node";
-import { advance, choose, clock, fragment, moment, open, press, section, settled, story, thing } from "./harness/scene";
+import { advance, choose, clock, fragment, moment, open, press, section, story, thing } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 /** The path of the file that an item of "Export" gives. */
@@ -100,6 +100,9 @@ test("links that lie, are cut or ask for too much are refused with a sentence", 
     await expect(story(page)).toHaveText("This run could not be opened.");
     await expect(page.getByRole("alert")).toContainText(sentence);
   }
+  const unset = { type: "set", target: "topic:orders", key: "retention.ms", value: null as never } as const;
+  await open(page, `explore/sandbox?t=0&vs=nothing${fragment({ commands: [{ at_us: 0, cmd: unset }] })}`);
+  await expect(page.getByRole("status")).toHaveText("There is no such run to compare this one with.");
 });
 
 test("a bad run file is refused, and the run goes on", async ({ page }) => {
@@ -120,7 +123,7 @@ test("a bad run file is refused, and the run goes on", async ({ page }) => {
 });
 
 test("markup in a key stays text, and the page runs no inline script", async ({ page, browser }) => {
-  const key = "<img src=x onerror=a()>";
+  const key = "<img src=x onerror=a()>\x01";
   await open(
     page,
     `explore/sandbox?t=1${fragment({ commands: [{ at_us: 1_000_000, cmd: { type: "send", prod: "Orders", key, value: "sent by hand" } }] })}`,
@@ -129,7 +132,7 @@ test("markup in a key stays text, and the page runs no inline script", async ({ 
   await expect(story(page)).toContainText(key);
   await expect(page.locator("img")).toHaveCount(0);
   await expectTidy(page);
-  await settled(page);
+  expect(readFileSync(await exported(page, "Picture"), "utf8")).toContain("&lt;img src=x onerror=a()&gt;\ufffd");
 
   const victim = await browser.newPage();
   await victim.goto("explore/key");

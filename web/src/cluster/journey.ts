@@ -49,11 +49,7 @@ export function tellRecord(told: Event[], state: State): Say | null {
   const journey = journeyOf(rec, told);
   const key = journey.sent?.d.key;
   const name =
-    key && /^order-\d+$/.test(key)
-      ? key.replace("-", " ")
-      : key
-        ? `the record “${key.length > 24 ? `${key.slice(0, 24)}…` : key}”`
-        : journey.name;
+    key && /^order-\d+$/.test(key) ? key.replace("-", " ") : key ? `the record “${key.replace(/^(.{24}).+/su, "$1…")}”` : journey.name;
   switch (last.kind) {
     case "producer.request": {
       const part = partName(last.d.part);

@@ -1,4 +1,6 @@
 const MARGIN = 24;
+/** A key may hold these, and XML has no way to write them. */
+const NOT_XML = /[^\t\n\r -\ufffd]/g;
 
 /** What the style sheets say of marks. A file has no style sheets, so these become attributes. */
 const PAINT = "fill stroke stroke-width stroke-dasharray stroke-dashoffset stroke-linecap stroke-linejoin opacity".split(" ");
@@ -20,7 +22,8 @@ export function stagePicture(): string {
   }
   const title = element("title", {}, document.querySelector("h1")?.textContent ?? "");
   const paper = element("rect", { width, height: y, fill: page.backgroundColor });
-  return new XMLSerializer().serializeToString(element("svg", { width, height: y, viewBox: `0 0 ${width} ${y}` }, title, paper, ...parts));
+  const picture = element("svg", { width, height: y, viewBox: `0 0 ${width} ${y}` }, title, paper, ...parts);
+  return new XMLSerializer().serializeToString(picture).replace(NOT_XML, "\ufffd");
 }
 
 /** A copy that carries its looks, without what flies. */

@@ -188,6 +188,8 @@ export class Player {
   compare(rivalId: string | null): Outcome {
     return this.act(async () => {
       this.rivalId = rivalId;
+      if (rivalId && !rivalsOf(this.setup).some(({ id }) => id === rivalId))
+        this.notice.value = "There is no such run to compare this one with.";
       if (this.view.value) await this.publish({ ...this.view.value, isJump: true });
     });
   }
