@@ -19,6 +19,7 @@ test("Next and the arrow lead through nine steps to commitSync(), and Back retur
   await expect(button(page, "Back")).toBeDisabled();
   for (let step = 1; step < 9; step++) {
     await expect(page.getByText(`Step ${step} / 9`)).toBeVisible();
+    await expect(page.getByRole("button", { name: /read order-1003/ })).toHaveCount(step < 8 ? 0 : 1);
     await expectTidy(page);
     await (step === 1 ? push(page, "Next") : press(page, "ArrowRight"));
   }

@@ -47,6 +47,8 @@ export interface SceneProps {
   faults?: Slot<Action[]>;
   /** The scene's own sections of the panel, below the picked thing. */
   panel?: Slot;
+  /** Those that matter less, below what happened. */
+  extras?: Slot;
   /** Whether the panel has "What producers were told". Default: yes. */
   hasLedger?: boolean;
 }
@@ -133,7 +135,7 @@ function Time({ player, time, controls, faults }: SceneProps) {
   );
 }
 
-function Panel({ player, view, panel, hasLedger = true }: SceneProps & { view: View }) {
+function Panel({ player, view, panel, extras, hasLedger = true }: SceneProps & { view: View }) {
   const [{ state, t_us }, picked] = [view, player.picked.value];
   return (
     <>
@@ -147,6 +149,7 @@ function Panel({ player, view, panel, hasLedger = true }: SceneProps & { view: V
       {view.comparison && <FurtherDifferences comparison={view.comparison} />}
       <Metrics state={state} t_us={t_us} />
       <Happened player={player} view={view} />
+      {extras?.(view)}
       <ThisRun player={player} view={view} />
       <Help />
     </>

@@ -56,9 +56,9 @@ export default function Page() {
           {group && <Owners group={group} t_us={view.t_us} player={player} />}
           <LagOfGroups view={view} length_us={player.length_us.value} hasThreshold />
           {group && <Costs group={group} past={view.recalled} spec={player.setup?.spec} />}
-          {group && view.state.producers[0] && <Order group={group} producer={view.state.producers[0]} player={player} />}
         </>
       )}
+      extras={(view) => group && view.state.producers[0] && <Order group={group} producer={view.state.producers[0]} player={player} />}
       hasLedger={false}
     />
   );
