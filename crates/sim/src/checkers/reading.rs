@@ -38,6 +38,12 @@ pub(super) fn readings(history: &History) -> Vec<Reading<'_>> {
             continue;
         };
         if tp.id.is_none() {
+            // Before v13, Fetch names a topic without its id (KIP-516). While a re-created topic and its predecessor may
+            // both be served, Apache Kafka's consumer also advances its position by records of either one.
+            if !answer.records.is_empty() {
+                let affected = open.extract_if(.., |(process, other), _| *process == op.process && other.may_be(tp));
+                done.extend(affected.map(|(_, (_, reading))| reading));
+            }
             continue;
         }
         let number = assignment(op, tp);

@@ -212,6 +212,26 @@ fn codes_with_namesakes(operations: Vec<Operation>, records: Vec<ReadRecord>) ->
 }
 
 #[test]
+fn a9_a_poll_by_name_may_have_returned_the_records_in_between() {
+    let records = vec![record(0, 1), record(1, 2), record(2, 3)];
+    let reports_skip = |between: Vec<ReadRecord>| {
+        // Both topics may be served during the second poll, so it belongs to neither.
+        let mut incarnations = namesakes();
+        incarnations[0].gone = Some(150);
+        let operations = vec![
+            poll(100, 0, records[..1].to_vec(), 3),
+            on(None, poll(120, 1, between, 3)),
+            poll(160, 2, records[2..].to_vec(), 3),
+        ];
+        let mut history = History { incarnations, ..history(operations, records.clone()) };
+        history.attribute();
+        codes(&history).contains(&"A9")
+    };
+    assert!(!reports_skip(records[1..2].to_vec()));
+    assert!(reports_skip(Vec::new()));
+}
+
+#[test]
 fn a27_a_deleted_topic_is_found() {
     let describe = |at, id| op(at, Outcome::Ok, What::DescribeTopic { topic: Arc::from("t"), id: Some(id) });
     assert_eq!(codes_with_namesakes(vec![describe(61, FORMER)], vec![]), ["A27"]);

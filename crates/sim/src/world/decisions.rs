@@ -35,6 +35,11 @@ impl Decisions {
         self.partitions.get(&log).map(|(_, partition)| partition)
     }
 
+    /// The end offset of the newest metadata that any node has applied.
+    pub(super) const fn end(&self) -> Offset {
+        self.end
+    }
+
     pub(super) fn has_topic(&self, id: TopicId) -> bool {
         let first = LogId { topic_id: id, partition: PartitionId::new(0) };
         self.partitions.contains_key(&first)
