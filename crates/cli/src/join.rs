@@ -10,6 +10,8 @@ use anyhow::{anyhow, bail, ensure};
 use ottla_server::config::{Listener, NodeConfig, Origin, Sources, resolve};
 use ottla_server::join::{Cluster, FolderOwner, PATIENCE, find_cluster, folder_owner};
 
+use crate::logging;
+
 const FLAG: Origin = Origin::Flag("--join");
 
 /// Asks for the cluster, and returns the settings of a broker in it.
@@ -47,6 +49,7 @@ pub(crate) async fn complete(mut sources: Sources, node: &NodeConfig) -> anyhow:
 /// possible.
 pub(crate) fn begin_anew(log_dirs: &[String]) -> anyhow::Error {
     tracing::info!("another node that joins now has taken this id: picking another one");
+    logging::flush();
     forget_id(log_dirs).map_or_else(anyhow::Error::from, |()| match std::env::current_exe() {
         Ok(program) => Command::new(program).args(std::env::args_os().skip(1)).exec().into(),
         Err(error) => error.into(),

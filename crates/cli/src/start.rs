@@ -1,6 +1,6 @@
 //! `ottla start`: one node in this process, until a signal ends it.
 
-use std::io::ErrorKind;
+use std::io::{ErrorKind, Write as _, stderr};
 use std::net::Ipv6Addr;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -79,7 +79,16 @@ pub(crate) struct StartArgs {
 /// Runs the command.
 pub(crate) fn run(args: &StartArgs) -> ExitCode {
     let began = Instant::now();
-    logging::begin(args.log_format);
+    if let Err(error) = logging::begin(args.log_format) {
+        let _ = writeln!(stderr(), "ottla start: cannot start the logging thread: {error}");
+        return ExitCode::FAILURE;
+    }
+    let code = run_logged(args, began);
+    logging::flush();
+    code
+}
+
+fn run_logged(args: &StartArgs, began: Instant) -> ExitCode {
     refuse_unasked_huge_pages();
     // Before there is anything that a signal could leave behind.
     let (runtime, signals) = match begin() {

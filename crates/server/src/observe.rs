@@ -1,13 +1,22 @@
 //! Turns the node's events into counters for the metrics, and into lines of the log.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock};
 
 use ottla_engine::event::Level;
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::{Event, EventKind, Observer};
+use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::histogram::Histogram;
 use tracing::Span;
+
+/// Log lines that were never written. All nodes of a process share one log, and so this counter.
+pub(crate) static DROPPED_LOG_LINES: LazyLock<Counter> = LazyLock::new(Counter::default);
+
+/// Adds one to the metric `ottla_log_lines_dropped_total`.
+pub fn count_dropped_log_line() {
+    DROPPED_LOG_LINES.inc();
+}
 
 /// Counts since the start of the node. Only the observer writes them, under the core's lock.
 #[derive(Debug)]
@@ -62,7 +71,7 @@ impl Default for Counters {
 const ACK_BUCKETS_SECONDS: [f64; 13] =
     [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 2.0];
 
-/// The production observer.
+/// The production observer. It runs under the core lock, so the process's `tracing` subscriber must not block.
 #[derive(Debug)]
 pub struct EventObserver {
     counters: Arc<Counters>,

@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 use std::net::SocketAddr;
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 
 use ottla_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use ottla_protocol::messages::{
@@ -12,7 +12,7 @@ use ottla_protocol::messages::{
 
 use super::client::{Client, batch};
 use super::explorer::Socket;
-use super::process::{Folder, Node, spawn, spawn_at};
+use super::process::{Folder, Kept, Node, spawn, spawn_at};
 
 /// Brokers that are gone are missed soon.
 const SHORT_SESSION: [&str; 4] =
@@ -151,16 +151,6 @@ fn the_folder_of_a_node_that_has_joined_is_started_with_join() {
     let (mut second, lines) = spawn(&["--data", &folder.join("2"), "--port", "0", "--http-port", "0"]);
     assert_eq!(second.wait().unwrap().code(), Some(1));
     assert!(lines.find("add --join").is_some());
-}
-
-/// A process that does not outlive a test that failed.
-struct Kept(Child);
-
-impl Drop for Kept {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }
 
 /// How many nodes vote on who leads the cluster.

@@ -10,6 +10,7 @@ mod hostile;
 mod life;
 mod listeners;
 mod live;
+mod logging;
 mod members;
 mod pages;
 mod process;

@@ -71,6 +71,16 @@ impl Lines {
     }
 }
 
+/// A process that does not outlive a test that failed.
+pub(crate) struct Kept(pub(crate) Child);
+
+impl Drop for Kept {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
 /// A running process.
 pub(crate) struct Node {
     child: Child,
@@ -87,10 +97,16 @@ pub(crate) fn spawn(args: &[&str]) -> (Child, Arc<Lines>) {
 /// The same with another standard input.
 pub(crate) fn spawn_at(stdin: Stdio, args: &[&str]) -> (Child, Arc<Lines>) {
     let mut child = command(args).stdin(stdin).spawn().unwrap();
+    let lines = read_log(&mut child);
+    (child, lines)
+}
+
+/// Starts reading the log of a process.
+pub(crate) fn read_log(child: &mut Child) -> Arc<Lines> {
     let lines = Arc::new(Lines::default());
     let (stderr, reader) = (child.stderr.take().unwrap(), Arc::clone(&lines));
     std::thread::spawn(move || reader.read(stderr));
-    (child, lines)
+    lines
 }
 
 /// `ottla start` with a pipe for its log.
@@ -110,6 +126,11 @@ impl Node {
     /// The same with another standard input.
     pub(crate) fn start_at(stdin: Stdio, args: &[&str]) -> Self {
         let (child, lines) = spawn_at(stdin, &[&["--port", "0", "--http-port", "0"], args].concat());
+        Self::once_serving(child, lines)
+    }
+
+    /// Waits until a process that is starting serves.
+    pub(crate) fn once_serving(child: Child, lines: Arc<Lines>) -> Self {
         let Some(line) = lines.find("the node serves") else { panic!("it did not start: {:#?}", lines.all()) };
         let address = |key: &str| line[key].as_str().unwrap().parse().unwrap();
         Self { kafka: address("kafka"), http: address("http"), child, lines }

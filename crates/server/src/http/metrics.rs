@@ -16,7 +16,7 @@ use prometheus_client::registry::{Registry, Unit};
 use super::exposition::{Format, to_prometheus_text};
 use crate::driver::{Driver, NodeState};
 use crate::net::Net;
-use crate::observe::Counters;
+use crate::observe::{Counters, DROPPED_LOG_LINES};
 
 /// Everything that is measured.
 #[derive(Debug)]
@@ -29,6 +29,11 @@ impl Metrics {
     #[must_use]
     pub fn new(counters: Arc<Counters>, net: Arc<Net>, driver: Arc<Driver>) -> Self {
         let mut registry = Registry::with_prefix("ottla");
+        registry.register(
+            "log_lines_dropped",
+            "Lines of the process log that were lost because standard error was blocked or closed",
+            DROPPED_LOG_LINES.clone(),
+        );
         registry.register_with_unit(
             "produce_ack",
             "From a produce request's arrival to its acknowledgement, a batch",

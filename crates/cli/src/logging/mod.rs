@@ -1,0 +1,73 @@
+//! Where log lines go, and in which form.
+
+mod queue;
+
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::io::{self, IsTerminal as _};
+use std::time::Duration;
+use std::{panic, thread};
+
+use clap::ValueEnum;
+use ottla_server::observe::count_dropped_log_line;
+use tracing_subscriber::EnvFilter;
+
+use queue::LogQueue;
+
+/// Holds about 20,000 lines: the burst from creating or electing thousands of partitions at once.
+const QUEUE_CAPACITY_BYTES: usize = 4 << 20;
+/// How long an exiting process waits for the reader of its log.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+
+static QUEUE: LogQueue = LogQueue::new(QUEUE_CAPACITY_BYTES, count_dropped_log_line);
+
+/// The form of log lines.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum LogFormat {
+    /// For people.
+    Text,
+    /// One JSON object a line.
+    Json,
+}
+
+/// Log lines go to the standard error from here on. `OTTLA_LOG` says which (`info`, `debug`, `ottla::event=trace`, ...).
+///
+/// A separate thread writes them, so call [`flush`] before the process exits.
+///
+/// # Errors
+/// The thread cannot be started.
+pub(crate) fn begin(format: LogFormat) -> io::Result<()> {
+    thread::Builder::new().name("ottla-log".to_owned()).spawn(|| {
+        loop {
+            QUEUE.write_next(&mut io::stderr(), |dropped| {
+                tracing::warn!(dropped, "Dropped log lines because standard error was not read fast enough");
+            });
+        }
+    })?;
+    panic::set_hook(Box::new(log_panic));
+    let filter = EnvFilter::try_from_env("OTTLA_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
+    let is_terminal = io::stderr().is_terminal();
+    let lines = tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_writer(|| &QUEUE)
+        .with_ansi(is_terminal)
+        // The library would write these directly to standard error.
+        .log_internal_errors(false);
+    match format {
+        LogFormat::Text => lines.init(),
+        LogFormat::Json => lines.json().flatten_event(true).init(),
+    }
+    Ok(())
+}
+
+/// Waits until the queued lines are written, for at most [`FLUSH_TIMEOUT`].
+pub(crate) fn flush() {
+    QUEUE.flush(FLUSH_TIMEOUT);
+}
+
+/// The default hook writes directly to standard error. On a full pipe the process would hang instead of aborting.
+fn log_panic(info: &panic::PanicHookInfo<'_>) {
+    let backtrace = Backtrace::capture();
+    let backtrace = if backtrace.status() == BacktraceStatus::Captured { backtrace.to_string() } else { String::new() };
+    QUEUE.push(format!("thread '{}' {info}\n{backtrace}", thread::current().name().unwrap_or("<unnamed>")).into());
+    flush();
+}
