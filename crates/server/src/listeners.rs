@@ -7,7 +7,7 @@ use ottla_protocol::api::ListenerType;
 use tokio::net::TcpListener;
 
 use crate::listen::{self, ListenError};
-use crate::own_address::{is_this_machine, own_address};
+use crate::own_address::{canonical_host_name, is_this_machine, own_address};
 use crate::ready::ListensOn;
 
 /// Bound sockets, each with its listener's name.
@@ -38,6 +38,11 @@ pub(crate) async fn bind(config: &mut NodeConfig) -> Result<Bound, ListenError> 
         // Port 0 stands for any free port. Clients need the real one.
         if let Some((_, told @ 0)) = &mut listener.advertised {
             *told = listener.port;
+        }
+        if let Some((host, _)) = listener.advertised.as_mut().filter(|(host, _)| host.is_empty()) {
+            let address = "this machine's host name".to_owned();
+            *host =
+                canonical_host_name().await.map_err(|error| ListenError { what: name.to_string(), address, error })?;
         }
         let (listener_type, sockets) = if listener.is_controller {
             (ListenerType::Controller, &mut bound.controllers)
@@ -113,6 +118,17 @@ mod tests {
         let (config, _) =
             self::bound(&[("advertised.listeners", "PLAINTEXT://a:0"), ("listeners", "PLAINTEXT://:0")]).await;
         assert_eq!(config.listeners[0].advertised, Some(("a".to_owned(), config.listeners[0].port)));
+    }
+
+    #[tokio::test]
+    async fn an_advertised_listener_without_a_host_gets_the_host_name() {
+        let listeners = "PLAINTEXT://:0,CONTROLLER://:0";
+        let advertised = "PLAINTEXT://:9092,CONTROLLER://:9093";
+        let (config, _) = bound(&[("listeners", listeners), ("advertised.listeners", advertised)]).await;
+        let name = canonical_host_name().await.unwrap();
+        assert!(!name.is_empty());
+        let endpoints: Vec<_> = config.listeners.iter().map(|listener| listener.endpoint()).collect();
+        assert_eq!(endpoints, [(name.clone(), 9092), (name, 9093)]);
     }
 
     #[tokio::test]

@@ -1,7 +1,9 @@
 //! This machine's own address, as other nodes see it.
 
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 
+use dns_lookup::AddrInfoHints;
 use ottla_engine::peer::Endpoint;
 use tokio::net::UdpSocket;
 
@@ -19,6 +21,27 @@ pub(crate) async fn own_address(other: Option<&Endpoint>) -> Option<IpAddr> {
         Some(ip) => Some(ip),
         None => route_to(ANYWHERE).await,
     }
+}
+
+/// This machine's host name, without a DNS lookup.
+pub(crate) fn host_name() -> io::Result<String> {
+    dns_lookup::get_hostname()
+}
+
+/// This machine's fully qualified name, as `hostname --fqdn` prints it, or the plain host name if the lookup
+/// fails. The difference matters in Kubernetes, where other pods can resolve only the former.
+pub(crate) async fn canonical_host_name() -> io::Result<String> {
+    let lookup = || {
+        let name = host_name()?;
+        let hints = AddrInfoHints { flags: libc::AI_CANONNAME, ..AddrInfoHints::default() };
+        let found = dns_lookup::getaddrinfo(Some(&name), None, Some(hints));
+        let canonical = found.ok().and_then(|found| found.flatten().find_map(|address| address.canonname));
+        if canonical.is_none() {
+            tracing::warn!(name, "Cannot resolve this machine's host name; set advertised.listeners if clients cannot");
+        }
+        Ok(canonical.unwrap_or(name))
+    };
+    tokio::task::spawn_blocking(lookup).await?
 }
 
 /// Whether a name or an address is one of this machine's. What cannot be looked up is not.

@@ -25,6 +25,7 @@ pub struct Listener {
     /// The port to bind; 0: any free one, and the driver writes the real one here before the node starts.
     pub port: u16,
     /// The address that clients are sent, from `advertised.listeners`; `None`: the address that each client connected to. Port 0 stands for `port`.
+    /// An empty host stands for this machine's canonical host name, which the driver fills in before the node starts.
     pub advertised: Option<(String, u16)>,
     /// It belongs to the controller role (`controller.listener.names`): no client comes here.
     pub is_controller: bool,
@@ -132,8 +133,9 @@ pub fn host_with_port(host: &str, port: u16) -> String {
 fn advertise(properties: &Properties, listeners: &mut [Listener]) -> Result<(), ConfigFault> {
     for text in items(properties.get("advertised.listeners").map_or("", String::as_str)) {
         let (name, host, port) = split(&text).ok_or_else(|| unreadable("advertised.listeners", &text))?;
-        if is_every_address(&host) {
-            let message = format!("{text} names no host that a client could connect to");
+        if !host.is_empty() && is_every_address(&host) {
+            let message =
+                format!("clients cannot connect to {text}: name a host, or omit it to use this machine's name");
             return Err(fault("advertised.listeners", message));
         }
         let Some(listener) = listeners.iter_mut().find(|listener| listener.name == name) else {

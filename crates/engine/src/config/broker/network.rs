@@ -24,7 +24,7 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Honoured,
-        "The addresses handed to clients, per listener; unset: the address each client dialled.",
+        "The addresses handed to clients, per listener; an empty host means this machine's name; unset: the address each client dialled.",
     ),
     key(
         "listener.security.protocol.map",
