@@ -1,5 +1,7 @@
 //! `--join`: what a cluster tells of itself completes the settings.
 
+pub(crate) mod saved_controllers;
+
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::Command;
@@ -8,16 +10,20 @@ use std::{fs, io};
 
 use anyhow::{anyhow, bail, ensure};
 use ottla_server::config::{Listener, NodeConfig, Origin, Sources, resolve};
-use ottla_server::join::{Cluster, FolderOwner, PATIENCE, find_cluster, folder_owner};
+use ottla_server::join::{Cluster, FolderOwner, find_cluster, folder_owner, try_find_cluster};
 
 use crate::logging;
 
 const FLAG: Origin = Origin::Flag("--join");
+/// How long a restarting node waits for each `--join` node before it relies on its own disk.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(1);
+/// Logged while no `--join` node is available.
+const NO_NODE_ADVICE: &str = "Check --join; a node responds once a majority of its cluster's controllers is running";
 
 /// Asks for the cluster, and returns the settings of a broker in it.
 ///
 /// # Errors
-/// No node answers, or this one cannot be a broker there.
+/// The `--join` nodes cannot describe their cluster, or this node cannot be a broker there.
 pub(crate) async fn complete(mut sources: Sources, node: &NodeConfig) -> anyhow::Result<NodeConfig> {
     if let Some(own) = node.quorum.bootstrap.iter().find(|named| is_own_address(&named.host, named.port, node)) {
         bail!(
@@ -28,15 +34,24 @@ pub(crate) async fn complete(mut sources: Sources, node: &NodeConfig) -> anyhow:
     let owner = folder_owner(node)?;
     let has_been_there = owner.is_some() && has_metadata(node);
     let is_id_given = has_given_id(&sources);
-    let cluster = match (find_cluster(&node.quorum.bootstrap, patience(has_been_there, node)).await, &owner) {
-        (Ok(cluster), _) => cluster,
-        // All of them may be starting, and wait for this one to have a majority. Its metadata log tells where the others are.
-        (Err(error), Some(owner)) if node.is_controller && has_been_there => {
-            tracing::info!("{error}; going on with what the log folder tells of it");
-            sources.put("node.id", owner.node_id.to_string(), FLAG);
-            return Ok(resolve(&sources).map_err(|faults| anyhow!(faults.join("; ")))?.node);
-        }
-        (Err(error), _) => return Err(error.into()),
+    let nodes = &node.quorum.bootstrap;
+    let saved = saved_controllers::read(node);
+    let cluster = match owner.as_ref().filter(|_| has_been_there && (node.is_controller || saved.is_some())) {
+        None => find_cluster(nodes, NO_NODE_ADVICE).await?,
+        Some(owner) => match try_find_cluster(nodes, RESTART_TIMEOUT).await {
+            Ok(cluster) => cluster,
+            // The --join nodes may be gone for good, or be waiting for this node's vote.
+            Err(error) => {
+                tracing::info!("{error}; starting with the controllers known from the previous run");
+                if let Some(saved) = saved {
+                    sources.put("controller.quorum.bootstrap.servers", saved, FLAG);
+                }
+                if !is_id_given {
+                    sources.put("node.id", owner.node_id.to_string(), FLAG);
+                }
+                return Ok(resolve(&sources).map_err(|faults| anyhow!(faults.join("; ")))?.node);
+            }
+        },
     };
     add(&cluster, owner.as_ref(), node, &mut sources)?;
     let mut node = resolve(&sources).map_err(|faults| anyhow!(faults.join("; ")))?.node;
@@ -75,11 +90,6 @@ fn has_given_id(sources: &Sources) -> bool {
 fn is_own_address(host: &str, port: u16, node: &NodeConfig) -> bool {
     let is_local = matches!(host, "localhost" | "127.0.0.1" | "::1");
     is_local && port != 0 && node.listeners.iter().any(|listener| listener.port == port)
-}
-
-/// How long to wait for a node that answers. A controller that has been there before can do without.
-fn patience(has_been_there: bool, node: &NodeConfig) -> Duration {
-    if has_been_there && node.is_controller { Duration::from_secs(1) } else { PATIENCE }
 }
 
 /// Whether this node has read any of a cluster's metadata.

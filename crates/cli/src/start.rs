@@ -296,8 +296,13 @@ async fn begin_node(
     config: NodeConfig,
     console: &Console,
 ) -> anyhow::Result<Running> {
-    let config = if args.join.is_empty() { config } else { join::complete(sources, &config).await? };
-    Ok(Running::begin(config, console.routes()).await?)
+    if args.join.is_empty() {
+        return Ok(Running::begin(config, console.routes()).await?);
+    }
+    let config = join::complete(sources, &config).await?;
+    let node = Running::begin(config.clone(), console.routes()).await?;
+    join::saved_controllers::write(&config);
+    Ok(node)
 }
 
 /// Where other nodes learn of the cluster; `None` if they cannot join. A broker knows the ids that are taken, a controller does not.

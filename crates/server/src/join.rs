@@ -11,14 +11,11 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, DescribeClusterRequest, DescribeClusterResponse, ResponseBody};
 pub use ottla_storage::FolderOwner;
 use ottla_storage::{RealDisk, StartError};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
 use crate::peers::{Connection, PeerError};
+use crate::retry::Retry;
 
-/// For so long nodes are asked again that do not answer: they may be starting.
-pub const PATIENCE: Duration = Duration::from_secs(60);
-/// The pause before they are asked again.
-const PAUSE: Duration = Duration::from_millis(500);
 /// One node may take so long to tell everything.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 /// What a broker's listener tells of (KIP-919).
@@ -48,6 +45,8 @@ pub struct JoinError {
     /// The host and port that was asked.
     pub node: String,
     why: AskError,
+    /// At least one of the queried nodes may respond differently later.
+    is_retriable: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -75,41 +74,40 @@ impl AskError {
     }
 }
 
-/// Asks these nodes in turn, until one tells of its cluster. There must be at least one.
+/// Queries `nodes`, of which there must be at least one, until one describes its cluster. While none is available,
+/// logs a periodic warning that ends with `advice`.
 ///
 /// # Errors
-/// None did so in this time, or none can.
-pub async fn find_cluster(nodes: &[Endpoint], patience: Duration) -> Result<Cluster, JoinError> {
-    let give_up_at = Instant::now() + patience;
-    let mut has_waited = false;
+/// Every node failed in a way that a retry cannot fix.
+pub async fn find_cluster(nodes: &[Endpoint], advice: &str) -> Result<Cluster, JoinError> {
+    let mut retry = Retry::default();
     loop {
-        let mut worst: Option<JoinError> = None;
-        let mut may_pass = false;
-        for node in nodes {
-            let answer =
-                timeout(ANSWER_LIMIT.min(patience), ask(node)).await.unwrap_or(Err(PeerError::TimedOut.into()));
-            let why = match answer {
-                Ok(cluster) => return Ok(cluster),
-                Err(why) => why,
-            };
-            may_pass |= why.may_pass();
-            if worst.is_none() || !why.may_pass() {
-                worst = Some(JoinError { node: node.to_string(), why });
-            }
+        match try_find_cluster(nodes, ANSWER_LIMIT).await {
+            Err(error) if error.is_retriable => retry.back_off(format!("{error}. {advice}")).await,
+            result => return result,
         }
-        let error = worst.expect("the caller names a node");
-        if !may_pass || Instant::now() >= give_up_at {
-            return Err(error);
-        }
-        if !has_waited {
-            has_waited = true;
-            tracing::info!(
-                "{error}; asking again for {} s. A node answers once most controllers of its cluster are on",
-                patience.as_secs()
-            );
-        }
-        sleep(PAUSE).await;
     }
+}
+
+/// Queries each of `nodes` once, for at most `node_timeout`, until one describes its cluster.
+///
+/// # Errors
+/// None did. The error is the most informative one: a permanent failure rather than an unavailable node.
+pub async fn try_find_cluster(nodes: &[Endpoint], node_timeout: Duration) -> Result<Cluster, JoinError> {
+    let mut worst = None;
+    let mut is_retriable = false;
+    for node in nodes {
+        let why = match timeout(node_timeout, ask(node)).await.unwrap_or(Err(PeerError::TimedOut.into())) {
+            Ok(cluster) => return Ok(cluster),
+            Err(why) => why,
+        };
+        is_retriable |= why.may_pass();
+        if worst.is_none() || !why.may_pass() {
+            worst = Some((node, why));
+        }
+    }
+    let (node, why) = worst.expect("the caller names a node");
+    Err(JoinError { node: node.to_string(), why, is_retriable })
 }
 
 /// The id of a cluster that is yet to begin.

@@ -14,6 +14,7 @@ mod own_address;
 pub mod peers;
 mod random;
 mod ready;
+mod retry;
 pub mod workers;
 
 pub use listen::ListenError;

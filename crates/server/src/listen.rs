@@ -6,6 +6,8 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use rustix::io::Errno;
 use tokio::net::{TcpListener, TcpSocket};
 
+use crate::retry::Retry;
+
 /// How many free ports are tried. One that is free on one address may be in use on another.
 const FREE_PORTS_TRIED: usize = 32;
 
@@ -38,15 +40,28 @@ impl Bound {
 
 /// Listens on every address of the host that this machine has. Port 0 is any that is free.
 ///
+/// Waits while the host is a name that does not resolve to this machine: the DNS record of a container can appear, or
+/// lose its previous address, some time after the container starts.
+///
 /// # Errors
 /// [`ListenError`], with `what` it was for.
 pub(crate) async fn bind(what: &str, host: &str, port: u16, backlog: u32) -> Result<Bound, ListenError> {
-    let bound = match resolve(host).await {
-        Ok(addresses) => bind_all(&addresses, port, backlog),
-        Err(error) => Err(error),
-    };
-    let address = ottla_engine::config::host_with_port(host, port);
-    bound.map_err(|error| ListenError { what: what.to_owned(), address, error })
+    let is_name = !matches!(host, "" | "localhost") && !host.contains(':') && host.parse::<Ipv4Addr>().is_err();
+    let mut retry = Retry::default();
+    loop {
+        let (error, is_dns_error) = match resolve(host).await.map(|addresses| bind_all(&addresses, port, backlog)) {
+            Ok(Ok(bound)) => return Ok(bound),
+            Ok(Err(error)) if is_absent(&error) => (error, true),
+            Ok(Err(error)) => (error, false),
+            Err(error) => (error, true),
+        };
+        let address = ottla_engine::config::host_with_port(host, port);
+        let error = ListenError { what: what.to_owned(), address, error };
+        if !(is_name && is_dns_error) {
+            return Err(error);
+        }
+        retry.back_off(format!("{error}. Check that {host} resolves to this machine")).await;
+    }
 }
 
 /// Without a port. Those of a name may have the number of a network interface, which they need.
@@ -130,6 +145,12 @@ mod tests {
                 ips.iter().filter(|ip| has(ip)).map(|ip| SocketAddr::new(ip.parse().unwrap(), port)).collect();
             assert_eq!(bound.addresses, expected, "{host:?}");
         }
+    }
+
+    #[tokio::test]
+    async fn an_address_of_another_machine_fails_without_retries() {
+        let error = bind("a test", "192.0.2.1", 0, 1).await.unwrap_err();
+        assert_eq!(error.error.kind(), ErrorKind::AddrNotAvailable);
     }
 
     #[tokio::test]

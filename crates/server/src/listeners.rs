@@ -1,14 +1,17 @@
 //! The sockets of a node, bound before anything else is done.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use ottla_engine::config::NodeConfig;
 use ottla_protocol::api::ListenerType;
 use tokio::net::TcpListener;
 
+use crate::join::folder_owner;
 use crate::listen::{self, ListenError};
 use crate::own_address::{canonical_host_name, is_this_machine, own_address};
 use crate::ready::ListensOn;
+use crate::retry::Retry;
 
 /// Bound sockets, each with its listener's name.
 pub(crate) type Sockets = Vec<(Arc<str>, TcpListener)>;
@@ -67,7 +70,8 @@ pub(crate) async fn bind(config: &mut NodeConfig) -> Result<Bound, ListenError> 
 /// Completes the addresses that clients are told. A node by itself tells each client the address that the client connected to. In a cluster all nodes
 /// must tell the same address of a node, and other machines must be able to reach it.
 async fn advertise(config: &mut NodeConfig) {
-    let own = own_address(config.quorum.endpoints().next()).await;
+    let needs_address = config.listeners.iter().any(|it| it.advertised.is_none() && it.is_on_every_address());
+    let own = if needs_address { wait_for_own_address(config).await } else { None };
     for listener in config.listeners.iter_mut().filter(|listener| listener.advertised.is_none()) {
         let (host, port) = listener.endpoint();
         let host = own.filter(|_| listener.is_on_every_address()).map_or(host, |ip| ip.to_string());
@@ -75,16 +79,53 @@ async fn advertise(config: &mut NodeConfig) {
     }
 }
 
-/// Whoever lists all controllers lists this one too. Only the others are of use to it; without any it is the first.
-async fn forget_itself(config: &mut NodeConfig) {
-    let own: Vec<u16> = config.listeners.iter().filter(|it| it.is_controller).map(|it| it.endpoint().1).collect();
-    let mut others = Vec::new();
-    for endpoint in std::mem::take(&mut config.quorum.bootstrap) {
-        if !(own.contains(&endpoint.port) && is_this_machine(&endpoint.host).await) {
-            others.push(endpoint);
+/// Without a default route, only a peer's address shows which interface to advertise. Falling back to `localhost`
+/// because DNS is not ready yet would leave the node unreachable until its next restart.
+async fn wait_for_own_address(config: &NodeConfig) -> Option<IpAddr> {
+    let controllers: Vec<_> = config.quorum.endpoints().cloned().collect();
+    let is_sole_voter = config.is_controller && config.quorum.voters.len() == 1;
+    let mut retry = Retry::default();
+    loop {
+        match own_address(&controllers).await {
+            Ok(own) => return own,
+            Err(_) if is_sole_voter => return None,
+            Err(error) => retry.back_off(format!("{error}. Set advertised.listeners to start without it")).await,
         }
     }
-    config.quorum.bootstrap = others;
+}
+
+/// Removes this controller from its own bootstrap servers. If none remain, it is the first controller of its cluster.
+async fn forget_itself(config: &mut NodeConfig) {
+    let own: Vec<_> = config.listeners.iter().filter(|it| it.is_controller).map(|it| it.endpoint()).collect();
+    let mut retry = Retry::default();
+    loop {
+        let (mut others, mut unresolved) = (Vec::new(), Vec::new());
+        for endpoint in std::mem::take(&mut config.quorum.bootstrap) {
+            let is_own = if own.iter().any(|(host, port)| (host, *port) == (&endpoint.host, endpoint.port)) {
+                Ok(true)
+            } else if own.iter().any(|(_, port)| *port == endpoint.port) {
+                is_this_machine(&endpoint.host).await
+            } else {
+                Ok(false)
+            };
+            match is_own {
+                Ok(true) => continue,
+                Ok(false) => {}
+                Err(error) => unresolved.push(format!("cannot resolve {}: {error}", endpoint.host)),
+            }
+            others.push(endpoint);
+        }
+        config.quorum.bootstrap = others;
+        // If every remaining name may be its own, a new controller cannot choose between creating and joining a
+        // cluster. A controller with a metadata log has no such choice to make.
+        let is_undecided = !unresolved.is_empty()
+            && unresolved.len() == config.quorum.bootstrap.len()
+            && matches!(folder_owner(config), Ok(None));
+        if !is_undecided {
+            return;
+        }
+        retry.back_off(format!("{}. Check controller.quorum.bootstrap.servers", unresolved.join("; "))).await;
+    }
 }
 
 #[cfg(test)]
@@ -108,6 +149,17 @@ mod tests {
         let (config, _) = bound(&[("controller.quorum.bootstrap.servers", &servers), ("listeners", &listeners)]).await;
         let others: Vec<String> = config.quorum.bootstrap.iter().map(ToString::to_string).collect();
         assert_eq!(others, ["localhost:1".to_owned(), format!("192.0.2.1:{free}")]);
+    }
+
+    #[tokio::test]
+    async fn a_controller_recognizes_its_advertised_name_without_dns() {
+        let (config, _) = bound(&[
+            ("controller.quorum.bootstrap.servers", "own.invalid:9093"),
+            ("listeners", "PLAINTEXT://localhost:0,CONTROLLER://:0"),
+            ("advertised.listeners", "CONTROLLER://own.invalid:9093"),
+        ])
+        .await;
+        assert_eq!(config.quorum.bootstrap, []);
     }
 
     #[tokio::test]
@@ -141,7 +193,7 @@ mod tests {
         assert!(names(&bound.brokers).iter().all(|name| name != "CONTROLLER"));
         let told: Vec<_> = config.listeners.iter().map(|it| it.advertised.clone().unwrap()).collect();
         assert_eq!((&*told[0].0, &*told[2].0), ("localhost", "127.0.0.1"));
-        let own = own_address(None).await.map_or("localhost".to_owned(), |ip| ip.to_string());
+        let own = own_address(&[]).await.unwrap().map_or("localhost".to_owned(), |ip| ip.to_string());
         assert_eq!(told[1].0, own);
         assert!(config.listeners.iter().zip(told).all(|(listener, (_, port))| listener.port == port && port != 0));
     }

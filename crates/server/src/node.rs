@@ -19,7 +19,7 @@ use tokio::sync::watch;
 
 use crate::driver::{Clock, Driver, NodeState};
 use crate::http::{self, NodeView, Pages};
-use crate::join::{JoinError, PATIENCE, find_cluster, folder_owner};
+use crate::join::{JoinError, find_cluster, folder_owner};
 use crate::listen::{self, ListenError};
 use crate::listeners::{self, Bound, Sockets};
 use crate::net::{Limits, Net};
@@ -30,9 +30,9 @@ use crate::ready::Addresses;
 
 /// Connections may take this long to read the answers that a stopping node still gives.
 const FINISH_LIMIT: Duration = Duration::from_secs(2);
-/// What to do where none of several controllers has begun.
-const FIRST_CONTROLLER: &str =
-    "; if there is no cluster yet, start one controller without controller.quorum.bootstrap.servers first";
+/// Logged while a new node waits for a controller.
+const NO_CONTROLLER_ADVICE: &str = "Start the controllers. If there is no cluster yet, start the first one without \
+                                    controller.quorum.bootstrap.servers";
 /// So many HTTP connections may wait to be accepted.
 const HTTP_BACKLOG: u32 = 1024;
 /// The core may take this long to answer what waits, when it stops.
@@ -48,8 +48,8 @@ pub enum NodeError {
     #[error(transparent)]
     Listen(#[from] ListenError),
     /// Nobody tells which cluster this node is to join.
-    #[error("{0}{hint}", hint = if *.1 { FIRST_CONTROLLER } else { "" })]
-    Join(JoinError, bool),
+    #[error(transparent)]
+    Join(#[from] JoinError),
     /// The voters of a static quorum must be told their cluster's id.
     #[error(
         "the controllers of controller.quorum.voters have to begin with one and the same cluster id. Choose one for all, for example with --set \
@@ -299,8 +299,7 @@ async fn cluster_to_join(config: &NodeConfig) -> Result<String, NodeError> {
     if controllers.is_empty() {
         return Ok(String::new());
     }
-    let found = find_cluster(&controllers, PATIENCE).await;
-    Ok(found.map_err(|error| NodeError::Join(error, config.is_controller))?.id)
+    Ok(find_cluster(&controllers, NO_CONTROLLER_ADVICE).await?.id)
 }
 
 /// A cluster id that each of these voters would propose, so that whoever follows the advice of each gives the same to all.

@@ -1,25 +1,30 @@
 //! This machine's own address, as other nodes see it.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 
 use dns_lookup::AddrInfoHints;
 use ottla_engine::peer::Endpoint;
-use tokio::net::UdpSocket;
 
 /// An address that is never in use (RFC 5737): the way to it is the way to the rest of the world.
-const ANYWHERE: (&str, u16) = ("192.0.2.1", 9);
+const ANYWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), 9);
 
-/// The address from which this machine reaches another node; if that is on this machine too, or unknown, the address from which it reaches the rest
-/// of the world. `None`: this machine is alone.
-pub(crate) async fn own_address(other: Option<&Endpoint>) -> Option<IpAddr> {
-    let towards_other = match other {
-        Some(other) => route_to((other.host.as_str(), other.port)).await,
-        None => None,
-    };
-    match towards_other {
-        Some(ip) => Some(ip),
-        None => route_to(ANYWHERE).await,
+/// The address from which this machine reaches the first of `peers` whose name resolves. If that peer is on this
+/// machine too, or none resolves, the address of the default route. `None` if there is no such route either.
+///
+/// # Errors
+/// No peer resolves and there is no default route, so the address may be known later.
+pub(crate) async fn own_address(peers: &[Endpoint]) -> io::Result<Option<IpAddr>> {
+    let mut unresolved = None;
+    for peer in peers {
+        match tokio::net::lookup_host((peer.host.as_str(), peer.port)).await {
+            Ok(mut addresses) => return Ok(addresses.next().and_then(route_to).or_else(|| route_to(ANYWHERE))),
+            Err(error) => unresolved = Some(io::Error::other(format!("cannot resolve {}: {error}", peer.host))),
+        }
+    }
+    match (route_to(ANYWHERE), unresolved) {
+        (None, Some(error)) => Err(error),
+        (own, _) => Ok(own),
     }
 }
 
@@ -44,19 +49,21 @@ pub(crate) async fn canonical_host_name() -> io::Result<String> {
     tokio::task::spawn_blocking(lookup).await?
 }
 
-/// Whether a name or an address is one of this machine's. What cannot be looked up is not.
-pub(crate) async fn is_this_machine(host: &str) -> bool {
-    let Ok(addresses) = tokio::net::lookup_host((host, 0)).await else { return false };
+/// Whether a name or an address is one of this machine's.
+///
+/// # Errors
+/// The name does not resolve.
+pub(crate) async fn is_this_machine(host: &str) -> io::Result<bool> {
+    let mut addresses = tokio::net::lookup_host((host, 0)).await?;
     // The system lets nobody listen at the address of another machine.
-    addresses.into_iter().any(|address| std::net::UdpSocket::bind(address).is_ok())
+    Ok(addresses.any(|address| UdpSocket::bind(address).is_ok()))
 }
 
 /// The address of this machine from which packets to another one leave. Nothing is sent.
-async fn route_to(address: (&str, u16)) -> Option<IpAddr> {
-    let other = tokio::net::lookup_host(address).await.ok()?.next()?;
+fn route_to(other: SocketAddr) -> Option<IpAddr> {
     let any: SocketAddr = if other.is_ipv6() { "[::]:0".parse().ok()? } else { "0.0.0.0:0".parse().ok()? };
-    let socket = UdpSocket::bind(any).await.ok()?;
-    socket.connect(other).await.ok()?;
+    let socket = UdpSocket::bind(any).ok()?;
+    socket.connect(other).ok()?;
     let own = socket.local_addr().ok()?.ip();
     (!own.is_loopback() && !own.is_unspecified()).then_some(own)
 }

@@ -28,7 +28,7 @@ pub(crate) fn join(first: &Node, folder: &Folder, id: &str) -> Node {
     join_as(&[], first, folder, id)
 }
 
-fn join_as(role: &[&str], first: &Node, folder: &Folder, id: &str) -> Node {
+pub(crate) fn join_as(role: &[&str], first: &Node, folder: &Folder, id: &str) -> Node {
     let told = first.lines.find("other nodes can join").unwrap();
     let address = told["message"].as_str().unwrap().split_whitespace().last().unwrap();
     let id_given = format!("node.id={id}");
@@ -154,7 +154,7 @@ fn the_folder_of_a_node_that_has_joined_is_started_with_join() {
 }
 
 /// How many nodes vote on who leads the cluster.
-fn voters(client: &mut Client) -> usize {
+pub(crate) fn voters(client: &mut Client) -> usize {
     let partitions = vec![describe_quorum_request::PartitionData::default()];
     let topic_name = "__cluster_metadata".to_owned();
     let topic = describe_quorum_request::TopicData { topic_name, partitions, ..Default::default() };

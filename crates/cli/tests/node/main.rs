@@ -15,4 +15,5 @@ mod members;
 mod pages;
 mod process;
 mod signals;
+mod startup;
 mod stories;

@@ -112,28 +112,28 @@ async fn a_broker_tells_of_all_nodes_and_a_controller_of_controllers() {
         node_ids: Some([1, 3, 8].into()),
         is_elsewhere: false,
     };
-    assert_eq!(find_cluster(&[at], PATIENCE).await.unwrap(), cluster);
+    assert_eq!(find_cluster(&[at], "").await.unwrap(), cluster);
 
     let at = start(Node::Controller);
     let controllers = vec![at.clone(), endpoint("c8", 9093), endpoint("c9", 9093)];
     let cluster = Cluster { controllers, controller_ids: [8, 9].into(), node_ids: None, ..cluster };
-    assert_eq!(find_cluster(&[at], PATIENCE).await.unwrap(), cluster);
+    assert_eq!(find_cluster(&[at], "").await.unwrap(), cluster);
 }
 
 #[tokio::test]
 async fn a_broker_that_cannot_tell_of_controllers_is_not_asked_again() {
     let at = start(Node::Broker(false));
-    let error = find_cluster(std::slice::from_ref(&at), PATIENCE).await.unwrap_err().to_string();
+    let error = find_cluster(std::slice::from_ref(&at), "").await.unwrap_err().to_string();
     assert!(error.contains(&at.port.to_string()) && error.contains("--controller-port"), "{error}");
     // Somebody else may know.
-    assert!(find_cluster(&[at, start(Node::Controller)], PATIENCE).await.is_ok());
+    assert!(find_cluster(&[at, start(Node::Controller)], "").await.is_ok());
 }
 
 #[tokio::test]
 async fn a_node_that_does_not_answer_yet_is_asked_again() {
     let (socket, at) = port();
     let listener = socket.listen(8).unwrap();
-    let asked = tokio::spawn(async move { find_cluster(&[at], PATIENCE).await });
+    let asked = tokio::spawn(async move { find_cluster(&[at], "").await });
     drop(listener.accept().await.unwrap());
     serve(Node::Controller, listener);
     assert_eq!(asked.await.unwrap().unwrap().id, "abc");

@@ -1,0 +1,40 @@
+//! The controller addresses that a broker last discovered through `--join`.
+//!
+//! They let the broker restart while its `--join` nodes are down. The metadata log is not enough, because it lists
+//! the voters of a dynamic quorum only (KIP-853). The file is a cache: without it the broker waits for a `--join` node.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use ottla_server::config::NodeConfig;
+
+/// The saved value of `controller.quorum.bootstrap.servers`; `None` if the file is missing or incomplete.
+pub(super) fn read(node: &NodeConfig) -> Option<String> {
+    let text = fs::read_to_string(path(node)).ok()?;
+    text.strip_suffix('\n').map(str::to_owned)
+}
+
+/// Saves the bootstrap servers of a broker whose log directories exist and are locked.
+///
+/// A controller removes the file instead: if it is later restarted without its controller role by mistake, it must go
+/// through the check against the cluster's voters.
+pub(crate) fn write(node: &NodeConfig) {
+    let path = path(node);
+    let servers = node.quorum.bootstrap.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
+    let result = if node.is_controller {
+        fs::remove_file(&path)
+            .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+    } else if read(node).as_ref() == Some(&servers) {
+        Ok(())
+    } else {
+        fs::write(&path, servers + "\n").and_then(|()| fs::File::open(&path)?.sync_all())
+    };
+    if let Err(error) = result {
+        let path = path.display();
+        tracing::warn!(%error, %path, "Cannot save the controller addresses; a restart may wait for a --join node");
+    }
+}
+
+fn path(node: &NodeConfig) -> PathBuf {
+    Path::new(&node.metadata_log_dir).join("ottla.controllers")
+}

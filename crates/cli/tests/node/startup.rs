@@ -1,0 +1,70 @@
+//! Start-up while peers or DNS names are unavailable.
+
+use std::net::TcpListener;
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::client::{Client, batch};
+use super::cluster::{create_topic, found, join, join_as, voters};
+use super::process::{Folder, Kept, Node, spawn};
+
+#[test]
+fn a_broker_restarts_without_its_join_node_through_voters_that_were_added_later() {
+    let folder = Folder::new("join-node-down");
+    let first = found(&folder);
+    let broker = join(&first, &folder, "4");
+    let [second, _third] = ["2", "3"].map(|id| join_as(&["--controller-port", "0"], &first, &folder, id));
+    let mut client = Client::connect(second.kafka);
+    while voters(&mut client) < 3 {
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    // The broker's metadata log has this topic, and so the new voters, by the time the broker responds.
+    create_topic(&mut Client::connect(broker.kafka), "orders", &[4]);
+    while Client::connect(broker.kafka).produce("orders", batch(&["a"])).unwrap().is_err() {}
+    let address = first.kafka.to_string();
+    assert_eq!(broker.stop().code(), Some(0));
+    assert_eq!(first.stop().code(), Some(0));
+
+    let broker = Node::start_on(&folder.join("4"), &["--join", &address]);
+    assert_eq!(broker.lines.find("the node serves").unwrap()["node_id"], 4);
+}
+
+/// The metadata log of a static quorum does not list the voters.
+#[test]
+fn a_broker_of_a_static_quorum_restarts_without_its_join_node() {
+    let folder = Folder::new("static-join-node-down");
+    let (cluster, lines) =
+        spawn(&["--nodes", "3", "--data", &folder.join("cluster"), "--port", "0", "--http-port", "0"]);
+    let _cluster = Kept(cluster);
+    let ready = lines.find("3 nodes serve").unwrap();
+    let address = ready["kafka"].as_str().unwrap().split(',').next().unwrap();
+    assert_eq!(Node::start_on(&folder.join("4"), &["--join", address]).stop().code(), Some(0));
+
+    let unresponsive = TcpListener::bind("127.0.0.1:0").unwrap();
+    let broker = Node::start_on(&folder.join("4"), &["--join", &unresponsive.local_addr().unwrap().to_string()]);
+    assert_eq!(broker.lines.find("the node serves").unwrap()["node_id"], 4);
+}
+
+#[test]
+fn a_new_node_waits_for_names_that_do_not_resolve_and_can_be_stopped_meanwhile() {
+    // An empty label fails in the resolver library, so the test does not depend on a DNS server.
+    let cases: [&[&str]; 4] = [
+        &["--listen", "no..name"],
+        &["--join", "no..name:9092"],
+        &["--set=process.roles=broker", "--set=controller.quorum.voters=2@no..name:9093"],
+        &[
+            "--set=listeners=PLAINTEXT://localhost:0,CONTROLLER://localhost:0",
+            "--set=advertised.listeners=CONTROLLER://localhost:9093",
+            "--set=controller.quorum.bootstrap.servers=no..name:9093",
+        ],
+    ];
+    for args in cases {
+        let (child, lines) = spawn(&[&["--ephemeral", "--port", "0", "--http-port", "0"], args].concat());
+        let mut node = Kept(child);
+        let warning = lines.find("will retry").unwrap_or_else(|| panic!("{args:?}: {:#?}", lines.all()));
+        assert!(warning.to_string().contains("no..name"), "{warning}");
+        kill_process(Pid::from_child(&node.0), Signal::TERM).unwrap();
+        assert_eq!(node.0.wait().unwrap().code(), Some(0), "{args:?}");
+    }
+}
