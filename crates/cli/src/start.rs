@@ -299,7 +299,7 @@ async fn begin_node(
     if args.join.is_empty() {
         return Ok(Running::begin(config, console.routes()).await?);
     }
-    let config = join::complete(sources, &config).await?;
+    let config = NodeConfig { requires_cluster_listeners: true, ..join::complete(sources, &config).await? };
     let node = Running::begin(config.clone(), console.routes()).await?;
     join::saved_controllers::write(&config);
     Ok(node)

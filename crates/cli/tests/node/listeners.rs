@@ -6,7 +6,7 @@ use ottla_protocol::messages::{ResponseBody, VoteRequest};
 use rustix::io::Errno;
 
 use super::client::Client;
-use super::process::{Folder, Node, page_at, spawn};
+use super::process::{Folder, Kept, Node, page_at, spawn};
 
 /// An address of this machine that is not `localhost`: it stands for those that others reach.
 const ANOTHER: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
@@ -115,4 +115,26 @@ fn an_address_is_said_without_its_port() {
     let (mut child, lines) = spawn(&["--listen", "0.0.0.0:9092"]);
     assert_eq!(child.wait().unwrap().code(), Some(2));
     assert!(lines.find("--port").is_some(), "{:?}", lines.all());
+}
+
+#[test]
+fn a_new_broker_needs_the_listeners_of_the_cluster_and_a_known_one_is_warned() {
+    const BOTH: [&str; 2] = [
+        "--set=listeners=PLAINTEXT://localhost:0,EXTERNAL://localhost:0",
+        "--set=listener.security.protocol.map=PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
+    ];
+    let folder = Folder::new("cluster-listeners");
+    let first = Node::start_on(&folder.join("1"), &[&BOTH[..], &["--controller-port", "0"]].concat());
+    let (data, join) = (folder.join("2"), format!("--join={}", first.kafka));
+    // The second attempt finds the metadata log that the first one fetched.
+    for _ in 0..2 {
+        let (child, lines) = spawn(&["--data", &data, &join, "--port", "0", "--http-port", "0"]);
+        let mut rejected = Kept(child);
+        assert!(lines.find("lacks listeners that all other brokers have: EXTERNAL.").is_some(), "{:?}", lines.all());
+        assert_eq!(rejected.0.wait().unwrap().code(), Some(1));
+    }
+    assert_eq!(Node::start_on(&data, &[&BOTH[..], &[&join]].concat()).stop().code(), Some(0));
+
+    let warning = Node::start_on(&data, &[&join]).lines.find("listeners.missing").unwrap();
+    assert!(warning["level"] == "WARN" && warning.to_string().contains("EXTERNAL"), "{warning}");
 }

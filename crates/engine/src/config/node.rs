@@ -89,6 +89,9 @@ pub struct NodeConfig {
     pub node_id: NodeId,
     /// `node.id` was picked a moment ago for a new node, and another new node may have picked the same. Set by the driver.
     pub is_id_provisional: bool,
+    /// A new broker must have every listener that all other brokers have. Set by the driver for `--join`, where the
+    /// operator has not necessarily seen the cluster's configuration.
+    pub requires_cluster_listeners: bool,
     /// `process.roles` names the broker.
     pub is_broker: bool,
     /// `process.roles` names the controller.
@@ -210,6 +213,7 @@ impl NodeConfig {
         Ok(Self {
             node_id,
             is_id_provisional: false,
+            requires_cluster_listeners: false,
             is_broker,
             is_controller,
             quorum,

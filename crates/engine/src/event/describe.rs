@@ -49,6 +49,8 @@ const TOO_FEW_IN_SYNC: &str =
     "min.insync.replicas wants more: records with acks=all are refused until other replicas have caught up";
 const NOBODY_LEADS: &str = "most controllers are off or out of reach: clients go on where leaders are, but topics do not change, and nobody replaces a \
                             leader that dies. Start the missing voters";
+const LISTENERS_MISSING: &str =
+    "clients of these listeners cannot reach this broker's partitions: add them to listeners";
 const NO_CONTROLLER_LISTENER: &str = "the other brokers of this cluster cannot reach their controller, which is this node: start it with --controller-port";
 
 impl EventKind {
@@ -72,6 +74,7 @@ impl EventKind {
                 MetadataEventKind::ControllerMissing { .. } => "ctrl.missing",
                 MetadataEventKind::ControllerFound { .. } => "ctrl.found",
                 MetadataEventKind::ControllerUnreachable { .. } => "ctrl.unreachable",
+                MetadataEventKind::ListenersMissing { .. } => "listeners.missing",
                 MetadataEventKind::ConfigChanged { .. } => "config.changed",
                 MetadataEventKind::LeaderChanged { to: Some(_), .. } => "leader.elected",
                 MetadataEventKind::LeaderChanged { to: None, .. } => "part.offline",
@@ -127,6 +130,7 @@ impl EventKind {
                 MetadataEventKind::TopicNotCreated { .. }
                 | MetadataEventKind::TransactionRefused { .. }
                 | MetadataEventKind::MinInsyncReplicasOverridden { .. }
+                | MetadataEventKind::ListenersMissing { .. }
                 | MetadataEventKind::ControllerMissing { .. }
                 | MetadataEventKind::ControllerUnreachable { .. },
             )
@@ -372,6 +376,7 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         MetadataEventKind::TransactionRefused { transactional_id } => format!("txn:{transactional_id}"),
         MetadataEventKind::MinInsyncReplicasOverridden { .. } => "BROKER default".to_string(),
         MetadataEventKind::ConfigChanged { resource, .. } => resource.clone(),
+        MetadataEventKind::ListenersMissing { node, .. } => format!("broker:{node}"),
         MetadataEventKind::ControllerUnreachable { node, .. }
         | MetadataEventKind::ControllerMissing { node, .. }
         | MetadataEventKind::ControllerFound { node } => format!("ctrl:{node}"),
@@ -427,6 +432,10 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
         MetadataEventKind::ControllerUnreachable { brokers, .. } => {
             visit("brokers", Text(brokers));
             visit("reason", Text(NO_CONTROLLER_LISTENER));
+        }
+        MetadataEventKind::ListenersMissing { listeners, .. } => {
+            visit("listeners", Text(listeners));
+            visit("reason", Text(LISTENERS_MISSING));
         }
         MetadataEventKind::ConfigChanged { key, old, new, .. } => {
             visit("key", Text(key));

@@ -213,6 +213,13 @@ pub enum MetadataEventKind {
         /// The ids of the others.
         brokers: String,
     },
+    /// This broker lacks listeners that all other brokers have (`listeners.missing`).
+    ListenersMissing {
+        /// This broker.
+        node: NodeId,
+        /// The listener names, separated by commas.
+        listeners: String,
+    },
     /// A configuration changed (`config.changed`).
     ConfigChanged {
         /// The resource, as Kafka names it: `TOPIC orders`, `BROKER 1`, `BROKER default`.

@@ -15,6 +15,7 @@
 //! | any | the metadata log fails, or contradicts itself | `Ended` | `Fatal` |
 
 mod broker_connections;
+mod cluster_listeners;
 mod leaderless;
 mod peers;
 mod remote_controller;

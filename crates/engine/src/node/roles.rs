@@ -126,6 +126,7 @@ impl Node {
             RaftEvent::CaughtUp => {
                 self.metadata.catch_up()?;
                 self.read_config();
+                self.check_cluster_listeners(io)?;
                 self.broker.on_caught_up();
                 if !self.properties.is_broker {
                     io.effects.push(Effect::Ready);

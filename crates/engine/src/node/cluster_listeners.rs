@@ -1,0 +1,44 @@
+//! Compares a starting broker's listeners with those of its cluster.
+//!
+//! A Metadata response lists only the brokers that have the listener on which the request arrived. A broker that lacks
+//! one of the cluster's listeners still gets partitions, and clients of that listener see them without a leader.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::{Io, Node};
+use crate::metadata::MetadataEventKind;
+use crate::raft::Fatal;
+
+impl Node {
+    /// Warns if this broker lacks a listener that all other registered brokers have. Apache Kafka allows that, and
+    /// removing a listener by a rolling restart requires it.
+    ///
+    /// # Errors
+    /// The broker would register for the first time, and `NodeConfig::requires_cluster_listeners` is set.
+    pub(super) fn check_cluster_listeners(&mut self, io: &mut Io<'_>) -> Result<(), Fatal> {
+        let node = self.config.node_id;
+        let listeners = self.missing_listeners().join(", ");
+        if !self.properties.is_broker || listeners.is_empty() {
+            return Ok(());
+        }
+        if self.properties.requires_cluster_listeners && !self.metadata.image().brokers.contains_key(&node) {
+            return Err(Fatal(format!(
+                "broker {node} lacks listeners that all other brokers have: {listeners}. Their clients could not reach \
+                 its partitions. Set listeners, listener.security.protocol.map and inter.broker.listener.name as on the \
+                 other brokers; to join without them, use controller.quorum.bootstrap.servers instead of --join"
+            )));
+        }
+        self.report(MetadataEventKind::ListenersMissing { node, listeners }, io);
+        Ok(())
+    }
+
+    fn missing_listeners(&self) -> Vec<&str> {
+        let others = self.metadata.image().brokers.iter().filter(|(id, _)| **id != self.config.node_id);
+        let Some((_, first)) = others.clone().next() else { return Vec::new() };
+        let is_common = |name: &&String| others.clone().all(|(_, broker)| broker.endpoints.contains_key(*name));
+        let is_own = |name: &String| self.properties.listeners.iter().any(|it| !it.is_controller && it.name == *name);
+        first.endpoints.keys().filter(|name| !is_own(name)).filter(is_common).map(String::as_str).collect()
+    }
+}
