@@ -18,9 +18,7 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     if let Some(path) = &args.config {
         sources.file(path).map_err(|error| vec![format!("{:#}", anyhow!(error))])?;
     }
-    sources.environment(
-        std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?))),
-    );
+    read_environment(&mut sources);
     for setting in &args.settings {
         let (key, value) =
             setting.split_once('=').ok_or_else(|| vec![format!("--set {setting}: write --set KEY=VALUE")])?;
@@ -40,6 +38,7 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         sources.put("controller.quorum.auto.join.enable", "true", Origin::Flag("--join"));
         sources.put("controller.quorum.bootstrap.servers", args.join.join(","), Origin::Flag("--join"));
     }
+    sources.image_defaults();
     let settings = match args.controller_port {
         Some(_) => resolve(&without_others(&sources))?,
         None => resolve(&sources)?,
@@ -51,6 +50,25 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     move_listeners(args, settings.node, &mut sources);
     let settings = resolve(&sources)?;
     Ok((sources, settings))
+}
+
+/// Adds the environment's settings, and logs the names of the variables. Their values may be secrets.
+fn read_environment(sources: &mut Sources) {
+    let report = sources.environment(
+        std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?))),
+    );
+    if !report.applied.is_empty() {
+        tracing::info!(variables = report.applied.join(", "), "Applied environment variables");
+    }
+    if !report.ignored.is_empty() {
+        tracing::info!(
+            variables = report.ignored.join(", "),
+            "Ignored environment variables that do not configure a broker"
+        );
+    }
+    for warning in &report.warnings {
+        tracing::warn!("{warning}");
+    }
 }
 
 /// The settings of each node of a cluster in one process. What the first one listens at and writes to, the others have beside it.

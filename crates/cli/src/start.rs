@@ -28,8 +28,8 @@ const EXIT_INTERRUPTED: u8 = 130;
 /// What is left to be done on the disk at the end is waited for no longer.
 const LAST_JOBS_LIMIT: Duration = Duration::from_millis(500);
 
-/// Settings come from the file, then the environment (OTTLA_LOG_RETENTION_MS is log.retention.ms), then --set, then the
-/// other flags; the later ones win.
+/// Settings come from the file, then KAFKA_* variables and CLUSTER_ID as in the apache/kafka image, then OTTLA_*
+/// variables (OTTLA_LOG_RETENTION_MS is log.retention.ms), then --set, then the other flags; the later ones win.
 ///
 /// SIGTERM, SIGHUP and Ctrl-C stop the node in good order. Where it runs at a terminal, a second Ctrl-C ends it at once.
 ///

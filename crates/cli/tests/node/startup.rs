@@ -1,4 +1,4 @@
-//! Start-up while peers or DNS names are unavailable.
+//! Start-up in a container: peers and DNS names may be unavailable, and settings come from the environment.
 
 use std::net::TcpListener;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::client::{Client, batch};
 use super::cluster::{create_topic, found, join, join_as, voters};
-use super::process::{Folder, Kept, Node, spawn};
+use super::process::{Folder, Kept, Node, command, read_log, spawn};
 
 #[test]
 fn a_broker_restarts_without_its_join_node_through_voters_that_were_added_later() {
@@ -67,4 +67,23 @@ fn a_new_node_waits_for_names_that_do_not_resolve_and_can_be_stopped_meanwhile()
         kill_process(Pid::from_child(&node.0), Signal::TERM).unwrap();
         assert_eq!(node.0.wait().unwrap().code(), Some(0), "{args:?}");
     }
+}
+
+#[test]
+fn variables_of_the_kafka_image_configure_a_node_and_are_logged_by_name() {
+    let variables = [
+        ("KAFKA_NODE_ID", "7"),
+        ("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw"),
+        ("KAFKA_SSL_KEY_PASSWORD", "hunter2"),
+        ("KAFKA_PORT", "tcp://10.0.0.1:9092"),
+    ];
+    let mut child = command(&["--ephemeral", "--port", "0", "--http-port", "0"]).envs(variables).spawn().unwrap();
+    let lines = read_log(&mut child);
+    let node = Node::once_serving(child, lines);
+    let ready = node.lines.find("the node serves").unwrap();
+    assert!(ready["node_id"] == 7 && ready["cluster_id"] == variables[1].1, "{ready}");
+    assert!(node.lines.find("Applied environment").unwrap().to_string().contains("KAFKA_NODE_ID"));
+    assert!(node.lines.find("Ignored environment").unwrap().to_string().contains("KAFKA_PORT"));
+    assert!(node.lines.all().iter().all(|line| !line.to_string().contains("hunter2")));
+    assert_eq!(node.stop().code(), Some(0));
 }

@@ -150,6 +150,7 @@ impl ConfigKey {
 
     fn not_yet(&self, text: &str) -> String {
         let default = self.default.unwrap_or("");
+        let text = if self.is_sensitive() { "[hidden]" } else { text };
         format!(
             "{}={text} is valid in Kafka but not yet honoured by Ottla; only its default ('{default}') is",
             self.name

@@ -1,9 +1,11 @@
 //! Where a node's settings come from.
 
+mod environment;
 pub mod properties;
 mod settings;
 mod sources;
 
+pub use environment::EnvironmentReport;
 pub use ottla_engine::config::{Listener, NodeConfig, host_with_port};
 pub use settings::{Settings, resolve};
-pub use sources::{ENVIRONMENT_PREFIX, Given, Origin, SourceError, Sources, nearest};
+pub use sources::{Given, Origin, SourceError, Sources, nearest};

@@ -7,12 +7,6 @@ use std::sync::Arc;
 
 use super::properties::{self, SyntaxError};
 
-/// Variables of the environment with this prefix are settings: `OTTLA_LOG_RETENTION_MS` is `log.retention.ms`.
-pub const ENVIRONMENT_PREFIX: &str = "OTTLA_";
-/// Variables with the prefix that are not settings of a node, but of the command.
-const NOT_SETTINGS: [&str; 5] =
-    ["OTTLA_BOOTSTRAP", "OTTLA_LOG", "OTTLA_LOG_FORMAT", "OTTLA_NO_EXPLORER", "OTTLA_WEB_DIR"];
-
 /// Where a value was given.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
@@ -94,17 +88,6 @@ impl Sources {
             }
         }
         Ok(())
-    }
-
-    /// Takes the settings among the environment's variables.
-    pub fn environment(&mut self, variables: impl IntoIterator<Item = (String, String)>) {
-        for (name, value) in variables {
-            let Some(rest) = name.strip_prefix(ENVIRONMENT_PREFIX) else { continue };
-            if !NOT_SETTINGS.contains(&name.as_str()) {
-                let key = rest.to_ascii_lowercase().replace('_', ".");
-                self.put(&key, value, Origin::Environment(name));
-            }
-        }
     }
 
     /// Takes one value, over whatever was given before.

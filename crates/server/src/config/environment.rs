@@ -1,0 +1,178 @@
+//! Settings from environment variables: `OTTLA_*`, and `KAFKA_*` and `CLUSTER_ID` by the rules of the `apache/kafka`
+//! image (KIP-975).
+//!
+//! The `KAFKA_` prefix is shared with client applications, the JVM launch scripts and Kubernetes, so only variables
+//! that name a broker property are applied. Values are never logged, and those of ignored variables are not kept.
+
+use std::collections::BTreeMap;
+
+use ottla_engine::config::broker;
+
+use super::{Origin, Sources, nearest};
+
+const OTTLA_PREFIX: &str = "OTTLA_";
+const KAFKA_PREFIX: &str = "KAFKA_";
+const CLUSTER_ID: &str = "CLUSTER_ID";
+const CLUSTER_ID_KEY: &str = "ottla.cluster.id";
+/// The image's cluster id when `CLUSTER_ID` is not set.
+const IMAGE_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
+/// Variables with the prefix that are not settings of a node, but of the command.
+const NOT_SETTINGS: [&str; 5] =
+    ["OTTLA_BOOTSTRAP", "OTTLA_LOG", "OTTLA_LOG_FORMAT", "OTTLA_NO_EXPLORER", "OTTLA_WEB_DIR"];
+/// Prefixes of the broker properties that the Java client or librdkafka has too.
+const SHARED_WITH_CLIENTS: [&str; 13] = [
+    "compression.",
+    "config.providers",
+    "connections.max.idle.ms",
+    "fetch.max.bytes",
+    "message.max.bytes",
+    "metric",
+    "request.timeout.ms",
+    "sasl.",
+    "security.providers",
+    "socket.connection.setup.",
+    "socket.receive.buffer.bytes",
+    "socket.send.buffer.bytes",
+    "ssl.",
+];
+
+/// What became of the environment's variables. Holds names only, in alphabetical order per prefix.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct EnvironmentReport {
+    /// Variables that were taken as settings. A stronger source can still override them.
+    pub applied: Vec<String>,
+    /// Variables that are meant for another program.
+    pub ignored: Vec<String>,
+    /// One message for each variable that seems meant for the broker, but names no property.
+    pub warnings: Vec<String>,
+}
+
+impl Sources {
+    /// Takes the settings among the environment's variables. `OTTLA_*` overrides `KAFKA_*` and `CLUSTER_ID`.
+    pub fn environment(&mut self, variables: impl IntoIterator<Item = (String, String)>) -> EnvironmentReport {
+        let variables: BTreeMap<String, String> = variables.into_iter().collect();
+        let mut report = EnvironmentReport::default();
+        // An application's environment must not reconfigure a node that happens to be started in it.
+        let is_for_broker = variables
+            .keys()
+            .filter_map(|name| property_name(name, KAFKA_PREFIX))
+            .any(|key| broker::find(&key).is_some() && !is_shared_with_clients(&key));
+        // Alphabetical order is also the order of precedence.
+        for (name, value) in variables {
+            match classify(&name, &value, is_for_broker) {
+                Variable::Unrelated => {}
+                Variable::Ignored => report.ignored.push(name),
+                Variable::Unknown(key) => {
+                    let meant = nearest(&key, broker::keys().map(|key| key.name));
+                    let hint = meant.map(|meant| format!(" (did you mean {meant}?)")).unwrap_or_default();
+                    report.warnings.push(format!("Ignoring {name}: {key} is not a broker property{hint}"));
+                }
+                Variable::Property(key) => {
+                    report.applied.push(name.clone());
+                    self.put(&key, value, Origin::Environment(name));
+                }
+            }
+        }
+        report
+    }
+
+    /// Adds the defaults that the `apache/kafka` image derives from its variables. Call after all other sources.
+    pub fn image_defaults(&mut self) {
+        const VOTERS: &str = "KAFKA_CONTROLLER_QUORUM_VOTERS";
+        const ADVERTISED: &str = "KAFKA_ADVERTISED_LISTENERS";
+        if self.get(CLUSTER_ID_KEY).is_none() && self.effective_value(VOTERS).is_some() {
+            self.put(CLUSTER_ID_KEY, IMAGE_CLUSTER_ID, Origin::Environment(VOTERS.to_owned()));
+        }
+        if let Some(advertised) = self.effective_value(ADVERTISED).filter(|_| self.get("listeners").is_none()) {
+            let listeners = advertised.split(',').map(on_every_address).collect::<Vec<_>>().join(",");
+            self.put("listeners", listeners, Origin::Environment(ADVERTISED.to_owned()));
+        }
+    }
+
+    /// The value of a `KAFKA_*` variable, unless another source has overridden it.
+    fn effective_value(&self, variable: &str) -> Option<&str> {
+        let given = self.get(&property_name(variable, KAFKA_PREFIX)?)?;
+        matches!(&given.origin, Origin::Environment(name) if name == variable).then_some(&given.value)
+    }
+}
+
+enum Variable {
+    /// It has none of the prefixes, or the command line parser reads it.
+    Unrelated,
+    Ignored,
+    Unknown(String),
+    Property(String),
+}
+
+fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
+    if name == CLUSTER_ID {
+        // Other platforms use this name too.
+        let is_kafkas = !value.is_empty() && (is_for_broker || is_base64_uuid(value));
+        return if is_kafkas { Variable::Property(CLUSTER_ID_KEY.to_owned()) } else { Variable::Ignored };
+    }
+    if let Some(key) = property_name(name, OTTLA_PREFIX) {
+        let own = format!("ottla.{key}");
+        return if NOT_SETTINGS.contains(&name) {
+            Variable::Unrelated
+        } else if is_service_link(name, value) {
+            Variable::Ignored
+        } else {
+            Variable::Property(if broker::find(&own).is_some() { own } else { key })
+        };
+    }
+    let Some(key) = property_name(name, KAFKA_PREFIX) else { return Variable::Unrelated };
+    // The image treats these two as unset when they are empty.
+    let is_unset = value.is_empty() && matches!(key.as_str(), "listeners" | "advertised.listeners");
+    if !is_for_broker || is_unset || is_service_link(name, value) || is_for_jvm(name) {
+        Variable::Ignored
+    } else if broker::find(&key).is_some() {
+        Variable::Property(key)
+    } else if broker::is_without_meaning(&key) || key.starts_with("listener.name.") {
+        Variable::Ignored
+    } else {
+        Variable::Unknown(key)
+    }
+}
+
+/// Removes `prefix`, and maps `_` to `.`, `__` to `_` and `___` to `-`. `None` if the name lacks the prefix.
+fn property_name(variable: &str, prefix: &str) -> Option<String> {
+    let dotted = variable.strip_prefix(prefix)?.to_ascii_lowercase().replace('_', ".");
+    Some(dotted.replace("...", "-").replace("..", "_"))
+}
+
+fn is_shared_with_clients(key: &str) -> bool {
+    SHARED_WITH_CLIENTS.iter().any(|prefix| key.starts_with(prefix))
+}
+
+/// Whether the variable is read by Kafka's launch scripts. Covers the image's own list of excluded variables.
+fn is_for_jvm(name: &str) -> bool {
+    name.ends_with("_OPTS")
+        || name.contains("_LOG4J_")
+        || name.starts_with("KAFKA_JMX_")
+        || matches!(name, "KAFKA_VERSION" | "KAFKA_HOME")
+}
+
+/// Whether Kubernetes sets the variable for a service whose name starts with `kafka` or `ottla`.
+fn is_service_link(name: &str, value: &str) -> bool {
+    let has_port_number = name.split("_PORT_").skip(1).any(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
+    name.ends_with("_SERVICE_HOST")
+        || name.contains("_SERVICE_PORT")
+        || has_port_number
+        || (name.ends_with("_PORT") && value.contains("://"))
+}
+
+/// Whether the text has the form that `kafka-storage random-uuid` prints.
+fn is_base64_uuid(text: &str) -> bool {
+    text.len() == 22 && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_')
+}
+
+/// Turns `NAME://host:port` into `NAME://0.0.0.0:port`. Malformed text is left for validation to report.
+fn on_every_address(listener: &str) -> String {
+    match listener.split_once("://").zip(listener.rsplit_once(':')) {
+        Some(((name, _), (_, port))) => format!("{name}://0.0.0.0:{port}"),
+        None => listener.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests;
