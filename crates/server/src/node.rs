@@ -18,7 +18,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use crate::driver::{Clock, Driver, NodeState};
-use crate::http::{self, NodeView, Pages};
+use crate::http::{self, AllowedHosts, NodeView, Pages};
 use crate::join::{JoinError, find_cluster, folder_owner};
 use crate::listen::{self, ListenError};
 use crate::listeners::{self, Bound, Sockets};
@@ -170,8 +170,14 @@ impl Prepared {
         let state = driver.state();
         let net = Net::new(Arc::clone(&driver), clock, limits);
         if let Some(bound) = http {
+            let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
             let more = routes(NodeView { config, addresses: addresses.clone(), driver: Arc::clone(&driver) });
-            http::serve(bound.sockets, Pages::new(Arc::clone(&driver), Arc::clone(&net), counters), more);
+            http::serve(
+                bound.sockets,
+                Pages::new(Arc::clone(&driver), Arc::clone(&net), counters),
+                more,
+                allowed_hosts,
+            );
         }
         tokio::spawn(serve_when_ready(Arc::clone(&net), state.clone(), brokers));
         driver.step([Input::Start(found)]);

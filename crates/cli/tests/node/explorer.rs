@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tungstenite::{ClientRequestBuilder, Error, HandshakeError, Message, WebSocket};
 
 use super::client::{Client, batch};
-use super::process::{Folder, Node, PATIENCE, page_at};
+use super::process::{Folder, Node, PATIENCE, page_at, page_of_host};
 
 /// The page's end of a world.
 pub(crate) struct Socket(WebSocket<TcpStream>);
@@ -23,7 +23,12 @@ impl Socket {
 
     /// The error is the HTTP status.
     fn open_with(http: SocketAddr, headers: &[(&str, &str)]) -> Result<Self, u16> {
-        let request = ClientRequestBuilder::new(format!("ws://{http}/api/v1/sim").parse().unwrap());
+        Self::open_by_name(http, &http.to_string(), headers)
+    }
+
+    /// As [`Self::open_with`], with this `Host` header.
+    fn open_by_name(http: SocketAddr, host: &str, headers: &[(&str, &str)]) -> Result<Self, u16> {
+        let request = ClientRequestBuilder::new(format!("ws://{host}/api/v1/sim").parse().unwrap());
         let request = headers.iter().fold(request, |request, (name, value)| request.with_header(*name, *value));
         let stream = TcpStream::connect(http).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
@@ -125,6 +130,21 @@ fn the_explorer_can_be_switched_off() {
     assert!(node.page("/explore").0.contains("404") && node.page("/api/v1/state").0.contains("404"));
     assert_eq!(Socket::open_with(node.http, &[]).err(), Some(404));
     assert!(node.page("/metrics").0.contains("200"));
+}
+
+#[test]
+fn a_rebound_domain_reads_nothing_and_an_allowed_proxy_works() {
+    let node = Node::start(&["--ephemeral", "--set", "ottla.http.allowed.hosts=proxy.example"]);
+    for path in ["/", "/explore", "/metrics", "/api/v1/state", "/api/v1/groups", "/healthz/../metrics"] {
+        let (head, body) = page_of_host(node.http, "evil.example:9080", path, "X-Forwarded-Host: localhost\r\n");
+        assert!(head.starts_with("HTTP/1.1 403") && body.contains("ottla.http.allowed.hosts"), "{path}: {head}");
+    }
+    assert!(page_of_host(node.http, "evil.example", "/readyz", "").0.starts_with("HTTP/1.1 200"));
+    assert!(page_of_host(node.http, "proxy.example:8443", "/api/v1/state", "").0.starts_with("HTTP/1.1 200"));
+
+    let open = |host: &str| Socket::open_by_name(node.http, host, &[("Origin", &format!("http://{host}"))]).err();
+    assert_eq!(open("evil.example:9080"), Some(403));
+    assert_eq!(open("proxy.example:8443"), None);
 }
 
 #[test]

@@ -198,9 +198,14 @@ impl Node {
 
 /// The head and body of a page, asked for with these header lines.
 pub(crate) fn page_at(http: SocketAddr, path: &str, headers: &str) -> (String, String) {
+    page_of_host(http, "localhost", path, headers)
+}
+
+/// As [`page_at`], with this `Host` header.
+pub(crate) fn page_of_host(http: SocketAddr, host: &str, path: &str, headers: &str) -> (String, String) {
     let mut stream = TcpStream::connect(http).unwrap();
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{headers}\r\n").unwrap();
+    write!(stream, "GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n{headers}\r\n").unwrap();
     let mut text = String::new();
     stream.read_to_string(&mut text).unwrap();
     let (head, body) = text.split_once("\r\n\r\n").unwrap();

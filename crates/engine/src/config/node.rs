@@ -143,6 +143,8 @@ pub struct NodeConfig {
     pub request_memory_max_bytes: u64,
     /// `ottla.http.listener`, host and port.
     pub http_listener: Option<(String, u16)>,
+    /// `ottla.http.allowed.hosts`.
+    pub http_allowed_hosts: Vec<String>,
     /// `fetch.max.bytes`.
     pub fetch_max_bytes: u32,
     /// `max.incremental.fetch.session.cache.slots`.
@@ -199,6 +201,7 @@ impl NodeConfig {
         let node_id = reader.node_id().map_err(|fault| faults.push(fault)).unwrap_or_default();
         let listeners = listener::read(&properties).map_err(|fault| faults.push(fault)).unwrap_or_default();
         let http_listener = reader.http_listener().map_err(|fault| faults.push(fault)).unwrap_or_default();
+        let http_allowed_hosts = reader.http_allowed_hosts().map_err(|fault| faults.push(fault)).unwrap_or_default();
         let (is_broker, is_controller) = (reader.has_role("broker"), reader.has_role("controller"));
         if faults.is_empty() {
             let checked = listener::check_roles(&listeners, is_broker, is_controller);
@@ -239,6 +242,7 @@ impl NodeConfig {
             connections_max_idle_ms: u64::try_from(reader.integer("connections.max.idle.ms")).ok(),
             request_memory_max_bytes: reader.request_memory_max_bytes(),
             http_listener,
+            http_allowed_hosts,
             fetch_max_bytes: reader.unsigned("fetch.max.bytes"),
             max_incremental_fetch_session_cache_slots: reader.unsigned("max.incremental.fetch.session.cache.slots"),
             max_request_partition_size_limit: reader.unsigned("max.request.partition.size.limit"),
@@ -401,6 +405,18 @@ impl Reader<'_> {
     fn request_memory_max_bytes(&self) -> u64 {
         let own = self.integer("ottla.request.memory.max.bytes").unsigned_abs();
         u64::try_from(self.integer("queued.max.request.bytes")).map_or(own, |kafkas| own.min(kafkas))
+    }
+
+    fn http_allowed_hosts(&self) -> Result<Vec<String>, ConfigFault> {
+        const KEY: &str = "ottla.http.allowed.hosts";
+        let hosts = self.list(KEY);
+        match hosts.iter().find(|host| *host != "*" && host.contains([':', '/', '*'])) {
+            None => Ok(hosts),
+            Some(host) => Err(ConfigFault {
+                key: KEY.to_owned(),
+                message: format!("'{host}' would never match: write name.example or .example, without scheme or port"),
+            }),
+        }
     }
 
     fn http_listener(&self) -> Result<Option<(String, u16)>, ConfigFault> {

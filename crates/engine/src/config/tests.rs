@@ -233,6 +233,8 @@ fn a_node_refuses_what_it_cannot_be() {
             "listeners",
         ),
         (&[("node.id", "1"), ("broker.id", "2")], "broker.id"),
+        (&[("ottla.http.allowed.hosts", "a.example:80")], "ottla.http.allowed.hosts"),
+        (&[("ottla.http.allowed.hosts", "*.example")], "ottla.http.allowed.hosts"),
         (&[("ottla.http.listener", "nowhere")], "ottla.http.listener"),
         (&[("socket.request.max.bytes", "0")], "socket.request.max.bytes"),
     ] {

@@ -1,5 +1,6 @@
 //! The node over HTTP: metrics, health, consumer groups, and the routes that the program around it adds.
 
+mod allowed_hosts;
 mod exposition;
 mod groups;
 mod metrics;
@@ -10,6 +11,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::serve::ListenerExt as _;
@@ -19,6 +21,7 @@ use crate::driver::{Driver, NodeState};
 use crate::net::Net;
 use crate::observe::Counters;
 
+pub use allowed_hosts::AllowedHosts;
 pub use exposition::Format;
 pub use metrics::Metrics;
 pub use view::NodeView;
@@ -40,7 +43,7 @@ impl Pages {
 }
 
 /// Serves the pages and `more` for as long as the process lives, so that a stopping node can be watched too.
-pub fn serve(sockets: Vec<TcpListener>, pages: Pages, more: Router) {
+pub fn serve(sockets: Vec<TcpListener>, pages: Pages, more: Router, allowed_hosts: AllowedHosts) {
     let router = Router::new()
         .route("/metrics", get(metrics_page))
         .route("/api/v1/groups", get(groups::list))
@@ -48,7 +51,8 @@ pub fn serve(sockets: Vec<TcpListener>, pages: Pages, more: Router) {
         .route("/healthz", get(healthz))
         .route("/readyz", get(readyz))
         .with_state(pages)
-        .merge(more);
+        .merge(more)
+        .layer(from_fn_with_state(Arc::new(allowed_hosts), allowed_hosts::check));
     for socket in sockets {
         // Small answers must not wait for the acknowledgement of earlier ones. Without the option they only come later.
         let socket = socket.tap_io(|stream| drop(stream.set_nodelay(true)));

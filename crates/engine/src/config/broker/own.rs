@@ -1,7 +1,7 @@
 //! Ottla's own properties. Few, and only where Kafka has no name for the thing.
 
 use super::{Row, key};
-use crate::config::ConfigType::{Long, String};
+use crate::config::ConfigType::{List, Long, String};
 use crate::config::Status::Honoured;
 use crate::config::Update::ReadOnly;
 use crate::config::Valid::{Any, AtLeast};
@@ -44,6 +44,16 @@ pub(super) const KEYS: &[Row] = &[
         Honoured,
         "The heartbeat interval of a consumer group's members while its partitions are moving; \
          group.consumer.heartbeat.interval.ms holds if it is shorter.",
+    ),
+    key(
+        "ottla.http.allowed.hosts",
+        List,
+        None,
+        Any,
+        ReadOnly,
+        Honoured,
+        "Host names that the HTTP endpoint serves besides IP addresses, private names and the node's own; .example.com \
+         includes subdomains, and * turns off this protection against DNS rebinding.",
     ),
     key(
         "ottla.http.listener",
