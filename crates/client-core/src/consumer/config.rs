@@ -103,7 +103,7 @@ pub enum AutoOffsetReset {
     Earliest,
     /// At the high watermark.
     Latest,
-    /// Nowhere: the consumer reports `OFFSET_OUT_OF_RANGE`, and the partition waits for a seek.
+    /// Nowhere: the consumer reports `OFFSET_OUT_OF_RANGE` or a log truncation, and the partition waits for a seek.
     None,
 }
 

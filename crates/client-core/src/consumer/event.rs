@@ -46,6 +46,16 @@ pub enum ConsumerEvent {
         /// Why it is there.
         reason: PositionReason,
     },
+    /// A new leader's log does not lead up to the position, and `auto.offset.reset` is `none`. The partition is not
+    /// fetched until the application seeks. This is the Java consumer's `LogTruncationException` (KIP-320).
+    LogTruncated {
+        /// The partition.
+        partition: TopicPartition,
+        /// The position that is no longer valid.
+        fetch_offset: Offset,
+        /// The first offset known to differ from what was consumed; `None` if the leader does not know the epoch.
+        divergent_offset: Option<Offset>,
+    },
     /// The application has not polled for `max.poll.interval.ms`. The consumer leaves its group, and joins again at the next poll.
     Stalled,
     /// A commit has begun. Exactly one `Committed` or `CommitFailed` follows.

@@ -126,6 +126,17 @@ impl Consumer {
             (Answer::Listed(position), FetchState::Resetting(_, reason), _) => {
                 self.set_position(name, position.ok_or(ErrorCode::OffsetNotAvailable)?, reason);
             }
+            (Answer::EpochEnd(end), FetchState::Fetching(position), _)
+                if self.config.auto_offset_reset == AutoOffsetReset::None
+                    && end.is_none_or(|end| end.offset < position.offset) =>
+            {
+                partition.enter(FetchState::AwaitingSeek);
+                self.events.push_back(ConsumerEvent::LogTruncated {
+                    partition: name.clone(),
+                    fetch_offset: position.offset,
+                    divergent_offset: end.map(|end| end.offset),
+                });
+            }
             (Answer::EpochEnd(Some(end)), FetchState::Fetching(position), _) if end.offset < position.offset => {
                 self.set_position(name, end, PositionReason::Truncated);
             }

@@ -5,6 +5,7 @@
 //! | `Initializing` | the coordinator tells a committed offset | `Fetching` |
 //! | `Initializing` | nothing is committed | `Resetting`, or `AwaitingSeek` with `auto.offset.reset=none` |
 //! | `Fetching` | the position is out of range | the same two |
+//! | `Fetching` | the log was truncated | `Fetching` where it diverges, or `AwaitingSeek` with `none` |
 //! | `Resetting` | the leader tells the offset | `Fetching` |
 //! | any | a seek | `Fetching` or `Resetting` |
 //! | any | the topic was created again | `Initializing` |

@@ -266,6 +266,7 @@ impl Reader {
             ConsumerEvent::CommitFailed { error, .. } => {
                 Some(Detail::CommitFailed { group, member, code: error.name() })
             }
+            ConsumerEvent::LogTruncated { .. } => Some(Detail::NodeFailed { reason: "LOG_TRUNCATION".to_owned() }),
             ConsumerEvent::Error { error, .. } => Some(Detail::NodeFailed { reason: error.name().to_owned() }),
             _ => None,
         }

@@ -71,10 +71,8 @@ fn a_consumer_reads_in_its_rack_while_that_replica_lives() {
     assert_eq!(it.apps[0].records.iter().map(|record| record.broker.get()).collect::<Vec<_>>(), [2, 1]);
 }
 
-#[test]
-fn after_an_unclean_election_a_consumer_goes_back_to_where_the_logs_differ() {
-    let mut it = Cluster::new(1);
-    it.join("");
+/// The consumer reads offsets 0 to 3. Then a replica that has only 0 and 1 is elected, and appends three records.
+fn lose_two_consumed_records(it: &mut Cluster) {
     it.write(2);
     it.world.stop(2);
     it.pass(5_000);
@@ -84,6 +82,30 @@ fn after_an_unclean_election_a_consumer_goes_back_to_where_the_logs_differ() {
     it.world.boot(2);
     it.write(3);
     it.pass(15_000);
+}
+
+#[test]
+fn without_a_reset_policy_a_truncation_is_reported_and_waits_for_a_seek() {
+    let mut it = Cluster::new(1);
+    it.join("auto.offset.reset=none");
+    seek(&mut it, SeekTo::Earliest);
+    lose_two_consumed_records(&mut it);
+    assert_eq!(offsets(&it), [0, 1, 2, 3]);
+    let truncated = ConsumerEvent::LogTruncated {
+        partition: TopicPartition::new("t", 0),
+        fetch_offset: Offset::new(4),
+        divergent_offset: Some(Offset::new(2)),
+    };
+    assert_eq!(it.apps[0].events.iter().filter(|event| **event == truncated).count(), 1);
+    seek(&mut it, SeekTo::Offset(Offset::new(2)));
+    assert_eq!(offsets(&it), [0, 1, 2, 3, 2, 3, 4]);
+}
+
+#[test]
+fn after_an_unclean_election_a_consumer_goes_back_to_where_the_logs_differ() {
+    let mut it = Cluster::new(1);
+    it.join("");
+    lose_two_consumed_records(&mut it);
     assert_eq!(positions(&it), [(0, PositionReason::Earliest), (2, PositionReason::Truncated)]);
     assert_eq!(offsets(&it), [0, 1, 2, 3, 2, 3, 4]);
 }
