@@ -7,6 +7,7 @@ use thiserror::Error;
 
 use crate::ErrorCode;
 use crate::api::ListenerType;
+use crate::downgrade::downgrade;
 use crate::messages::api_versions_response::ApiVersion;
 use crate::messages::{ApiKey, ApiVersionsResponse, RequestBody, ResponseBody};
 use crate::wire::{DecodeError, EncodeError, Piece, Reader, UnknownTags, Writer};
@@ -160,7 +161,8 @@ impl EncodedFrame {
     }
 }
 
-/// Writes a response as a whole frame, with its length.
+/// Writes a response as a whole frame, with its length. Advisory fields that the version lacks, such as the leader's
+/// endpoint in a quorum response, are omitted.
 ///
 /// # Errors
 /// When the body does not fit the version.
@@ -171,7 +173,7 @@ pub fn encode_response(correlation_id: i32, version: i16, body: &ResponseBody) -
     if has_flexible_response_header(api_key, version) {
         w.unknown_tags(&UnknownTags::NONE)?;
     }
-    body.encode(&mut w, version)?;
+    downgrade(body, version).as_ref().unwrap_or(body).encode(&mut w, version)?;
     EncodedFrame::of(w)
 }
 

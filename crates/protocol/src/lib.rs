@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::indexing_slicing, reason = "a test may panic"))]
 
 pub mod api;
+mod downgrade;
 pub mod error_code;
 pub mod frame;
 pub mod group;

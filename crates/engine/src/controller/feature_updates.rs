@@ -21,7 +21,7 @@ use ottla_protocol::messages::voters_record::Voter;
 use ottla_protocol::messages::{FeatureLevelRecord, MetadataRecord};
 
 use super::{Controller, Operation};
-use crate::metadata::{FEATURES, KRAFT_VERSION, METADATA, METADATA_CHANGES};
+use crate::metadata::{FEATURES, KRAFT_VERSION, METADATA, METADATA_CHANGES, fit_message};
 
 /// The last version that names the outcome of each feature. In later ones there is one outcome for all.
 const LAST_VERSION_WITH_RESULTS: i16 = 1;
@@ -63,7 +63,8 @@ impl Controller {
         let refusal = outcome
             .as_ref()
             .err()
-            .map(|why| format!("The update failed for all features since the following feature had an error: {why}"));
+            .map(|why| format!("The update failed for all features since the following feature had an error: {why}"))
+            .map(fit_message);
         if let Ok(records) = outcome
             && !request.validate_only
         {

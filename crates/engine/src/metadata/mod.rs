@@ -32,4 +32,4 @@ pub(crate) use leader_hint::{LeaderHint, push_new};
 pub(crate) use locate::{TopicRef, group_log, locate};
 pub(crate) use names::{OFFSETS_TOPIC, is_internal};
 pub(crate) use publisher::Publisher;
-pub(crate) use refusal::Refusal;
+pub(crate) use refusal::{Refusal, fit_message};

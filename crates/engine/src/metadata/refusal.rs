@@ -17,6 +17,15 @@ pub(crate) struct Refusal {
 impl Refusal {
     /// A refusal with this message.
     pub(crate) fn new<'a>(code: ErrorCode, message: impl Into<Cow<'a, str>>) -> Self {
-        Self { code, message: message.into().into_owned() }
+        Self { code, message: fit_message(message.into().into_owned()) }
     }
+}
+
+/// Truncates an error message to the protocol's limit for strings. One that quotes a name from the request can exceed
+/// it, and the response could not be encoded.
+pub(crate) fn fit_message(mut message: String) -> String {
+    let max_bytes = message.len().min(i16::MAX.unsigned_abs().into());
+    let fits = (0..=max_bytes).rev().find(|end| message.is_char_boundary(*end));
+    message.truncate(fits.unwrap_or(0));
+    message
 }

@@ -100,8 +100,10 @@ pub(super) fn seal(forwarded: Forwarded, body: ResponseBody) -> ResponseBody {
     if matches!(body, ResponseBody::Envelope(_)) {
         return body;
     }
-    let frame = encode_response(forwarded.correlation_id, forwarded.version, &body)
-        .expect("an answer fits the version that the client asked in");
+    // No client request may be able to crash the controller, even if its handler has a bug.
+    let Ok(frame) = encode_response(forwarded.correlation_id, forwarded.version, &body) else {
+        return EnvelopeResponse { error_code: ErrorCode::UnknownServerError.code(), ..Default::default() }.into();
+    };
     // Behind the length: an envelope has its own.
     let response_data = Some(frame.to_bytes().slice(4..));
     EnvelopeResponse { response_data, ..Default::default() }.into()

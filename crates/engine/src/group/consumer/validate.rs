@@ -24,7 +24,7 @@ pub(super) struct Refusal {
 
 impl Refusal {
     pub(super) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        Self { code, message: message.into() }
+        Self { code, message: crate::metadata::fit_message(message.into()) }
     }
 
     fn invalid(message: &str) -> Self {

@@ -24,6 +24,7 @@ use crate::context::Context;
 use crate::group::classic::State;
 use crate::group::consumer;
 use crate::input::{Request, RequestId};
+use crate::metadata::fit_message;
 
 /// Authorized operations as a bit field: "not asked for".
 pub(super) const NOT_ASKED: i32 = i32::MIN;
@@ -77,10 +78,12 @@ impl Coordinator {
                         group_id: id.clone(),
                         group_state: State::Dead.name().to_string(),
                         error_code: if has_error { ErrorCode::GroupIdNotFound.code() } else { 0 },
-                        error_message: has_error.then(|| match other {
-                            Some(_) => format!("Group {id} is not a classic group."),
-                            None => format!("Group {id} not found."),
-                        }),
+                        error_message: has_error
+                            .then(|| match other {
+                                Some(_) => format!("Group {id} is not a classic group."),
+                                None => format!("Group {id} not found."),
+                            })
+                            .map(fit_message),
                         authorized_operations,
                         ..Default::default()
                     }

@@ -26,6 +26,7 @@ use crate::event::{Cause, EventKind, GroupChange};
 use crate::group::classic::{ClassicGroup, Outcome as ClassicOutcome};
 use crate::group::consumer::{ConsumerGroup, Outcome};
 use crate::input::Request;
+use crate::metadata::fit_message;
 
 impl Coordinator {
     pub(super) fn consumer_heartbeat(
@@ -161,7 +162,7 @@ impl Coordinator {
             DescribedGroup {
                 group_id: id.clone(),
                 error_code: code.code(),
-                error_message: message,
+                error_message: message.map(fit_message),
                 authorized_operations: NOT_ASKED,
                 ..Default::default()
             }
