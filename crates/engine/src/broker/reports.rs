@@ -177,6 +177,10 @@ impl Broker {
             }
             Err(fault) => (Advance::default(), Some(fault)),
         });
+        // After `on_replica`, which would retry at once and spin on a full disk.
+        if let Some(replica) = self.replicas.get_mut(log).filter(|_| answer.is_err()) {
+            replica.log_start_not_saved();
+        }
         let lowest = self.replicas.get(log).map_or(Offset::ZERO, Replica::lowest_log_start);
         self.queries.start_moved(log, answer, lowest, cx);
     }
@@ -212,6 +216,7 @@ impl Broker {
         let Some(replica) = self.replicas.get_mut(log) else { return };
         let was_online = replica.is_online();
         let (advance, fault) = act(replica, &mut done, cx);
+        replica.follow_log_start(cx.effects);
         let went_offline = was_online && !replica.is_online();
         if let Some(due) = replica.flush_due() {
             cx.timers.set(due, Timer::Flush(log));

@@ -1,9 +1,12 @@
 //! Node 1 among other brokers, which the test plays.
 
 mod early_followers;
+mod log_start;
+mod stalled_partitions;
 
 use alloc::boxed::Box;
 use alloc::vec;
+use core::ops::Range;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
@@ -119,13 +122,18 @@ fn told(high_watermark: i64, log_start_offset: i64) -> PartitionData {
 
 /// A follower has everything below an offset. Its own log starts at 0.
 fn fetch_as(cluster: &mut Cluster, broker: i32, topic_id: TopicId, fetch_offset: i64) {
+    fetch_with_log_start(cluster, broker, topic_id, 0..fetch_offset);
+}
+
+/// A follower's log holds these offsets.
+fn fetch_with_log_start(cluster: &mut Cluster, broker: i32, topic_id: TopicId, log: Range<i64>) {
     let replica_epoch = cluster.brokers[&broker].epoch;
     let replica_state = ReplicaState { replica_id: broker, replica_epoch, ..Default::default() };
     let wanted = FetchPartition {
         current_leader_epoch: -1,
         last_fetched_epoch: -1,
-        fetch_offset,
-        log_start_offset: 0,
+        fetch_offset: log.end,
+        log_start_offset: log.start,
         ..Default::default()
     };
     let topics = vec![FetchTopic { topic_id, partitions: vec![wanted], ..Default::default() }];

@@ -16,6 +16,8 @@ use crate::replica::{Replica, Replicas};
 
 /// The first version whose clients know zstd (KIP-110).
 const FIRST_VERSION_WITH_ZSTD: i16 = 10;
+/// The first version with `LastFetchedEpoch` and `DivergingEpoch` (KIP-595).
+const FIRST_VERSION_WITH_LAST_EPOCH: i16 = 12;
 /// The last version whose clients do not know KAFKA_STORAGE_ERROR.
 const LAST_VERSION_WITHOUT_STORAGE_ERROR: i16 = 5;
 
@@ -119,15 +121,17 @@ impl Fetch {
             return Err(ErrorCode::UnsupportedCompressionType);
         }
         let from = offset_of(want.fetch_offset)?;
+        // A fetch session may have cached the epoch from a request of a newer version.
+        let last_epoch = want.last_epoch.filter(|_| self.version >= FIRST_VERSION_WITH_LAST_EPOCH);
         let elsewhere = match self.follower {
             Some(follower) => {
                 check_member(follower, want, log, cx.image)?;
-                replica.check_follower(want.last_epoch, from)?.map(Elsewhere::Diverging)
+                replica.check_fetch_position(last_epoch, from)?.map(Elsewhere::Diverging)
             }
-            None if from < replica.log_start_offset() || from > replica.log_end_offset() => {
-                return Err(ErrorCode::OffsetOutOfRange);
-            }
-            None => self.nearer(replica, from, cx).map(Elsewhere::Replica),
+            None => match replica.check_fetch_position(last_epoch, from)? {
+                Some(diverging) => Some(Elsewhere::Diverging(diverging)),
+                None => self.nearer(replica, from, cx).map(Elsewhere::Replica),
+            },
         };
         Ok(Found {
             log,

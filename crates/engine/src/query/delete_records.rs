@@ -31,6 +31,8 @@ const HIGH_WATERMARK: i64 = -1;
 enum Verdict {
     /// The start is there already, or above.
     Done(Offset),
+    /// Only the leader's start is there, as when a client retries after a timeout.
+    AwaitFollowers(LogId, Offset),
     Move(LogId, Offset),
 }
 
@@ -57,6 +59,10 @@ impl Queries {
                 match verdict(&result.name, &partition, replicas, cx) {
                     Err(code) => entry.error_code = code.code(),
                     Ok(Verdict::Done(start)) => entry.low_watermark = start.get(),
+                    Ok(Verdict::AwaitFollowers(log, to)) => {
+                        self.behind.entry(log).or_default().push((to, id, (topic_index, index)));
+                        open += 1;
+                    }
                     Ok(Verdict::Move(log, to)) => {
                         self.start_moves.entry(log).or_default().push_back((to, id, (topic_index, index)));
                         open += 1;
@@ -125,8 +131,12 @@ fn verdict(
     if to > high_watermark {
         return Err(ErrorCode::OffsetOutOfRange);
     }
+    let low_watermark = replica.lowest_log_start();
+    if to <= low_watermark {
+        return Ok(Verdict::Done(low_watermark));
+    }
     if to <= replica.log_start_offset() {
-        return Ok(Verdict::Done(replica.log_start_offset()));
+        return Ok(Verdict::AwaitFollowers(log, to));
     }
     Ok(Verdict::Move(log, to))
 }

@@ -61,7 +61,8 @@ impl Replica {
     /// So is everything from a later epoch on than the leader's. It has stopped leading then, and its log was cut between the moment when it
     /// compared the two logs and the moment when the disk read: the batches need not continue this log.
     ///
-    /// If the leader's log starts within a batch, an empty log that starts there takes the whole batch, and starts with it.
+    /// If the leader's log starts within a batch, an empty log that starts there takes the whole batch. Its start
+    /// offset returns to where it was once the batch is committed.
     ///
     /// # Errors
     ///
@@ -98,6 +99,7 @@ impl Replica {
         let Some(first) = pending.first() else { return Ok(()) };
         let base = first.base_offset;
         if let Some(start) = new_start {
+            self.log_start_target.raise(self.log_start_offset);
             self.begin_anew(start, effects);
         }
         self.next_offset = end;

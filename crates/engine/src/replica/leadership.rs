@@ -3,13 +3,14 @@
 //! | a follower | what happened | proposed to the controller |
 //! |---|---|---|
 //! | in sync | it has not had everything for `replica.lag.time.max.ms` | the in-sync replicas without it |
-//! | not in sync | it fetches at or behind the high watermark, and may lead | the in-sync replicas with it |
+//! | not in sync | it fetches at or behind the high watermark, has the leader's log start offset, and may lead | the in-sync replicas with it |
 //!
 //! The in-sync replicas change by the controller's word alone. As long as a proposal is on its way, the leader waits for everybody who is
 //! in the old set or in the new one.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 
@@ -147,11 +148,12 @@ impl Leadership {
     }
 
     /// The in-sync replicas as they should be, with the epochs under which they fetch, if that is another set than the committed one.
-    /// Only one proposal is on its way at a time. A follower comes back if it has everything from `bar` on.
+    /// Only one proposal is on its way at a time. A follower comes back if it has everything from `bar` on, and nothing
+    /// below the start of the leader's log: it would serve deleted records if it were elected.
     pub(super) fn propose(
         &mut self,
         leader: (NodeId, BrokerEpoch),
-        leader_end: Offset,
+        leader_log: Range<Offset>,
         bar: Offset,
         now: Mono,
         lag_max_ms: i64,
@@ -160,7 +162,7 @@ impl Leadership {
             return None;
         }
         let stays = |node: &NodeId| match self.followers.get(node) {
-            Some(follower) => follower.is_caught_up(leader_end, now, lag_max_ms),
+            Some(follower) => follower.is_caught_up(leader_log.end, now, lag_max_ms),
             None => *node == leader.0,
         };
         let mut isr: Vec<NodeId> = self.isr.iter().copied().filter(stays).collect();
@@ -169,7 +171,8 @@ impl Leadership {
                 // Below `min.insync.replicas` the high watermark stands still, so a follower that has fallen silent still reaches the bar.
                 let fetches = follower.last_fetch.is_some_and(|(at, _)| now <= at.plus_ms(lag_max_ms));
                 let has_enough = follower.log_end_offset.is_some_and(|end| end >= bar);
-                !self.isr.contains(node) && follower.may_lead && fetches && has_enough
+                let has_deleted = follower.log_start_offset >= leader_log.start;
+                !self.isr.contains(node) && follower.may_lead && fetches && has_enough && has_deleted
             };
             let back = self.followers.iter().find(returns).map(|(node, _)| *node)?;
             isr.push(back);

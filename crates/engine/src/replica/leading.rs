@@ -2,9 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
-use ottla_protocol::log::{FoundEpoch, LogId};
+use ottla_protocol::log::LogId;
 
 use super::acks::Completion;
 use super::leadership::FollowerPosition;
@@ -37,31 +36,6 @@ pub(crate) enum IsrAnswer {
 }
 
 impl Replica {
-    /// Whether a follower's log is a part of this one, by its last record's epoch and its end.
-    ///
-    /// # Errors
-    ///
-    /// The offset that is asked for is not in this log.
-    pub(crate) fn check_follower(
-        &self,
-        last_epoch: Option<LeaderEpoch>,
-        from: Offset,
-    ) -> Result<Option<FoundEpoch>, ErrorCode> {
-        if let Some(last_epoch) = last_epoch {
-            let found = self.end_offset_for(last_epoch).ok_or(ErrorCode::OffsetOutOfRange)?;
-            if from < self.log_start_offset {
-                return Err(ErrorCode::OffsetOutOfRange);
-            }
-            if found.leader_epoch < last_epoch || found.end_offset < from {
-                return Ok(Some(found));
-            }
-        }
-        if from < self.log_start_offset || from > self.log_end_offset {
-            return Err(ErrorCode::OffsetOutOfRange);
-        }
-        Ok(None)
-    }
-
     /// A follower has everything below the offset that it fetches from.
     pub(crate) fn follower_fetched(
         &mut self,
@@ -99,7 +73,7 @@ impl Replica {
         // A replica that leads must have everything that was ever visible, and all that came before this epoch.
         let bar = self.high_watermark.max(self.leader_epoch_start);
         let (leader, end, lag_ms) = ((self.node, broker_epoch), self.log_end_offset, self.lag_time_max_ms);
-        let isr = self.leadership.as_mut()?.propose(leader, end, bar, now.mono, lag_ms)?;
+        let isr = self.leadership.as_mut()?.propose(leader, self.log_start_offset..end, bar, now.mono, lag_ms)?;
         let (log, leader_epoch, partition_epoch) = (self.log, self.leader_epoch, self.partition_epoch);
         Some(IsrProposal { log, leader_epoch, partition_epoch, isr })
     }

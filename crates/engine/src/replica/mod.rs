@@ -32,6 +32,7 @@ mod following;
 mod invariants;
 mod leadership;
 mod leading;
+mod log_start;
 mod progress;
 mod realigning;
 mod replicas;
@@ -65,6 +66,7 @@ pub use report::{LeaderReport, ReplicationReport};
 use acks::AckQueue;
 use append::InFlight;
 use leadership::Leadership;
+use log_start::LogStartTarget;
 use progress::Unsettled;
 use realigning::Realignment;
 use unwritten::Unwritten;
@@ -107,6 +109,7 @@ pub(crate) struct Replica {
     /// The `directory.id` of the log's folder, once known.
     folder: Option<Uuid>,
     log_start_offset: Offset,
+    log_start_target: LogStartTarget,
     log_end_offset: Offset,
     /// The offset that the next batch is assigned.
     next_offset: Offset,
@@ -163,6 +166,7 @@ impl Replica {
             lag_time_max_ms,
             folder: hosted.folder,
             log_start_offset: Offset::ZERO,
+            log_start_target: LogStartTarget::default(),
             log_end_offset: Offset::ZERO,
             next_offset: Offset::ZERO,
             settled_offset: Offset::ZERO,

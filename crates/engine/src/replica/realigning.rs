@@ -61,6 +61,7 @@ impl Replica {
             return Advance::default();
         }
         self.next_offset = self.in_flight.back().map_or(self.log_end_offset, |last| last.end);
+        self.log_start_target.truncate(self.next_offset);
         // The epoch may have begun behind what was refused or cut off.
         self.leader_epoch_start = self.leader_epoch_start.min(self.next_offset);
         self.reconsider(Cause::Node, now, done, effects, events)

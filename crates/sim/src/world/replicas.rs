@@ -1,5 +1,7 @@
 //! The replicas of every partition, once all faults are over: they are in sync, and their logs are equal byte for byte (invariant I10).
 //!
+//! No follower keeps records that its leader has deleted: it would serve them after an election.
+//!
 //! Each replica removes and compacts what is old by itself. So logs are compared from the highest start on, and of compacted topics the newest
 //! record of each key. What is committed of the metadata is the same everywhere too (invariant I18).
 
@@ -79,6 +81,11 @@ impl World {
         let ends: Vec<Option<Offset>> = replicas().map(|replica| replica.end_of(log)).collect();
         if ends.iter().any(|end| *end != leader.end_of(log)) {
             return behind(format!("{log}: the replicas {:?} end at {ends:?}", partition.replicas));
+        }
+        if let Some(follower) = replicas().find(|replica| replica.start_of(log) < leader.start_of(log)) {
+            let (node, own, leaders) = (follower.node_id(), follower.start_of(log), leader.start_of(log));
+            let detail = format!("{log}: the log of {node} starts at {own:?}, and its leader's at {leaders:?}");
+            return Some(Anomaly { code: "A27", name: "resurrected", detail });
         }
         let start = replicas().filter_map(|replica| replica.start_of(log)).max()?;
         let end = leader.end_of(log)?;

@@ -84,16 +84,21 @@ impl World {
     }
 
     pub(super) fn ask(&mut self, version: i16, body: RequestBody) {
+        self.send_to(0, version, body);
+    }
+
+    /// Sends a request to one machine, bypassing the network and the history.
+    pub(super) fn send_to(&mut self, at: usize, version: i16, body: RequestBody) {
         let header = RequestHeader { api_key: body.api_key(), version, correlation_id: 0, client_id: None };
         let frame = encode_request(&header, &body).expect("the request fits its version");
         let request = decode_request(frame.to_bytes().slice(4..)).expect("what was written can be read");
         let origin = Origin {
             connection: SETUP,
             listener: Arc::from(CLIENTS.name),
-            dialled: (Arc::from(host(0)), CLIENTS.port),
+            dialled: (Arc::from(host(at)), CLIENTS.port),
             peer: Arc::from("client"),
         };
-        if let Some(machine) = self.machines.first_mut() {
+        if let Some(machine) = self.machines.get_mut(at) {
             machine.request(self.now, self.epoch_ms, Arc::new(origin), request);
         }
     }

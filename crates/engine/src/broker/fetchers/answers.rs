@@ -3,14 +3,13 @@
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId};
-use ottla_protocol::log::{DiskJob, FoundEpoch, LogId};
+use ottla_protocol::log::{FoundEpoch, LogId};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
 
 use super::{Asking, End, EndQuestion, offset};
 use crate::broker::Broker;
 use crate::context::Context;
-use crate::effect::Effect;
 use crate::event::{Cause, EventKind};
 use crate::peer::CallId;
 
@@ -76,6 +75,10 @@ impl Broker {
         let Some(replica) = self.replicas.get_mut(log) else { return };
         // The partition may have another leader by now, or the same in another epoch.
         if !replica.fetch_position().is_some_and(|position| position.is_same_end(&told)) {
+            // The leader repeats records and errors, but sends a high watermark or log start offset only once.
+            if data.error_code == 0 && data.records.as_ref().is_none_or(|records| records.size_bytes() == 0) {
+                fetcher.session.restart();
+            }
             return;
         }
         let now = cx.now;
@@ -106,20 +109,11 @@ impl Broker {
             return;
         }
         pause.failures = 0;
+        replica.note_leader_log_start(offset(data.log_start_offset).unwrap_or_default());
         if let Some(high_watermark) = offset(data.high_watermark) {
             self.on_replica(log, cx, |replica, done, cx| {
                 (replica.leader_committed(high_watermark, cx.now, done, cx.effects, &mut cx.events), None)
             });
-        }
-        self.follow_log_start(log, data.log_start_offset, cx);
-    }
-
-    /// Records that the leader has removed go here too, as far as they are committed.
-    fn follow_log_start(&mut self, log: LogId, leaders: i64, cx: &mut Context<'_>) {
-        let Some(replica) = self.replicas.get(log) else { return };
-        let to = offset(leaders).unwrap_or_default().min(replica.high_watermark());
-        if to > replica.log_start_offset() && !replica.is_realigning() {
-            cx.effects.push(Effect::Disk(DiskJob::AdvanceLogStart(log, to)));
         }
     }
 

@@ -3,6 +3,7 @@
 //! | a fetcher | what happened | next |
 //! |---|---|---|
 //! | free | its logs hold, as durably as they must, all that came | Fetch is sent |
+//! | free | some logs still have a disk job pending after a grace period | Fetch is sent without them ([`stalls`]) |
 //! | asking | the leader has answered | free; batches are appended, logs are cut |
 //! | asking | the leader cannot be reached | free, after a pause |
 //!
@@ -17,6 +18,7 @@
 
 mod answers;
 mod session;
+mod stalls;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -35,6 +37,7 @@ use crate::replica::FetchPosition;
 use crate::time::Mono;
 
 use session::Session;
+use stalls::Stalls;
 
 /// The first pause after an error, in ms. Each further one is twice as long, up to `replica.fetch.backoff.ms`.
 const FIRST_PAUSE_MS: i64 = 20;
@@ -96,6 +99,7 @@ struct Fetcher {
     questions: Vec<EndQuestion>,
     asking: Option<Asking>,
     pause: Pause,
+    stalls: Stalls,
 }
 
 /// Every fetcher, by its leader.
@@ -209,7 +213,7 @@ impl Broker {
         cx.effects.push(Effect::Call(Call { id, to, timeout_ms, body }.into()));
     }
 
-    /// `None`: a log is still at work with what came last, or every partition has a pause.
+    /// `None`: a disk job is still in its grace period, or no partition can be fetched.
     fn next_fetch(
         &mut self,
         leader: NodeId,
@@ -218,15 +222,28 @@ impl Broker {
     ) -> Option<RequestBody> {
         let fetcher = self.fetchers.leaders.get_mut(&leader)?;
         let mut wanted = BTreeMap::new();
+        let mut stalled = Vec::new();
         let mut next_pause = None;
         for (log, pause) in &fetcher.partitions {
-            let Some(replica) = self.replicas.get(*log) else { continue };
+            let Some(replica) = self.replicas.get_mut(*log) else { continue };
             if pause.until > cx.now.mono {
                 next_pause = Some(next_pause.map_or(pause.until, |next: Mono| next.min(pause.until)));
                 continue;
             }
-            // A session names every partition's position, so the leader must not be asked before all of them are known.
-            wanted.insert(*log, replica.fetch_position()?);
+            match replica.fetch_position() {
+                Some(position) => {
+                    wanted.insert(*log, position);
+                }
+                None if fetcher.session.told(*log).is_some() && fetcher.stalls.is_in_grace(cx.now.mono) => {
+                    if let Some(at) = fetcher.stalls.next_timer(cx.now.mono) {
+                        cx.timers.set(at, Timer::Fetcher(leader));
+                    }
+                    return None;
+                }
+                None => stalled.push(*log),
+            }
+            // Retries a log start offset that could not be saved.
+            replica.follow_log_start(cx.effects);
         }
         if let Some(at) = next_pause {
             cx.timers.set(at, Timer::Fetcher(leader));
@@ -234,7 +251,8 @@ impl Broker {
         if wanted.is_empty() {
             return None;
         }
-        let request = fetcher.session.request((self.node, epoch), wanted, &cx.config.replication);
+        let mut request = fetcher.session.request((self.node, epoch), wanted, &cx.config.replication);
+        request.max_wait_ms = fetcher.stalls.fetch_without(stalled, cx.now.mono, request.max_wait_ms);
         Some(request.into())
     }
 

@@ -16,7 +16,7 @@ use crate::replica::FetchPosition;
 pub(super) struct Session {
     /// 0: there is none.
     id: i32,
-    /// The number of the next request.
+    /// The number of the next request; 0 for a full fetch.
     epoch: i32,
     told: BTreeMap<LogId, FetchPosition>,
 }
@@ -25,6 +25,11 @@ impl Session {
     /// The leader does not know the session, or nobody knows what it has heard: it is told everything again.
     pub(super) fn reset(&mut self) {
         *self = Self::default();
+    }
+
+    /// Makes the next request a full fetch, which closes this session and gets a response for every partition.
+    pub(super) const fn restart(&mut self) {
+        self.epoch = 0;
     }
 
     /// The position that an answer is about, if it is still what this node wants of the partition.
@@ -49,7 +54,7 @@ impl Session {
         wanted: BTreeMap<LogId, FetchPosition>,
         config: &ReplicationConfig,
     ) -> FetchRequest {
-        let is_new = |log: &LogId, position: &FetchPosition| self.id == 0 || self.told.get(log) != Some(position);
+        let is_new = |log: &LogId, position: &FetchPosition| self.epoch == 0 || self.told.get(log) != Some(position);
         let mut topics: Vec<FetchTopic> = Vec::new();
         for (log, position) in wanted.iter().filter(|(log, position)| is_new(log, position)) {
             let partition = FetchPartition {
@@ -71,7 +76,7 @@ impl Session {
             }
         }
         let gone: BTreeSet<LogId> = self.told.keys().filter(|log| !wanted.contains_key(log)).copied().collect();
-        let forgotten_topics_data = if self.id == 0 { Vec::new() } else { forgotten(&gone) };
+        let forgotten_topics_data = if self.epoch == 0 { Vec::new() } else { forgotten(&gone) };
         self.told = wanted;
         FetchRequest {
             replica_state: ReplicaState {

@@ -51,6 +51,9 @@ pub(crate) struct Node {
     /// Reports on opened logs of topics are put off until [`Node::open_logs`].
     pub(crate) holds_logs: bool,
     held_logs: Vec<Input>,
+    /// Reports on appends to topics are put off until [`Node::release_appends`].
+    pub(crate) holds_appends: bool,
+    held_appends: Vec<Input>,
     millis: u64,
     runs: u128,
     next_request: u64,
@@ -93,6 +96,8 @@ impl Node {
             held: Vec::new(),
             holds_logs: false,
             held_logs: Vec::new(),
+            holds_appends: false,
+            held_appends: Vec::new(),
             millis: 0,
             runs: 1,
             next_request: 0,
@@ -174,6 +179,13 @@ impl Node {
         }
     }
 
+    pub(crate) fn release_appends(&mut self) {
+        self.holds_appends = false;
+        for report in core::mem::take(&mut self.held_appends) {
+            self.step(report);
+        }
+    }
+
     fn carry_out(&mut self, effect: Effect) -> Option<Input> {
         match effect {
             Effect::Disk(DiskJob::Flush(LogId::METADATA, up_to)) if self.holds_flushes => {
@@ -183,6 +195,11 @@ impl Node {
             Effect::Disk(job) => {
                 let is_opened = matches!(&job, DiskJob::Open(open) if open.log != LogId::METADATA);
                 let report = Input::Disk(self.do_job(job)?);
+                let is_append = matches!(report, Input::Disk(DiskReport::Appended(log, _)) if log != LogId::METADATA);
+                if is_append && self.holds_appends {
+                    self.held_appends.push(report);
+                    return None;
+                }
                 if is_opened && self.holds_logs {
                     self.held_logs.push(report);
                     return None;
@@ -319,6 +336,7 @@ fn on_topic(job: DiskJob) -> Option<DiskReport> {
         | DiskJob::SetAside(_)
         | DiskJob::AdvanceLogStart(..)
         | DiskJob::Read(..)
+        | DiskJob::DescribeFolders(_)
         | DiskJob::Truncate(..)
         | DiskJob::BeginAnew(..) => return None,
         other => panic!("not expected of a topic without records: {other:?}"),

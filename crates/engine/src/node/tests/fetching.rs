@@ -253,3 +253,17 @@ fn sessions_have_a_bound() {
     m.pass(120_001);
     assert!(begin(&mut m) > 0, "one that was idle for long makes room");
 }
+
+#[test]
+fn a_consumers_last_fetched_epoch_is_checked_against_the_log() {
+    let mut m = with_records(1, &["a", "b"]);
+    let out_of_range = ErrorCode::OffsetOutOfRange.code();
+    // Offset and epoch; error code, end offset of the diverging epoch, whether records are returned.
+    for (offset, epoch, expected) in [(1, 0, (0, -1, true)), (1, 7, (out_of_range, -1, false)), (5, 0, (0, 2, false))] {
+        let mut request = fetch(500, 1, "orders", &[(0, offset)]);
+        request.topics[0].partitions[0].last_fetched_epoch = epoch;
+        let answer = fetched(m.ask(12, request));
+        let data = partitions(&answer)[0];
+        assert_eq!((data.error_code, data.diverging_epoch.end_offset, !bytes(data).is_empty()), expected);
+    }
+}

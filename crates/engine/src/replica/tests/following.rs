@@ -153,7 +153,7 @@ fn converge(leader: &[i32], mut follower_log: Vec<i32>) -> Vec<i32> {
     for _ in 0..=follower_log.len() {
         let mut following = follower(log_of(&follower_log));
         let position = following.replica.fetch_position().unwrap();
-        match leading.replica.check_follower(position.last_epoch, position.from) {
+        match leading.replica.check_fetch_position(position.last_epoch, position.from) {
             Ok(None) => return follower_log,
             Ok(Some(diverging)) => {
                 assert!(following.replica.cut_off(diverging, &mut following.effects), "each answer brings it further");

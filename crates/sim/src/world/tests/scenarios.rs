@@ -3,10 +3,13 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::ids::{NodeId, PartitionId};
+use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp};
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::AlterPartitionReassignmentsRequest;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use ottla_protocol::messages::{AlterPartitionReassignmentsRequest, DeleteRecordsRequest, ProduceRequest};
+use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 use ottla_storage::CrashKind;
 
 use super::super::network::{Fault, Place};
@@ -201,6 +204,47 @@ fn a_partition_moves_while_nodes_crash() {
             partition.replicas == target && partition.adding.is_empty() && partition.removing.is_empty()
         });
         world.ends_well();
+    }
+}
+
+/// On an idle partition the leader sends its log start offset only once, together with the batch that contains it.
+#[test]
+fn records_deleted_inside_a_batch_stay_deleted_on_a_new_replica() {
+    for seed in 0..3 {
+        let mut world = World::working(seed, 4, 3);
+        let log = world.log();
+        world.drain();
+        world.pass_until("the clients are done", World::is_done);
+        let leader = world.leader().unwrap();
+        let base = world.machines[leader].end_of(log).unwrap();
+        let mut batch = BatchBuilder::new();
+        for _ in 0..10 {
+            batch.push(&NewRecord { timestamp: Timestamp::new(world.wall()), key: None, value: None, headers: &[] });
+        }
+        let name = world.topics[0].name.to_string();
+        let data = PartitionProduceData { records: Some(Records::Memory(batch.build())), ..Default::default() };
+        let topic_data =
+            vec![TopicProduceData { name: name.clone(), partition_data: vec![data], ..Default::default() }];
+        world.send_to(
+            leader,
+            9,
+            ProduceRequest { acks: -1, timeout_ms: 5000, topic_data, ..Default::default() }.into(),
+        );
+        world.pass(2 * SECOND_US);
+        let start = Offset::new(base.get() + 5);
+        let partitions = vec![DeleteRecordsPartition { offset: start.get(), ..Default::default() }];
+        let topics = vec![DeleteRecordsTopic { name, partitions, ..Default::default() }];
+        world.send_to(leader, 2, DeleteRecordsRequest { topics, timeout_ms: 5000, ..Default::default() }.into());
+        world.pass_until("the records are deleted", |world| world.machines[leader].start_of(log) == Some(start));
+
+        let replicas = world.decisions.partition(log).unwrap().replicas.clone();
+        let newcomer = world.machines.iter().position(|machine| !replicas.contains(&machine.node_id())).unwrap();
+        let kept = replicas.iter().filter(|node| **node != world.machines[leader].node_id()).collect::<Vec<_>>();
+        world.reassign([world.machines[newcomer].node_id(), *kept[0], *kept[1]].map(NodeId::get));
+        world.pass_until("the new replica leads", |world| world.leader() == Some(newcomer));
+        assert_eq!(world.machines[newcomer].start_of(log), Some(start));
+        world.join_replicas();
+        assert_eq!(world.anomalies, []);
     }
 }
 

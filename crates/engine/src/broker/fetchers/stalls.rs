@@ -1,0 +1,52 @@
+//! Keeps a partition with a slow disk job from holding up the other partitions of its leader.
+//!
+//! A partition has no fetch offset while a disk job is pending, and it cannot simply be left unmentioned: the fetch session
+//! would repeat its old offset (KIP-227). It has to be removed from the session, and can return only with the next request.
+//! Most jobs finish within a moment, so the fetcher first waits for them. After that it fetches without the stalled
+//! partitions, and shortens the leader's long poll so that they can return soon.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use ottla_protocol::log::LogId;
+
+use crate::time::Mono;
+
+/// How long a fetch waits for the disk jobs that the previous response caused.
+const GRACE_MS: i64 = 20;
+/// The long poll is limited to this fraction of a stall's duration so far, which bounds the delay that it adds.
+const POLL_DIVISOR: u64 = 8;
+
+/// The pending disk jobs among the partitions of one fetcher.
+#[derive(Debug, Default)]
+pub(super) struct Stalls {
+    /// When the next fetch stops waiting; `None` until it finds a pending job.
+    grace_deadline: Option<Mono>,
+    /// The latest timer for a grace period.
+    timer: Mono,
+    /// The partitions that the last fetch left out, and since when.
+    since: BTreeMap<LogId, Mono>,
+}
+
+impl Stalls {
+    /// Whether the next fetch still waits for a pending job. The first call starts the grace period.
+    pub(super) fn is_in_grace(&mut self, now: Mono) -> bool {
+        now < *self.grace_deadline.get_or_insert(now.plus_ms(GRACE_MS))
+    }
+
+    /// The timer to set for the end of the grace period; `None` if an earlier one is pending. A timer for every fetch would
+    /// wake the node thousands of times per second.
+    pub(super) fn next_timer(&mut self, now: Mono) -> Option<Mono> {
+        self.timer = self.grace_deadline.filter(|_| self.timer <= now)?;
+        Some(self.timer)
+    }
+
+    /// A fetch is sent without the `stalled` partitions. Returns its `MaxWaitMs`, at most `max_wait_ms`.
+    pub(super) fn fetch_without(&mut self, stalled: Vec<LogId>, now: Mono, max_wait_ms: i32) -> i32 {
+        self.grace_deadline = None;
+        self.since = stalled.into_iter().map(|log| (log, self.since.get(&log).copied().unwrap_or(now))).collect();
+        let Some(latest) = self.since.values().max() else { return max_wait_ms };
+        let stalled_ms = now.since_us(*latest) / 1000 + GRACE_MS.unsigned_abs();
+        i32::try_from(stalled_ms / POLL_DIVISOR).map_or(max_wait_ms, |wait_ms| wait_ms.min(max_wait_ms))
+    }
+}

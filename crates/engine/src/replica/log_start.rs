@@ -1,0 +1,51 @@
+//! A follower adopts its leader's log start offset, so that deleted records stay deleted when it leads (KIP-107).
+//!
+//! In a fetch session the leader sends each log start offset only once, and the follower cannot always apply it at once:
+//! the offset may lie inside a batch that is not written or committed yet. So the follower remembers it as a target.
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::DiskJob;
+
+use super::Replica;
+use crate::effect::{Effect, Effects};
+
+/// The log start offset that a replica has to reach.
+#[derive(Debug, Default)]
+pub(super) struct LogStartTarget {
+    offset: Offset,
+    /// The highest offset that was sent to the storage.
+    requested: Offset,
+}
+
+impl LogStartTarget {
+    pub(super) fn raise(&mut self, to: Offset) {
+        self.offset = self.offset.max(to);
+    }
+
+    /// The log was truncated or reset. Records that are appended from `next_offset` on were never deleted.
+    pub(super) fn truncate(&mut self, next_offset: Offset) {
+        *self = Self { offset: self.offset.min(next_offset), requested: Offset::ZERO };
+    }
+}
+
+impl Replica {
+    /// Records the log start offset of a fetch response.
+    pub(crate) fn note_leader_log_start(&mut self, offset: Offset) {
+        self.log_start_target.raise(offset.min(self.next_offset));
+    }
+
+    /// Advances the log start offset towards its target, at most to the high watermark.
+    pub(crate) fn follow_log_start(&mut self, effects: &mut Effects) {
+        let to = self.log_start_target.offset.min(self.high_watermark);
+        let is_due = to > self.log_start_offset.max(self.log_start_target.requested);
+        if is_due && self.is_online() && !self.is_realigning() {
+            self.log_start_target.requested = to;
+            effects.push(Effect::Disk(DiskJob::AdvanceLogStart(self.log, to)));
+        }
+    }
+
+    /// The storage could not save the log start offset. The next [`Self::follow_log_start`] retries.
+    pub(crate) fn log_start_not_saved(&mut self) {
+        self.log_start_target.requested = Offset::ZERO;
+    }
+}
