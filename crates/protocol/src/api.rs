@@ -49,6 +49,7 @@ impl ApiKey {
             | Self::DescribeCluster
             | Self::DescribeTopicPartitions
             | Self::DescribeLogDirs
+            | Self::AlterReplicaLogDirs
             | Self::DescribeProducers
             | Self::ListConfigResources
             | Self::FindCoordinator

@@ -62,12 +62,6 @@ pub enum NodeError {
     /// The log folders cannot be read.
     #[error(transparent)]
     Storage(#[from] StorageFault),
-    /// The metadata log is not there, and other logs are.
-    #[error(
-        "none of the log folders holds the metadata log, but there are {0} partitions in them: add the folder that has __cluster_metadata-0 to \
-         log.dirs"
-    )]
-    NoMetadata(usize),
     /// The core gave up.
     #[error("{0}")]
     Failed(String),
@@ -139,10 +133,8 @@ impl Prepared {
         let storage = Arc::new(open_folders(&config)?);
         storage.cluster_id().clone_into(&mut config.cluster_id);
         let found = storage.scan()?;
-        // Other nodes hold the metadata of a node that is only a broker.
-        if config.is_controller && found.quorum_state.is_none() && !found.logs.is_empty() {
-            return Err(NodeError::NoMetadata(found.logs.len()));
-        }
+        // A node that has lost only its metadata log must keep the id that its partitions belong to.
+        config.is_id_provisional &= !found.has_lost_quorum_state();
         for fault in storage.offline_folders() {
             tracing::error!("{}", fault.detail);
         }

@@ -56,7 +56,9 @@ impl Broker {
                 faults.extend(result.err());
             }
             DiskReport::FolderFailed(fault) => faults.push(fault),
-            DiskReport::FoldersDescribed(ticket, folders) => self.queries.folders_described(ticket, folders, cx),
+            DiskReport::FoldersDescribed(ticket, folders) => {
+                self.queries.folders_described(ticket, folders, &self.replicas, cx)
+            }
             DiskReport::RecordsLoaded(log, result) => {
                 faults.extend(result.as_ref().err().cloned());
                 self.groups.loaded(log, result, &self.replicas, cx);

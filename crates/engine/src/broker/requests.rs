@@ -16,7 +16,7 @@ use crate::event::{self, Caller};
 use crate::group::coordinator::Coordinator;
 use crate::input::{Request, RequestId};
 use crate::metadata::{self, Cause, View};
-use crate::query;
+use crate::query::{self, LogDirsRequest};
 use crate::replica::Replica;
 
 impl Broker {
@@ -33,7 +33,8 @@ impl Broker {
                 self.queries.list_offsets(id, request.version, body, &self.replicas, cx);
             }
             RequestBody::DeleteRecords(body) => self.queries.delete_records(id, body, &self.replicas, cx),
-            RequestBody::DescribeLogDirs(body) => self.queries.describe_log_dirs(id, body, cx),
+            RequestBody::DescribeLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Describe(body), cx),
+            RequestBody::AlterReplicaLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Alter(body), cx),
             RequestBody::OffsetForLeaderEpoch(body) => {
                 let response = query::offset_for_leader_epoch(body, &self.replicas, cx.image);
                 cx.respond(id, ResponseBody::OffsetForLeaderEpoch(response));

@@ -12,6 +12,13 @@ use super::kind::{EventKind, ExpiryReason, GroupChange, Isolation};
 use crate::group::consumer;
 use crate::metadata::MetadataEventKind;
 
+const NO_REPLICA_MOVES: &str = "moving a replica between log directories is not supported: use \"any\" in the plan's \
+    log_dirs, or name the directory that holds the replica";
+const VOTER_RECOVERING: &str = "this controller has lost its metadata log. It fetches the log from the other voters and \
+    does not vote until it has caught up, so a majority of the voters must be running without it";
+const VOTERS_DIFFER: &str = "controller.quorum.voters differs from the voters in the metadata log, which take precedence. \
+    Listed controllers are added once they have caught up; remove others with kafka-metadata-quorum remove-controller";
+
 /// How much an event matters to a person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
@@ -48,7 +55,7 @@ const NOBODY_TOOK_OVER: &str =
 const TOO_FEW_IN_SYNC: &str =
     "min.insync.replicas wants more: records with acks=all are refused until other replicas have caught up";
 const NOBODY_LEADS: &str = "most controllers are off or out of reach: clients go on where leaders are, but topics do not change, and nobody replaces a \
-                            leader that dies. Start the missing voters";
+                            leader that dies. Start the missing voters; a new cluster needs all of controller.quorum.voters once";
 const LISTENERS_MISSING: &str =
     "clients of these listeners cannot reach this broker's partitions: add them to listeners";
 const NO_CONTROLLER_LISTENER: &str = "the other brokers of this cluster cannot reach their controller, which is this node: start it with --controller-port";
@@ -75,6 +82,9 @@ impl EventKind {
                 MetadataEventKind::ControllerFound { .. } => "ctrl.found",
                 MetadataEventKind::ControllerUnreachable { .. } => "ctrl.unreachable",
                 MetadataEventKind::ListenersMissing { .. } => "listeners.missing",
+                MetadataEventKind::VoterRecovering { .. } => "voter.recovering",
+                MetadataEventKind::VoterRecovered { .. } => "voter.recovered",
+                MetadataEventKind::VotersDiffer { .. } => "voters.differ",
                 MetadataEventKind::ConfigChanged { .. } => "config.changed",
                 MetadataEventKind::LeaderChanged { to: Some(_), .. } => "leader.elected",
                 MetadataEventKind::LeaderChanged { to: None, .. } => "part.offline",
@@ -84,6 +94,7 @@ impl EventKind {
             Self::BrokerWaits { .. } => "broker.waits",
             Self::InSyncReplicasMissing { .. } => "isr.insufficient",
             Self::FetchedRecordsRefused { .. } => "fetch.refused",
+            Self::ReplicaMoveRejected { .. } => "replica.move.rejected",
             Self::LogAppended { .. } => "log.appended",
             Self::LogRolled { .. } => "log.rolled",
             Self::LogTruncated { .. } => "log.truncated",
@@ -132,6 +143,8 @@ impl EventKind {
                 | MetadataEventKind::MinInsyncReplicasOverridden { .. }
                 | MetadataEventKind::ListenersMissing { .. }
                 | MetadataEventKind::ControllerMissing { .. }
+                | MetadataEventKind::VoterRecovering { .. }
+                | MetadataEventKind::VotersDiffer { .. }
                 | MetadataEventKind::ControllerUnreachable { .. },
             )
             | Self::HandOverFailed { .. }
@@ -139,6 +152,7 @@ impl EventKind {
             | Self::PartitionOffline { .. }
             | Self::LogTruncated { bytes: 1.., .. }
             | Self::FetchedRecordsRefused { .. }
+            | Self::ReplicaMoveRejected { .. }
             | Self::LossDetected { .. }
             | Self::TransactionLeftOpen { .. }
             | Self::LogUncleanable { .. }
@@ -154,6 +168,7 @@ impl EventKind {
                 | MetadataEventKind::ConfigChanged { .. }
                 | MetadataEventKind::ControllerElected { .. }
                 | MetadataEventKind::ControllerFound { .. }
+                | MetadataEventKind::VoterRecovered { .. }
                 | MetadataEventKind::BrokerFenced { .. }
                 | MetadataEventKind::BrokerUnfenced { .. },
             )
@@ -204,6 +219,7 @@ impl EventKind {
             | Self::GroupsNotLoaded { part, .. }
             | Self::InSyncReplicasMissing { part, .. }
             | Self::FetchedRecordsRefused { part, .. }
+            | Self::ReplicaMoveRejected { part, .. }
             | Self::FetchAnswered { part, .. } => format!("part:{part}"),
             Self::Group { group, .. } | Self::OffsetCommitted { group, .. } | Self::LagJudged { group, .. } => {
                 format!("group:{group}")
@@ -299,6 +315,10 @@ impl EventKind {
                 visit("leader", Integer(leader.get().into()));
                 visit("reason", Text(reason));
             }
+            Self::ReplicaMoveRejected { log_dir, .. } => {
+                visit("log_dir", Text(log_dir));
+                visit("reason", Text(NO_REPLICA_MOVES));
+            }
             Self::FetchAnswered { offset, next_offset, bytes, isolation, wait_us, .. } => {
                 visit("offset", Integer(offset.get()));
                 visit("next_offset", Integer(next_offset.get()));
@@ -379,6 +399,9 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         MetadataEventKind::ListenersMissing { node, .. } => format!("broker:{node}"),
         MetadataEventKind::ControllerUnreachable { node, .. }
         | MetadataEventKind::ControllerMissing { node, .. }
+        | MetadataEventKind::VoterRecovering { node }
+        | MetadataEventKind::VoterRecovered { node }
+        | MetadataEventKind::VotersDiffer { node, .. }
         | MetadataEventKind::ControllerFound { node } => format!("ctrl:{node}"),
         MetadataEventKind::LeaderChanged { topic, partition, .. } => format!("part:{topic}/{partition}"),
     }
@@ -428,7 +451,13 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
             visit("voters", Text(voters));
             visit("reason", Text(NOBODY_LEADS));
         }
-        MetadataEventKind::ControllerFound { .. } => {}
+        MetadataEventKind::ControllerFound { .. } | MetadataEventKind::VoterRecovered { .. } => {}
+        MetadataEventKind::VoterRecovering { .. } => visit("reason", Text(VOTER_RECOVERING)),
+        MetadataEventKind::VotersDiffer { configured, voters, .. } => {
+            visit("configured", Text(configured));
+            visit("voters", Text(voters));
+            visit("reason", Text(VOTERS_DIFFER));
+        }
         MetadataEventKind::ControllerUnreachable { brokers, .. } => {
             visit("brokers", Text(brokers));
             visit("reason", Text(NO_CONTROLLER_LISTENER));

@@ -106,6 +106,13 @@ pub enum EventKind {
         /// For the operator.
         reason: String,
     },
+    /// A client requested a move between log directories, which is not supported (`replica.move.rejected`).
+    ReplicaMoveRejected {
+        /// The partition.
+        part: PartitionName,
+        /// The requested log directory.
+        log_dir: String,
+    },
     /// Records were written to a log; not yet flushed (`log.appended`).
     LogAppended {
         /// Where.

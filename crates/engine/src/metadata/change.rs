@@ -220,6 +220,25 @@ pub enum MetadataEventKind {
         /// The listener names, separated by commas.
         listeners: String,
     },
+    /// This controller has lost its metadata log, and does not vote until it has recovered (`voter.recovering`).
+    VoterRecovering {
+        /// This node.
+        node: NodeId,
+    },
+    /// This controller has fetched the lost metadata log, and may vote again (`voter.recovered`).
+    VoterRecovered {
+        /// This node.
+        node: NodeId,
+    },
+    /// `controller.quorum.voters` lists other nodes than the metadata log does (`voters.differ`).
+    VotersDiffer {
+        /// This node.
+        node: NodeId,
+        /// The ids in the configuration.
+        configured: String,
+        /// The ids in the metadata log.
+        voters: String,
+    },
     /// A configuration changed (`config.changed`).
     ConfigChanged {
         /// The resource, as Kafka names it: `TOPIC orders`, `BROKER 1`, `BROKER default`.

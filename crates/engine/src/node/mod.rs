@@ -17,6 +17,7 @@
 mod broker_connections;
 mod cluster_listeners;
 mod leaderless;
+mod membership;
 mod peers;
 mod remote_controller;
 mod roles;
@@ -39,7 +40,7 @@ use crate::effect::{Answer, Effect, Effects};
 use crate::event::{self, Events, Observer};
 use crate::group::lag::GroupReport;
 use crate::input::{Input, Request, RequestId};
-use crate::metadata::{Image, Publisher};
+use crate::metadata::{Image, MetadataEventKind, Publisher};
 use crate::raft::{Fatal, Raft, RaftSetup};
 use crate::time::{Mono, Now};
 
@@ -174,6 +175,9 @@ impl Node {
         match input {
             Input::Start(found) => {
                 self.raft.start(io.now, &found, io.effects)?;
+                if self.raft.is_recovering() {
+                    self.report(MetadataEventKind::VoterRecovering { node: self.config.node_id }, io);
+                }
                 self.broker.start(found);
             }
             Input::Request(request) => self.request(request, io)?,

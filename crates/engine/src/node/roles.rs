@@ -43,6 +43,7 @@ impl Node {
         if self.broker.epoch().is_some() || !self.properties.is_broker {
             self.raft.note_registered();
         }
+        self.finish_voter_recovery(io);
         self.tell_of_missing_leader(io);
         self.register_with_leader(io);
         if self.broker.is_stopping() {
@@ -127,6 +128,7 @@ impl Node {
                 self.metadata.catch_up()?;
                 self.read_config();
                 self.check_cluster_listeners(io)?;
+                self.check_configured_voters(io);
                 self.broker.on_caught_up();
                 if !self.properties.is_broker {
                     io.effects.push(Effect::Ready);

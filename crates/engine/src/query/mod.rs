@@ -3,6 +3,7 @@
 //!
 //! Each request is answered once its last partition is. What must ask the disk waits here, as data.
 
+mod alter_log_dirs;
 mod delete_records;
 mod leader_epoch;
 mod list_offsets;
@@ -15,11 +16,13 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, FolderUsage, LogId, OffsetFound, StorageFault, Ticket};
-use ottla_protocol::messages::{DescribeLogDirsRequest, ResponseBody};
+use ottla_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, ResponseBody};
 
 use crate::context::Context;
 use crate::input::RequestId;
+use crate::replica::Replicas;
 
+pub(crate) use alter_log_dirs::reject_replica_moves;
 pub(crate) use leader_epoch::offset_for_leader_epoch;
 pub(crate) use producers::describe_producers;
 
@@ -31,6 +34,13 @@ struct Waiting {
     body: ResponseBody,
     /// How many of its partitions are not answered yet.
     open: usize,
+}
+
+/// A request that needs the state of the log directories.
+#[derive(Debug)]
+pub(crate) enum LogDirsRequest {
+    Describe(DescribeLogDirsRequest),
+    Alter(AlterReplicaLogDirsRequest),
 }
 
 /// The place of a partition in a response: topic, partition.
@@ -45,7 +55,7 @@ pub(crate) struct Queries {
     start_moves: BTreeMap<LogId, VecDeque<(Offset, RequestId, Place)>>,
     /// Moves that some follower has not made yet, with the new start.
     behind: BTreeMap<LogId, Vec<(Offset, RequestId, Place)>>,
-    folders: BTreeMap<Ticket, (RequestId, DescribeLogDirsRequest)>,
+    folders: BTreeMap<Ticket, (RequestId, LogDirsRequest)>,
 }
 
 impl Queries {
@@ -110,15 +120,23 @@ impl Queries {
     }
 
     /// The disk reports what the folders hold.
-    pub(crate) fn folders_described(&mut self, ticket: Ticket, folders: Vec<FolderUsage>, cx: &mut Context<'_>) {
-        if let Some((id, request)) = self.folders.remove(&ticket) {
-            let response = log_dirs::answer(&request, folders, cx.image);
-            cx.respond(id, ResponseBody::DescribeLogDirs(response));
-        }
+    pub(crate) fn folders_described(
+        &mut self,
+        ticket: Ticket,
+        folders: Vec<FolderUsage>,
+        replicas: &Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        let Some((id, request)) = self.folders.remove(&ticket) else { return };
+        let response = match request {
+            LogDirsRequest::Describe(request) => log_dirs::answer(&request, folders, cx.image).into(),
+            LogDirsRequest::Alter(request) => alter_log_dirs::respond(id, &request, &folders, replicas, cx).into(),
+        };
+        cx.respond(id, response);
     }
 
-    /// What log folders hold (KIP-113, KIP-827).
-    pub(crate) fn describe_log_dirs(&mut self, id: RequestId, body: DescribeLogDirsRequest, cx: &mut Context<'_>) {
+    /// Serves a request once the storage has described the log directories (KIP-113, KIP-827).
+    pub(crate) fn log_dirs(&mut self, id: RequestId, body: LogDirsRequest, cx: &mut Context<'_>) {
         let ticket = cx.tickets.next();
         self.folders.insert(ticket, (id, body));
         cx.effects.push(crate::Effect::Disk(DiskJob::DescribeFolders(ticket)));

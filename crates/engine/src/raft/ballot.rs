@@ -2,6 +2,7 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
+use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::VoteResponse;
 
 use super::messages::{self, Candidacy};
@@ -66,9 +67,18 @@ impl Raft {
         }
     }
 
+    /// How many votes win the current ballot, including this member's own.
+    ///
+    /// The pre-vote of a static voter with an empty log must be unanimous. Otherwise new voters that outnumber the old
+    /// ones could found a second quorum while those are unreachable (docs/adr/0010-voter-identity.md).
+    fn votes_needed(&self) -> usize {
+        let is_founding = matches!(self.role, Role::Prospective(_)) && self.log.end_offset() == Offset::ZERO;
+        if is_founding { self.voters.current().len() } else { self.majority() }
+    }
+
     /// A voter has answered, or cannot be reached (`None`).
     pub(super) fn on_vote(&mut self, now: Now, id: CallId, answer: Option<&VoteResponse>, effects: &mut Effects) {
-        let majority = self.majority();
+        let needed = self.votes_needed();
         let again = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
         let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else { return };
         let Some((voter, ask)) = ballot.asks.iter_mut().find(|(_, ask)| **ask == Ask::Sent(id)) else { return };
@@ -82,8 +92,8 @@ impl Raft {
         } else {
             ballot.refused.insert(*voter);
         }
-        let is_won = ballot.granted.len() >= majority;
-        let is_lost = ballot.refused.len() > ballot.asks.len() + 1 - majority;
+        let is_won = ballot.granted.len() >= needed;
+        let is_lost = ballot.refused.len() > ballot.asks.len() + 1 - needed;
         // A lost election is waited out: whoever won it will say so.
         match matches!(self.role, Role::Prospective(_)) {
             true if is_won => self.campaign(now, effects),

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::log::DiskJob;
 
 use super::messages::Standing;
@@ -87,7 +87,8 @@ impl Raft {
 
     /// Takes another role, and ends what the last one left open.
     pub(super) fn change_role(&mut self, role: Role, effects: &mut Effects) {
-        self.has_voted |= self.is_voter();
+        // With an empty log only the configuration lists this member, and the log may turn out not to.
+        self.has_voted |= self.is_voter() && self.log.end_offset() > Offset::ZERO;
         if let Role::Leader(leader) = core::mem::replace(&mut self.role, role) {
             self.refuse_fetches(leader.parked);
             if leader.is_announced {
@@ -108,6 +109,7 @@ impl Raft {
             leader: self.standing.leader,
             voted: self.voted.map(|voted| (voted.id, voted.directory)),
             data_version,
+            is_recovering: self.is_recovering,
         };
         if former != Some(&next) {
             let voters: Vec<NodeId> = self.voters.current().iter().map(|voter| voter.key.id).collect();
@@ -120,7 +122,7 @@ impl Raft {
     /// Whether this member votes.
     pub(super) fn is_voter(&self) -> bool {
         let me = self.me();
-        self.voters.current().iter().any(|voter| voter.key.means(me))
+        !self.is_recovering && self.voters.current().iter().any(|voter| voter.key.means(me))
     }
 
     /// Whether this member may lead.

@@ -39,7 +39,9 @@ impl Raft {
         if let Err(code) = self.check_leads(position.epoch) {
             return self.answer_fetch(request, Fetched::Refused(code));
         }
-        self.note_contact(now, position.replica);
+        if let Some(replica) = position.replica {
+            self.note_contact(now, replica);
+        }
         let epoch_start = if let Role::Leader(leader) = &self.role { leader.epoch_start } else { Offset::ZERO };
         let own = (self.standing.epoch, epoch_start);
         match self.log.compare(position.log_end, own, self.snapshots.newest()) {
@@ -53,7 +55,10 @@ impl Raft {
         if let Role::Leader(leader) = &mut self.role {
             leader.parked.push(ParkedFetch { request, position, deadline });
         }
-        self.note_progress(now, position.replica, position.log_end.1, effects);
+        match position.replica {
+            Some(replica) => self.note_progress(now, replica, position.log_end.1, effects),
+            None => self.answer_fetches(effects),
+        }
         self.expire_fetches(now);
     }
 

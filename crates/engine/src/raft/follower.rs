@@ -160,7 +160,7 @@ impl Raft {
         let shortest_ms = self.setup.timeouts.fetch_ms.min(self.setup.timeouts.request_ms);
         let patience_ms = i32::try_from(shortest_ms / 2).unwrap_or(i32::MAX);
         Position {
-            replica: self.me(),
+            replica: Some(self.me()).filter(|_| !self.is_recovering),
             epoch: self.standing.epoch,
             log_end: self.log.end(),
             high_watermark: Some(self.high_watermark).filter(|offset| *offset > Offset::ZERO),

@@ -28,7 +28,7 @@ impl Raft {
         if !it.introduction.is_due(now.mono) {
             return;
         }
-        let next = if it.has_fetched && self.has_caught_up && self.is_registered {
+        let next = if it.has_fetched && self.has_caught_up && self.is_registered && !self.is_recovering {
             self.introduction()
         } else {
             Ask::Due(now.mono.plus_ms(AGAIN_MS))

@@ -36,6 +36,7 @@ mod messages;
 mod observer;
 pub mod peers;
 mod prospective;
+mod recovery;
 mod requests;
 mod resigned;
 mod setup;
@@ -181,6 +182,8 @@ pub struct Raft {
     stands_from: Mono,
     /// This member was a voter in this run of its node.
     has_voted: bool,
+    /// This member has lost its log, and takes no part in the quorum yet ([`recovery`]).
+    is_recovering: bool,
     /// The node stops.
     is_leaving: bool,
     calls: Calls,
@@ -214,6 +217,7 @@ impl Raft {
             dead_leader: None,
             stands_from: Mono::default(),
             has_voted: false,
+            is_recovering: false,
             is_leaving: false,
             answers: Vec::new(),
             early: Vec::new(),

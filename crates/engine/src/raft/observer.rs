@@ -13,7 +13,8 @@ impl Raft {
     }
 
     /// Whether what it has appended must be durable before it asks for more. Only a voter's copy counts for the leader.
+    /// A recovering member's copy counts as soon as recovery ends.
     pub(super) fn must_flush(&self) -> bool {
-        self.is_voter()
+        self.is_voter() || self.is_recovering
     }
 }

@@ -159,6 +159,7 @@ impl Raft {
     fn grants(&self, it: Candidacy) -> bool {
         let is_up_to_date = it.log_end >= self.log.end();
         match &self.role {
+            _ if self.is_recovering => false,
             Role::Starting | Role::Leader(_) => false,
             Role::Candidate(_) | Role::Resigned(_) if it.is_pre_vote => is_up_to_date,
             Role::Follower(follower) if it.is_pre_vote => is_up_to_date && !follower.has_fetched,

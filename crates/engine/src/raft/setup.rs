@@ -24,7 +24,8 @@ pub struct RaftSetup {
     pub folder: Option<Uuid>,
     /// Whether this node has the controller's role, and so can vote.
     pub is_controller: bool,
-    /// `controller.quorum.auto.join.enable`: it asks for a vote by itself (KIP-1186).
+    /// `controller.quorum.auto.join.enable`: it asks for a vote by itself (KIP-1186). So does a controller that
+    /// `controller.quorum.voters` lists and the log does not.
     pub joins_by_itself: bool,
     /// Where the other voters reach this one.
     pub endpoints: Vec<voters_record::Endpoint>,
@@ -77,6 +78,7 @@ impl RaftSetup {
         // Who is named as the only voter is a quorum of its own, which its log tells of.
         let is_alone = config.is_controller && quorum.voters.len() == 1;
         let voters: &[_] = if is_alone { &[] } else { &quorum.voters };
+        let is_listed = voters.iter().any(|(id, _)| *id == config.node_id);
         let voter = |(id, endpoint): &(NodeId, Endpoint)| Voter {
             key: ReplicaKey { id: *id, directory: Uuid::ZERO },
             endpoint: Some(endpoint.clone()),
@@ -88,7 +90,7 @@ impl RaftSetup {
             folder: None,
             endpoints: config.listeners.iter().filter(|listener| listener.is_controller).map(endpoint).collect(),
             is_controller: config.is_controller,
-            joins_by_itself: config.is_controller && quorum.joins_by_itself,
+            joins_by_itself: config.is_controller && (quorum.joins_by_itself || is_listed),
             voters: voters.iter().map(voter).collect(),
             bootstrap: if config.is_controller {
                 quorum.bootstrap.clone()

@@ -22,7 +22,7 @@ impl Raft {
     ///
     /// # Errors
     ///
-    /// `quorum-state` or the snapshot cannot be read.
+    /// `quorum-state` or the snapshot cannot be read, or the log is lost and no other controller is configured.
     pub fn start(&mut self, now: Now, found: &Found, effects: &mut Effects) -> Result<(), Fatal> {
         let saved = found.quorum_state.as_ref().map(|bytes| QuorumState::from_json(bytes)).transpose();
         self.saved = saved.map_err(|why| Fatal(format!("the file quorum-state cannot be read: {why}")))?;
@@ -37,6 +37,7 @@ impl Raft {
             self.snapshots.found(id);
             self.events.push_back(RaftEvent::Snapshot(id, entries));
         }
+        self.start_recovery(found, effects)?;
         self.snapshots.plan(now);
         effects.push(self.log.to_open());
         Ok(())

@@ -21,6 +21,8 @@ pub struct QuorumState {
     pub voted: Option<(NodeId, Uuid)>,
     /// The version of the file: 0 or 1.
     pub data_version: i16,
+    /// The member has lost its log and must not vote yet. Not one of Kafka's fields; written only while it is set.
+    pub is_recovering: bool,
 }
 
 impl QuorumState {
@@ -30,16 +32,17 @@ impl QuorumState {
         let leader = self.leader.map_or(-1, NodeId::get);
         let (voted, directory) = self.voted.map_or((-1, Uuid::ZERO), |(node, directory)| (node.get(), directory));
         let epoch = self.leader_epoch;
+        let recovering = if self.is_recovering { r#","recovering":true"# } else { "" };
         let text = if self.data_version == 0 {
             let voters: Vec<String> = voters.iter().map(|id| format!(r#"{{"voterId":{id}}}"#)).collect();
             let voters = voters.join(",");
             // Kafka fills in neither the cluster's id nor the applied offset.
             format!(
-                r#"{{"clusterId":"","leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"appliedOffset":0,"currentVoters":[{voters}],"data_version":0}}"#
+                r#"{{"clusterId":"","leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"appliedOffset":0,"currentVoters":[{voters}],"data_version":0{recovering}}}"#
             )
         } else {
             format!(
-                r#"{{"leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"votedDirectoryId":"{directory}","data_version":1}}"#
+                r#"{{"leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"votedDirectoryId":"{directory}","data_version":1{recovering}}}"#
             )
         };
         text.into()
@@ -74,6 +77,7 @@ impl QuorumState {
             leader: NodeId::from_wire(number("leaderId")?),
             voted: NodeId::from_wire(number("votedId")?).map(|node| (node, directory)),
             data_version,
+            is_recovering: field(text, "recovering") == Some("true"),
         })
     }
 }
@@ -100,7 +104,13 @@ mod tests {
     #[test]
     fn it_reads_and_writes_kafkas_files() {
         let v0 = QuorumState::from_json(KAFKAS_V0.as_bytes()).unwrap();
-        let expected = QuorumState { leader_epoch: 7, leader: Some(NodeId::new(1)), voted: None, data_version: 0 };
+        let expected = QuorumState {
+            leader_epoch: 7,
+            leader: Some(NodeId::new(1)),
+            voted: None,
+            data_version: 0,
+            is_recovering: false,
+        };
         assert_eq!(v0, expected);
         assert_eq!(v0.to_json(&[NodeId::new(1)]), KAFKAS_V0);
         let v1 = QuorumState::from_json(KAFKAS_V1.as_bytes()).unwrap();

@@ -24,6 +24,9 @@ pub(crate) fn of(body: &RequestBody) -> usize {
         RequestBody::DescribeTopicPartitions(r) => r.topics.len(),
         RequestBody::DescribeConfigs(r) => r.resources.iter().map(of_resource).sum(),
         RequestBody::DescribeLogDirs(r) => nested(r.topics.iter().flatten().map(|t| t.partitions.len())),
+        RequestBody::AlterReplicaLogDirs(r) => {
+            nested(r.dirs.iter().map(|dir| nested(dir.topics.iter().map(|t| t.partitions.len()))))
+        }
         RequestBody::ListOffsets(r) => nested(r.topics.iter().map(|t| t.partitions.len())),
         RequestBody::OffsetForLeaderEpoch(r) => nested(r.topics.iter().map(|t| t.partitions.len())),
         RequestBody::DescribeProducers(r) => nested(r.topics.iter().map(|t| t.partition_indexes.len())),
@@ -76,6 +79,7 @@ pub(super) fn step_limit(body: &RequestBody) -> usize {
         | RequestBody::AlterConfigs(_)
         | RequestBody::ElectLeaders(_)
         | RequestBody::AlterPartitionReassignments(_)
+        | RequestBody::AlterReplicaLogDirs(_)
         | RequestBody::ListPartitionReassignments(_) => MAX_RECORDS_PER_OPERATION,
         _ => ENTRIES_PER_STEP,
     }

@@ -24,7 +24,7 @@ use ottla_protocol::messages::{FetchResponse, RequestBody, ResponseBody};
 use crate::controller::{self, MAX_RECORDS_PER_OPERATION};
 use crate::effect::Answer;
 use crate::input::Request;
-use crate::metadata;
+use crate::{metadata, query};
 
 #[cfg(test)]
 pub(crate) use cost::of as entries;
@@ -112,6 +112,10 @@ fn refusal(request: &Request) -> Option<ResponseBody> {
             // No fetch session has so many partitions (see `fetch::session`), so this one does not exist.
             let error_code = ErrorCode::FetchSessionIdNotFound.code();
             Some(ResponseBody::Fetch(FetchResponse { error_code, ..Default::default() }))
+        }
+        // The same limit as for the reassignment that it accompanies.
+        RequestBody::AlterReplicaLogDirs(body) => {
+            Some(query::reject_replica_moves(body, ErrorCode::PolicyViolation).into())
         }
         body if cost::of_changes(body) > MAX_RECORDS_PER_OPERATION => {
             controller::refuse_too_many(body, request.version)

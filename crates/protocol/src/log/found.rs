@@ -16,10 +16,20 @@ pub struct Found {
     pub quorum_state: Option<Bytes>,
     /// The newest metadata snapshot: its end offset (exclusive), its epoch, and its batches.
     pub snapshot: Option<(Offset, i32, Bytes)>,
+    /// A checkpoint file shows that the metadata log has held records, whether or not the log still exists.
+    pub has_metadata_checkpoint: bool,
     /// Every partition folder.
     pub logs: Vec<FoundLog>,
     /// The broker epoch of the last clean stop, if every folder was stopped cleanly (KIP-966).
     pub clean_broker_epoch: Option<i64>,
+}
+
+impl Found {
+    /// Whether this node has been part of a cluster and no longer has its `quorum-state`.
+    #[must_use]
+    pub fn has_lost_quorum_state(&self) -> bool {
+        self.quorum_state.is_none() && (self.has_metadata_checkpoint || !self.logs.is_empty())
+    }
 }
 
 /// A partition folder found on disk.

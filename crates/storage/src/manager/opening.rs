@@ -23,6 +23,7 @@ impl LogManager {
         let mut found = Found {
             quorum_state: self.read_quorum_state()?,
             snapshot: self.newest_snapshot()?,
+            has_metadata_checkpoint: self.has_metadata_checkpoint(),
             clean_broker_epoch: self.clean_broker_epoch(),
             ..Found::default()
         };
@@ -34,6 +35,11 @@ impl LogManager {
         }
         self.metadata_folder().check_online()?;
         Ok(found)
+    }
+
+    fn has_metadata_checkpoint(&self) -> bool {
+        let known = self.metadata_folder().checkpointed(&(Arc::from(names::METADATA_TOPIC), PartitionId::new(0)));
+        known.recovery_point.is_some_and(|flushed| flushed > Offset::ZERO)
     }
 
     /// Another metadata log would be begun, and everything on disk be taken for strays.

@@ -193,6 +193,7 @@ impl Machine {
     fn start(&mut self) {
         let logs = self.disk.logs.iter().filter(|(log, _)| **log != LogId::METADATA);
         let found = Found {
+            has_metadata_checkpoint: false,
             folders: vec![(FOLDER, true)],
             quorum_state: self.disk.quorum_state.clone(),
             snapshot: self.disk.snapshot.clone(),

@@ -1,5 +1,6 @@
 //! A node driven through `step` alone, with its disks in memory.
 
+mod alter_log_dirs;
 mod cleaning;
 mod consumer_groups;
 mod disk_full;

@@ -16,7 +16,8 @@ use crate::raft::snapshot_file::SnapshotId;
 /// Where a replica stands that asks for more of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::raft) struct Position {
-    pub(in crate::raft) replica: ReplicaKey,
+    /// `None` for an anonymous fetch (replica id -1), whose progress the leader does not track.
+    pub(in crate::raft) replica: Option<ReplicaKey>,
     pub(in crate::raft) epoch: i32,
     /// Epoch and end offset of its log.
     pub(in crate::raft) log_end: (i32, Offset),
@@ -30,7 +31,7 @@ pub(in crate::raft) fn fetch(cluster_id: &str, it: Position) -> FetchRequest {
         current_leader_epoch: it.epoch,
         fetch_offset: it.log_end.1.get(),
         last_fetched_epoch: it.log_end.0,
-        replica_directory_id: it.replica.directory,
+        replica_directory_id: it.replica.map_or(Uuid::ZERO, |replica| replica.directory),
         high_watermark: it.high_watermark.map_or(-1, Offset::get),
         ..Default::default()
     };
@@ -41,7 +42,10 @@ pub(in crate::raft) fn fetch(cluster_id: &str, it: Position) -> FetchRequest {
     };
     FetchRequest {
         cluster_id: Some(cluster_id.to_string()),
-        replica_state: fetch_request::ReplicaState { replica_id: it.replica.id.get(), ..Default::default() },
+        replica_state: fetch_request::ReplicaState {
+            replica_id: it.replica.map_or(-1, |replica| replica.id.get()),
+            ..Default::default()
+        },
         max_wait_ms: it.max_wait_ms,
         max_bytes: FETCH_BYTES,
         session_epoch: -1,
@@ -54,9 +58,9 @@ pub(in crate::raft) fn fetch(cluster_id: &str, it: Position) -> FetchRequest {
 pub(in crate::raft) fn position(request: &FetchRequest) -> Option<Position> {
     let topic = request.topics.first()?;
     let partition = topic.partitions.first().filter(|p| p.partition == 0 && topic.topic_id == Uuid::METADATA_TOPIC)?;
-    let id = NodeId::from_wire(request.replica_state.replica_id.max(request.replica_id))?;
+    let id = NodeId::from_wire(request.replica_state.replica_id.max(request.replica_id));
     Some(Position {
-        replica: ReplicaKey { id, directory: partition.replica_directory_id },
+        replica: id.map(|id| ReplicaKey { id, directory: partition.replica_directory_id }),
         epoch: partition.current_leader_epoch,
         log_end: (partition.last_fetched_epoch, Offset::new(partition.fetch_offset)),
         high_watermark: Some(Offset::new(partition.high_watermark)).filter(|offset| offset.get() >= 0),

@@ -7,7 +7,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport};
+use ottla_protocol::log::{DiskJob, DiskReport, Found};
 use ottla_protocol::messages::api_versions_response::SupportedFeatureKey;
 use ottla_protocol::messages::{
     AddRaftVoterResponse, ApiVersionsResponse, MetadataRecord, RequestBody, ResponseBody, TopicRecord,
@@ -41,6 +41,8 @@ pub(super) struct Member {
     epoch: i32,
     jobs_at: u64,
     is_observer: bool,
+    /// Its other files show that it had a metadata log.
+    has_lost_log: bool,
 }
 
 enum Event {
@@ -125,6 +127,7 @@ impl Cluster {
                 epoch: 0,
                 jobs_at: 0,
                 is_observer: id > voters,
+                has_lost_log: false,
             };
             cluster.members.insert(id, member);
             cluster.start(id);
@@ -165,7 +168,8 @@ impl Cluster {
             seed,
         });
         let mut effects = Effects::new();
-        raft.start(now, &member.disk.found(&[]), &mut effects).unwrap();
+        let found = Found { has_metadata_checkpoint: member.has_lost_log, ..member.disk.found(&[]) };
+        raft.start(now, &found, &mut effects).unwrap();
         raft.note_registered();
         member.raft = Some(raft);
         member.life += 1;
@@ -189,6 +193,26 @@ impl Cluster {
             self.askers.remove(&request);
             self.push(100, asker, its_life, Event::Answer(call, None));
         }
+    }
+
+    /// The process dies, and its metadata log and `quorum-state` are deleted. Its directory id stays.
+    pub(super) fn lose_log(&mut self, id: i32) {
+        self.kill(id, true);
+        let member = self.members.get_mut(&id).unwrap();
+        member.disk = Disk { folder: member.disk.folder, ..Disk::default() };
+        member.has_lost_log = true;
+    }
+
+    /// Does what a node does for a recovering member: has a new record committed, and waits until the member holds it.
+    pub(super) fn recover(&mut self, id: i32) {
+        self.until(20_000, |cluster| cluster.leader().is_some());
+        let offset = self.append(self.leader().unwrap());
+        self.until(20_000, |cluster| cluster.members[&id].end > offset && cluster.members[&id].disk.flushed > offset);
+        self.pass(1);
+        let mut effects = Effects::new();
+        let raft = self.members.get_mut(&id).unwrap().raft.as_mut().unwrap();
+        assert!(raft.finish_recovery(offset.next(), &mut effects));
+        self.follow_up(id, effects);
     }
 
     pub(super) fn is_alive(&self, id: i32) -> bool {

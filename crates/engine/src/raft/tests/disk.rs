@@ -65,6 +65,7 @@ impl Disk {
     /// What a start finds.
     pub(crate) fn found(&self, folders: &[(Uuid, bool)]) -> Found {
         Found {
+            has_metadata_checkpoint: false,
             folders: folders.to_vec(),
             quorum_state: self.quorum_state.clone(),
             snapshot: self.snapshot.clone(),

@@ -23,9 +23,13 @@ fn leader(disk: Disk) -> Member {
     member.write();
     while !matches!(member.raft.role, Role::Leader(_)) {
         member.calls.retain(|call| matches!(call.body, RequestBody::Vote(_)));
-        if member.calls.iter().any(|call| call.to == endpoint(2)) {
-            let standing = Standing { epoch: member.raft.epoch(), ..Standing::default() };
-            member.answer(2, Some(messages::vote_answer(ErrorCode::None, &standing, true).into()));
+        // With an empty log it needs every pre-vote.
+        let voters: &[i32] = if matches!(member.raft.role, Role::Prospective(_)) { &[3, 2] } else { &[2] };
+        for &voter in voters {
+            if member.calls.iter().any(|call| call.to == endpoint(voter)) {
+                let standing = Standing { epoch: member.raft.epoch(), ..Standing::default() };
+                member.answer(voter, Some(messages::vote_answer(ErrorCode::None, &standing, true).into()));
+            }
         }
         member.write();
         member.pass(10);
@@ -36,8 +40,11 @@ fn leader(disk: Disk) -> Member {
 fn fetch(member: &Member, from: i32, log_end: (i32, i64)) -> RequestBody {
     let log_end = (log_end.0, Offset::new(log_end.1));
     let epoch = member.raft.epoch();
-    messages::fetch(CLUSTER, Position { replica: key(from), epoch, log_end, high_watermark: None, max_wait_ms: 0 })
-        .into()
+    messages::fetch(
+        CLUSTER,
+        Position { replica: Some(key(from)), epoch, log_end, high_watermark: None, max_wait_ms: 0 },
+    )
+    .into()
 }
 
 fn refusal(answer: Option<ResponseBody>) -> Fetched {

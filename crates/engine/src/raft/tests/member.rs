@@ -163,7 +163,7 @@ pub(super) fn batch(offset: i64, epoch: i32) -> Bytes {
 /// What a member left that was in an epoch, with a leader or a vote.
 pub(super) fn state(epoch: i32, leader: Option<i32>, voted: Option<i32>) -> Option<Bytes> {
     let (leader, voted) = (leader.map(NodeId::new), voted.map(|id| (NodeId::new(id), Uuid::ZERO)));
-    Some(QuorumState { leader_epoch: epoch, leader, voted, data_version: 0 }.to_json(&[]))
+    Some(QuorumState { leader_epoch: epoch, leader, voted, data_version: 0, is_recovering: false }.to_json(&[]))
 }
 
 /// Asks for a vote.

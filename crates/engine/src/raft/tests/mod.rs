@@ -12,5 +12,6 @@ mod histories;
 mod liveness;
 mod log;
 mod member;
+mod recovery;
 mod snapshots;
 mod voters;

@@ -10,7 +10,7 @@ use crate::raft::peers::ReplicaKey;
 use crate::raft::voter_changes::VoterChange;
 
 /// A quorum of so many, which one member founded and the others joined by themselves.
-fn joined(seed: u64, size: i32) -> Cluster {
+pub(super) fn joined(seed: u64, size: i32) -> Cluster {
     let mut cluster = Cluster::founded(seed, size - 1);
     let all: Vec<i32> = (1..=size).collect();
     cluster.until(20_000, |cluster| (1..=size).all(|id| cluster.voters(id) == all));

@@ -1,0 +1,41 @@
+//! This controller's membership in the quorum: recovery of a lost metadata log, and a stale `controller.quorum.voters`.
+
+use alloc::collections::BTreeSet;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::NodeId;
+
+use super::{Io, Node};
+use crate::metadata::MetadataEventKind;
+
+impl Node {
+    /// Ends the recovery of a lost metadata log once this incarnation's registration is committed. No other record is
+    /// known to have been appended after this process started.
+    pub(super) fn finish_voter_recovery(&mut self, io: &mut Io<'_>) {
+        if !self.raft.is_recovering() {
+            return;
+        }
+        let (node, image) = (self.config.node_id, self.metadata.image());
+        let as_broker = image.brokers.get(&node).map(|broker| broker.incarnation_id);
+        let as_controller = image.controllers.get(&node).map(|controller| controller.incarnation_id);
+        let is_registered = [as_broker, as_controller].contains(&Some(self.incarnation_id));
+        if is_registered && self.raft.finish_recovery(image.end_offset, io.effects) {
+            self.report(MetadataEventKind::VoterRecovered { node }, io);
+        }
+    }
+
+    /// Warns if `controller.quorum.voters` lists other nodes than the metadata log, which takes precedence (KIP-853).
+    pub(super) fn check_configured_voters(&mut self, io: &mut Io<'_>) {
+        let configured: BTreeSet<NodeId> = self.properties.quorum.voters.iter().map(|(id, _)| *id).collect();
+        let voters: BTreeSet<NodeId> = self.raft.voter_ids().collect();
+        if self.properties.is_controller && !configured.is_empty() && configured != voters {
+            let (node, configured, voters) = (self.config.node_id, list(&configured), list(&voters));
+            self.report(MetadataEventKind::VotersDiffer { node, configured, voters }, io);
+        }
+    }
+}
+
+fn list(ids: &BTreeSet<NodeId>) -> String {
+    ids.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ")
+}

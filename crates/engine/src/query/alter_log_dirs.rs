@@ -1,0 +1,85 @@
+//! AlterReplicaLogDirs (API key 34; KIP-113).
+//!
+//! Moving a replica between the log directories of one broker is not implemented. A request for the directory that
+//! holds the replica succeeds, which is what a rollback plan of `kafka-reassign-partitions` usually asks for.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::log::FolderUsage;
+use ottla_protocol::messages::alter_replica_log_dirs_response::{
+    AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
+};
+use ottla_protocol::messages::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
+
+use crate::context::Context;
+use crate::event::{Cause, EventKind};
+use crate::input::RequestId;
+use crate::metadata::{TopicRef, locate};
+use crate::replica::Replicas;
+
+/// Builds the response, given the state of this broker's log directories.
+pub(super) fn respond(
+    id: RequestId,
+    request: &AlterReplicaLogDirsRequest,
+    log_dirs: &[FolderUsage],
+    replicas: &Replicas,
+    cx: &mut Context<'_>,
+) -> AlterReplicaLogDirsResponse {
+    map_partitions(request, |path, topic, partition| {
+        let is_target = |dir: &&FolderUsage| dir.path.trim_end_matches('/') == path.trim_end_matches('/');
+        let target = log_dirs.iter().find(is_target).ok_or(ErrorCode::LogDirNotFound)?;
+        if !target.is_online {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        let log = locate(cx.image, TopicRef::Name(topic), partition)?;
+        // Tools retry on this error until a reassignment has created the replica.
+        let replica = replicas.get(log).filter(|it| !it.is_opening()).ok_or(ErrorCode::ReplicaNotAvailable)?;
+        if !replica.is_online() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        if replica.folder() == Some(target.id) {
+            return Ok(());
+        }
+        // The response has no error message, so the explanation goes to the log. Kafka returns the same code for a
+        // cordoned directory (KIP-1066).
+        let event = || EventKind::ReplicaMoveRejected { part: replica.name.clone(), log_dir: path.into() };
+        cx.events.report(Cause::Request(id), event);
+        Err(ErrorCode::InvalidReplicaAssignment)
+    })
+}
+
+/// Rejects every partition of a request with the same error.
+pub(crate) fn reject_replica_moves(
+    request: &AlterReplicaLogDirsRequest,
+    code: ErrorCode,
+) -> AlterReplicaLogDirsResponse {
+    map_partitions(request, |_, _, _| Err(code))
+}
+
+/// Calls `result` with each path, topic and partition, and groups the results by topic.
+fn map_partitions(
+    request: &AlterReplicaLogDirsRequest,
+    mut result: impl FnMut(&str, &str, i32) -> Result<(), ErrorCode>,
+) -> AlterReplicaLogDirsResponse {
+    // If a partition is listed twice, the last directory counts, as in Kafka.
+    let mut targets: BTreeMap<&str, BTreeMap<i32, &str>> = BTreeMap::new();
+    for dir in &request.dirs {
+        for topic in &dir.topics {
+            let paths = topic.partitions.iter().map(|partition| (*partition, dir.path.as_str()));
+            targets.entry(&topic.name).or_default().extend(paths);
+        }
+    }
+    let mut results = Vec::new();
+    for (topic, paths) in targets {
+        let partitions = paths.into_iter().map(|(partition_index, path)| AlterReplicaLogDirPartitionResult {
+            partition_index,
+            error_code: result(path, topic, partition_index).err().unwrap_or(ErrorCode::None).code(),
+            ..Default::default()
+        });
+        let partitions = partitions.collect();
+        results.push(AlterReplicaLogDirTopicResult { topic_name: topic.into(), partitions, ..Default::default() });
+    }
+    AlterReplicaLogDirsResponse { results, ..Default::default() }
+}

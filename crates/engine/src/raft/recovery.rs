@@ -1,0 +1,53 @@
+//! Recovery of a controller that has lost its metadata log and `quorum-state` (docs/adr/0010-voter-identity.md).
+//!
+//! It has forgotten its votes and the records that it acknowledged, but other voters still take it for the same replica.
+//! Until it has recovered it grants no vote, is no candidate, and fetches without a replica id, so that no leader counts it.
+//!
+//! Recovery ends when it holds a committed record that was appended after this process started. A majority committed that
+//! record without this member. So the leader was not stale, the log has everything that was committed before, and no
+//! candidate can still win with a forgotten vote: its log lacks the record, and that majority rejects it.
+
+use alloc::format;
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::Found;
+
+use super::{Fatal, Raft, TOPIC};
+use crate::effect::Effects;
+
+impl Raft {
+    /// Whether this member is recovering from the loss of its metadata log.
+    #[must_use]
+    pub const fn is_recovering(&self) -> bool {
+        self.is_recovering
+    }
+
+    /// Starts recovery if the quorum state is lost, or resumes one that a restart interrupted.
+    pub(super) fn start_recovery(&mut self, found: &Found, effects: &mut Effects) -> Result<(), Fatal> {
+        let is_resumed = self.saved.is_some_and(|saved| saved.is_recovering);
+        self.is_recovering = is_resumed || (self.setup.is_controller && found.has_lost_quorum_state());
+        if self.is_recovering && self.setup.voters.is_empty() && self.setup.bootstrap.is_empty() {
+            return Err(Fatal(format!(
+                "the log directories belong to a cluster, but its metadata log is missing: add the directory that has \
+                 {TOPIC}-0 to log.dirs. If that is lost and the cluster has other controllers, name one with --join or \
+                 controller.quorum.bootstrap.servers to fetch the log from them"
+            )));
+        }
+        if self.is_recovering && !is_resumed {
+            // Before the log is re-created, which erases the evidence of the loss.
+            self.save(effects);
+        }
+        Ok(())
+    }
+
+    /// Ends recovery if the log is durable up to `end_offset`. The caller has seen a committed record below that offset
+    /// that was appended after this process started. Returns whether recovery has ended.
+    pub fn finish_recovery(&mut self, end_offset: Offset, effects: &mut Effects) -> bool {
+        let is_finished = self.is_recovering && self.is_held(end_offset);
+        if is_finished {
+            self.is_recovering = false;
+            self.save(effects);
+        }
+        is_finished
+    }
+}
