@@ -1,6 +1,7 @@
 //! The real process, from outside: its life, its manners towards hostile clients, and what it keeps when it is killed.
 #![allow(clippy::unwrap_used, reason = "a test that unwraps in vain has failed")]
 
+mod api_versions;
 mod client;
 mod cluster;
 mod crash;
@@ -14,6 +15,7 @@ mod logging;
 mod members;
 mod pages;
 mod process;
+mod quorum;
 mod signals;
 mod startup;
 mod stories;
