@@ -118,6 +118,7 @@ fn run_logged(args: &StartArgs, began: Instant) -> ExitCode {
         let _ = std::fs::remove_file(path);
     }
     if let Some(count) = args.nodes.filter(|count| *count > 1) {
+        ottla_server::descriptors::share_among(count.into());
         return run_cluster(&runtime, signals, args, &sources, &settings.node, count, began);
     }
     let log_dirs = settings.node.log_dirs.clone();
@@ -330,7 +331,7 @@ fn log_reachable_addresses(addresses: &Addresses) {
     );
 }
 
-/// Raises the limit of open files to its maximum, since each connection and each segment needs one.
+/// Raises the limit of open files to its maximum, since the limits on connections and log files derive from it.
 fn raise_file_limit() {
     let limit = getrlimit(Resource::Nofile);
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum }) {

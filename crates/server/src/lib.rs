@@ -2,6 +2,7 @@
 
 mod cache_padded;
 pub mod config;
+pub mod descriptors;
 pub mod driver;
 pub mod http;
 pub mod join;

@@ -13,10 +13,11 @@ use ottla_engine::peer::Endpoint;
 use ottla_protocol::api::ListenerType;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::log::StorageFault;
-use ottla_storage::{Disk, JournalPlan, LogManager, ManagerSetup, RealDisk, StartError};
+use ottla_storage::{Disk, JournalPlan, LogManager, ManagerSetup, StartError};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
+use crate::descriptors::{Descriptors, RetryingDisk, Shares};
 use crate::driver::{Clock, Driver, NodeState};
 use crate::http::{self, AllowedHosts, NodeView, Pages};
 use crate::join::{JoinError, find_cluster, folder_owner};
@@ -130,7 +131,8 @@ impl Prepared {
         if config.cluster_id.is_empty() && folder_owner(&config)?.is_none() {
             config.cluster_id = cluster_to_join(&config).await?;
         }
-        let storage = Arc::new(open_folders(&config)?);
+        let descriptors = Descriptors::from_process_limit();
+        let storage = Arc::new(open_folders(&config, &descriptors)?);
         storage.cluster_id().clone_into(&mut config.cluster_id);
         let found = storage.scan()?;
         // A node that has lost only its metadata log must keep the id that its partitions belong to.
@@ -145,7 +147,7 @@ impl Prepared {
             node_id: config.node_id.get(),
             cluster_id: config.cluster_id.clone(),
         };
-        let limits = limits(&config);
+        let limits = limits(&config, descriptors.shares);
         let is_alone = config.is_controller && !config.listeners.iter().any(|listener| listener.is_controller);
         let stop_limit = if is_alone { STOP_LIMIT } else { STOP_LIMIT + SHUTDOWN_LIMIT };
         let counters = Arc::new(Counters::default());
@@ -164,12 +166,8 @@ impl Prepared {
         if let Some(bound) = http {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
             let more = routes(NodeView { config, addresses: addresses.clone(), driver: Arc::clone(&driver) });
-            http::serve(
-                bound.sockets,
-                Pages::new(Arc::clone(&driver), Arc::clone(&net), counters),
-                more,
-                allowed_hosts,
-            );
+            let pages = Pages::new(Arc::clone(&driver), Arc::clone(&net), counters, descriptors);
+            http::serve(bound.sockets, pages, more, allowed_hosts);
         }
         tokio::spawn(serve_when_ready(Arc::clone(&net), state.clone(), brokers));
         driver.step([Input::Start(found)]);
@@ -324,7 +322,7 @@ async fn serve_when_ready(net: Arc<Net>, mut state: watch::Receiver<NodeState>, 
     }
 }
 
-fn open_folders(config: &NodeConfig) -> Result<LogManager, StartError> {
+fn open_folders(config: &NodeConfig, descriptors: &Arc<Descriptors>) -> Result<LogManager, StartError> {
     let setup = ManagerSetup {
         folders: config.log_dirs.iter().map(PathBuf::from).collect(),
         metadata_folder: Some(PathBuf::from(&config.metadata_log_dir)),
@@ -332,17 +330,19 @@ fn open_folders(config: &NodeConfig) -> Result<LogManager, StartError> {
         cluster_id: Some(config.cluster_id.clone()).filter(|id| !id.is_empty()),
         journal: JournalPlan::default(),
     };
-    let disk: Arc<dyn Disk> = Arc::new(RealDisk);
-    LogManager::start(disk, setup, &mut random::id)
+    let disk: Arc<dyn Disk> = Arc::new(RetryingDisk(Arc::clone(descriptors)));
+    LogManager::start_with_open_files(disk, Arc::clone(&descriptors.open_files), setup, &mut random::id)
 }
 
-fn limits(config: &NodeConfig) -> Limits {
+fn limits(config: &NodeConfig, shares: Shares) -> Limits {
+    let count = |descriptors| u32::try_from(descriptors).unwrap_or(u32::MAX);
     Limits {
         max_frame_bytes: config.socket_request_max_bytes as usize,
         max_memory_bytes: config.request_memory_max_bytes,
         max_idle: config.connections_max_idle_ms.map_or(FOR_EVER, |ms| Duration::from_millis(ms).min(FOR_EVER)),
         max_page_partitions: config.max_request_partition_size_limit,
-        max_connections: config.max_connections,
+        max_connections: config.max_connections.min(count(shares.client_connections)),
+        max_total_connections: count(shares.client_connections + shares.controller_connections),
         max_connections_per_ip: config.max_connections_per_ip,
         send_buffer_bytes: config.socket_send_buffer_bytes.filter(|_| is_given(config, "socket.send.buffer.bytes")),
         receive_buffer_bytes: config

@@ -15,6 +15,7 @@ mod index;
 mod journal;
 mod log;
 mod manager;
+mod open_files;
 mod segment;
 mod slice;
 
@@ -25,4 +26,5 @@ pub use disk::{
 };
 pub use journal::JournalPlan;
 pub use manager::{FolderOwner, LogManager, ManagerSetup, StartError, folder_owner};
+pub use open_files::{FileLimits, FileStats, OpenFiles};
 pub use slice::FileSlice;

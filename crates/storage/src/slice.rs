@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_protocol::records::{Payload, Records};
 
-use crate::DiskFile;
+use crate::{DiskFile, OpenFiles};
 
 /// Whole record batches that lie in a file. The handle keeps them readable even when the file is deleted meanwhile.
 #[derive(Debug, Clone)]
@@ -31,12 +31,14 @@ impl FileSlice {
         Ok(Bytes::from(buffer))
     }
 
-    /// As records: held where the file can be sent from, else read into memory.
-    pub(crate) fn into_records(self) -> io::Result<Records> {
+    /// As records: a file range if the file supports `sendfile` and may stay open, otherwise a copy in memory.
+    pub(crate) fn into_records(self, open_files: &OpenFiles) -> io::Result<Records> {
         if self.len_bytes == 0 {
             Ok(Records::EMPTY)
-        } else if self.file.descriptor(0..0).is_some() {
-            Ok(Records::Held(Arc::new(self)))
+        } else if self.file.descriptor(0..0).is_some()
+            && let Some(file) = open_files.retain(&self.file)
+        {
+            Ok(Records::Held(Arc::new(Self { file, ..self })))
         } else {
             Ok(Records::Memory(self.read_into_memory()?))
         }

@@ -13,6 +13,8 @@ mod listeners;
 mod live;
 mod logging;
 mod members;
+#[cfg(target_os = "linux")]
+mod open_files;
 mod pages;
 mod process;
 mod quorum;

@@ -14,6 +14,7 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::exposition::{Format, to_prometheus_text};
+use crate::descriptors::Descriptors;
 use crate::driver::{Driver, NodeState};
 use crate::net::Net;
 use crate::observe::{Counters, DROPPED_LOG_LINES};
@@ -27,7 +28,7 @@ pub struct Metrics {
 impl Metrics {
     /// The metrics of one node.
     #[must_use]
-    pub fn new(counters: Arc<Counters>, net: Arc<Net>, driver: Arc<Driver>) -> Self {
+    pub fn new(counters: Arc<Counters>, net: Arc<Net>, driver: Arc<Driver>, descriptors: Arc<Descriptors>) -> Self {
         let mut registry = Registry::with_prefix("ottla");
         registry.register(
             "log_lines_dropped",
@@ -40,7 +41,7 @@ impl Metrics {
             Unit::Seconds,
             counters.ack_seconds.clone(),
         );
-        registry.register_collector(Box::new(NodeCollector { counters, net, driver }));
+        registry.register_collector(Box::new(NodeCollector { counters, net, driver, descriptors }));
         Self { registry }
     }
 
@@ -64,6 +65,7 @@ struct NodeCollector {
     counters: Arc<Counters>,
     net: Arc<Net>,
     driver: Arc<Driver>,
+    descriptors: Arc<Descriptors>,
 }
 
 impl Collector for NodeCollector {
@@ -71,6 +73,7 @@ impl Collector for NodeCollector {
         let mut out = Out { encoder };
         self.events(&mut out)?;
         self.network(&mut out)?;
+        self.descriptors(&mut out)?;
         self.node(&mut out)?;
         self.replication(&mut out)?;
         self.groups(&mut out)
@@ -115,6 +118,7 @@ impl NodeCollector {
         out.counter("connections_accepted", "Connections accepted", net.connections_accepted)?;
         out.counter("connections_refused", "Connections closed for what the client did", net.connections_refused)?;
         out.gauge("connections", "Open client connections", net.connections as u64)?;
+        out.gauge("connections_max", "Maximum number of client connections", net.connections_max.into())?;
         out.gauge("request_memory_bytes", "Memory of requests and unsent answers", net.memory_bytes)?;
         out.gauge("request_memory_max_bytes", "Its bound", net.memory_max_bytes)?;
         out.gauge(
@@ -122,6 +126,21 @@ impl NodeCollector {
             "Connections not read for want of memory",
             net.waiting_for_memory as u64,
         )
+    }
+
+    fn descriptors(&self, out: &mut Out<'_>) -> fmt::Result {
+        let (files, total) = (self.descriptors.file_stats(), self.descriptors.shares.total);
+        out.gauge("file_descriptors_max", "This node's part of the open file limit at start-up", total as u64)?;
+        out.counter("file_descriptor_waits", "Disk operations that waited for a descriptor", self.descriptors.waits())?;
+        out.gauge("log_files_cached", "Segment and index files kept open for reuse", files.cached as u64)?;
+        out.gauge("log_files_cached_max", "Maximum number of cached log files", files.limits.cached as u64)?;
+        out.counter("log_files_evicted", "Cached log files closed to make space for others", files.evictions)?;
+        out.gauge(
+            "log_files_retained",
+            "Segment handles held by unsent responses and journals",
+            files.retained as u64,
+        )?;
+        out.gauge("log_files_retained_max", "Maximum number of retained handles", files.limits.retained as u64)
     }
 
     fn node(&self, out: &mut Out<'_>) -> fmt::Result {

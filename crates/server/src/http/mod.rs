@@ -3,6 +3,7 @@
 mod allowed_hosts;
 mod exposition;
 mod groups;
+mod listener;
 mod metrics;
 mod view;
 
@@ -14,12 +15,15 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use axum::serve::ListenerExt as _;
 use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
 
+use crate::descriptors::Descriptors;
 use crate::driver::{Driver, NodeState};
 use crate::net::Net;
 use crate::observe::Counters;
+
+use listener::LimitedListener;
 
 pub use allowed_hosts::AllowedHosts;
 pub use exposition::Format;
@@ -31,19 +35,22 @@ pub use view::NodeView;
 pub struct Pages {
     driver: Arc<Driver>,
     metrics: Arc<Metrics>,
+    max_connections: usize,
 }
 
 impl Pages {
     /// The pages of one node.
     #[must_use]
-    pub fn new(driver: Arc<Driver>, net: Arc<Net>, counters: Arc<Counters>) -> Self {
-        let metrics = Arc::new(Metrics::new(counters, net, Arc::clone(&driver)));
-        Self { driver, metrics }
+    pub fn new(driver: Arc<Driver>, net: Arc<Net>, counters: Arc<Counters>, descriptors: Arc<Descriptors>) -> Self {
+        let max_connections = descriptors.shares.http_connections;
+        let metrics = Arc::new(Metrics::new(counters, net, Arc::clone(&driver), descriptors));
+        Self { driver, metrics, max_connections }
     }
 }
 
 /// Serves the pages and `more` for as long as the process lives, so that a stopping node can be watched too.
 pub fn serve(sockets: Vec<TcpListener>, pages: Pages, more: Router, allowed_hosts: AllowedHosts) {
+    let permits = Arc::new(Semaphore::new(pages.max_connections));
     let router = Router::new()
         .route("/metrics", get(metrics_page))
         .route("/api/v1/groups", get(groups::list))
@@ -54,8 +61,7 @@ pub fn serve(sockets: Vec<TcpListener>, pages: Pages, more: Router, allowed_host
         .merge(more)
         .layer(from_fn_with_state(Arc::new(allowed_hosts), allowed_hosts::check));
     for socket in sockets {
-        // Small answers must not wait for the acknowledgement of earlier ones. Without the option they only come later.
-        let socket = socket.tap_io(|stream| drop(stream.set_nodelay(true)));
+        let socket = LimitedListener { socket, permits: Arc::clone(&permits) };
         let server = axum::serve(socket, router.clone());
         tokio::spawn(async move {
             if let Err(error) = server.await {

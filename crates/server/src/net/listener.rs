@@ -3,7 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ottla_engine::input::Origin;
 use ottla_protocol::api::ListenerType;
@@ -15,12 +15,24 @@ use super::registry::Refused;
 
 /// How long to wait after an error that will not pass at once, such as a lack of file descriptors.
 const PAUSE: Duration = Duration::from_millis(100);
+/// How often a listener at its connection limit logs a warning, at most.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Accepts connections until the node stops.
 pub(super) async fn accept(net: Arc<Net>, listener_type: ListenerType, listener: Arc<str>, socket: TcpListener) {
+    let mut warned_at: Option<Instant> = None;
     loop {
         let closed = net.registry.closed.notified();
         if net.registry.is_full(listener_type) {
+            if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+                warned_at = Some(Instant::now());
+                tracing::warn!(
+                    listener = &*listener,
+                    connections = net.registry.open(),
+                    "the connection limit is reached and new connections wait; raise max.connections or the open file \
+                     limit (ulimit -n), and restart the node"
+                );
+            }
             closed.await;
             continue;
         }

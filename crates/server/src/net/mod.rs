@@ -38,8 +38,10 @@ pub struct Limits {
     pub max_idle: Duration,
     /// `max.request.partition.size.limit`.
     pub max_page_partitions: u32,
-    /// `max.connections`.
+    /// `max.connections`, or less if the open file limit does not allow that many.
     pub max_connections: u32,
+    /// The limit for controller listeners, which are exempt from `max_connections`. Counts connections of all listeners.
+    pub max_total_connections: u32,
     /// `max.connections.per.ip`.
     pub max_connections_per_ip: u32,
     /// `SO_SNDBUF`, unless the system is to choose.
@@ -86,6 +88,8 @@ impl Default for Semaphores {
 pub struct NetStats {
     /// Open connections.
     pub connections: usize,
+    /// The number of open connections at which broker listeners stop accepting.
+    pub connections_max: u32,
     /// Connections accepted since the start.
     pub connections_accepted: u64,
     /// Connections that the node closed because of an error of the client.
@@ -109,7 +113,11 @@ impl Net {
             clock,
             limits,
             budget: Budget::new(limits.max_memory_bytes),
-            registry: Registry::new(limits.max_connections, limits.max_connections_per_ip),
+            registry: Registry::new(
+                limits.max_connections,
+                limits.max_total_connections,
+                limits.max_connections_per_ip,
+            ),
             closed_connections: ClosedConnections::default(),
             requests: CachePadded::default(),
             semaphores: Semaphores::default(),
@@ -149,6 +157,7 @@ impl Net {
     pub fn stats(&self) -> NetStats {
         NetStats {
             connections: self.registry.open(),
+            connections_max: self.limits.max_connections,
             connections_accepted: self.registry.opened(),
             connections_refused: self.closed_connections.total(),
             requests: self.requests.load(Ordering::Relaxed),

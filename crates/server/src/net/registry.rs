@@ -70,6 +70,8 @@ pub(super) enum Refused {
 #[derive(Debug)]
 pub(super) struct Registry {
     max: u32,
+    /// The limit for controller listeners.
+    max_total: u32,
     max_per_ip: u32,
     state: Mutex<State>,
     /// Notified when a connection has closed.
@@ -85,8 +87,15 @@ struct State {
 }
 
 impl Registry {
-    pub(super) fn new(max: u32, max_per_ip: u32) -> Arc<Self> {
-        Arc::new(Self { max, max_per_ip, state: Mutex::default(), closed: Notify::new(), opened: AtomicU64::new(0) })
+    pub(super) fn new(max: u32, max_total: u32, max_per_ip: u32) -> Arc<Self> {
+        Arc::new(Self {
+            max,
+            max_total,
+            max_per_ip,
+            state: Mutex::default(),
+            closed: Notify::new(),
+            opened: AtomicU64::new(0),
+        })
     }
 
     /// Adds a connection. It counts until the registration is dropped. The limits hold for a broker's listeners: clients that use them up must not
@@ -102,7 +111,7 @@ impl Registry {
             return Err(Refused::Stopping);
         }
         let is_limited = listener_type == ListenerType::Broker;
-        if is_limited && state.peers.len() >= self.max as usize {
+        if state.peers.len() >= self.max_for(listener_type) {
             return Err(Refused::Full);
         }
         let of_this_ip = state.per_ip.entry(ip).or_default();
@@ -125,7 +134,11 @@ impl Registry {
 
     /// Whether no more connections are accepted from listeners of this type, until others close.
     pub(super) fn is_full(&self, listener_type: ListenerType) -> bool {
-        listener_type == ListenerType::Broker && self.state.lock().peers.len() >= self.max as usize
+        self.state.lock().peers.len() >= self.max_for(listener_type)
+    }
+
+    fn max_for(&self, listener_type: ListenerType) -> usize {
+        (if listener_type == ListenerType::Broker { self.max } else { self.max_total }) as usize
     }
 
     /// The number of open connections.
@@ -202,7 +215,7 @@ mod tests {
 
     #[test]
     fn connections_are_counted_by_address_and_in_all() {
-        let registry = Registry::new(3, 2);
+        let registry = Registry::new(3, 4, 2);
         let (a, b) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
         let admit = |ip| registry.admit(ip, ListenerType::Broker, origin("peer"));
         let first = admit(a).unwrap();
@@ -211,7 +224,10 @@ mod tests {
         let third = admit(b).unwrap();
         assert_eq!(admit(b).unwrap_err(), Refused::Full);
         assert!(registry.is_full(ListenerType::Broker) && !registry.is_full(ListenerType::Controller));
-        drop(registry.admit(a, ListenerType::Controller, origin("another node")).expect("no limit holds"));
+        let node =
+            registry.admit(a, ListenerType::Controller, origin("another node")).expect("clients leave it a place");
+        assert_eq!(registry.admit(a, ListenerType::Controller, origin("a third node")).unwrap_err(), Refused::Full);
+        drop(node);
         drop(first);
         let fourth = admit(a).unwrap();
         assert_eq!((registry.open(), registry.opened()), (3, 5));
@@ -222,7 +238,7 @@ mod tests {
 
     #[test]
     fn only_what_stalls_long_enough_is_aborted() {
-        let registry = Registry::new(9, 9);
+        let registry = Registry::new(9, 9, 9);
         let ip = IpAddr::from([10, 0, 0, 1]);
         let registrations: Vec<Registration> =
             ["busy", "new", "old"].map(|name| registry.admit(ip, ListenerType::Broker, origin(name)).unwrap()).into();

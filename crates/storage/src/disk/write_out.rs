@@ -8,7 +8,7 @@
 use std::fs::File;
 use std::ops::Range;
 use std::sync::mpsc::{SyncSender, sync_channel};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::thread;
 
 /// Pages are written out by so many bytes at once.
@@ -16,7 +16,8 @@ const STEP_BYTES: u64 = 8 << 20;
 /// How many steps wait at most. With more of them the disk is behind, and the system busy with it anyway.
 const WAITING_MAX: usize = 64;
 
-type Step = (Arc<File>, Range<u64>);
+/// A queued step does not keep its file open.
+type Step = (Weak<File>, Range<u64>);
 
 /// A part of the file was written. What is complete of the steps that it ends is written out soon, the file's last page never with them.
 pub(super) fn note_written(file: &Arc<File>, written: Range<u64>) {
@@ -27,7 +28,7 @@ pub(super) fn note_written(file: &Arc<File>, written: Range<u64>) {
     }
     if let Some(steps) = STEPS.get_or_init(start) {
         // A step that finds no place is left to the system.
-        let _ = steps.try_send((Arc::clone(file), complete));
+        let _ = steps.try_send((Arc::downgrade(file), complete));
     }
 }
 
@@ -37,7 +38,13 @@ const fn steps(written: Range<u64>) -> Range<u64> {
 
 fn start() -> Option<SyncSender<Step>> {
     let (sender, receiver) = sync_channel::<Step>(WAITING_MAX);
-    let work = move || receiver.iter().for_each(|(file, range)| begin(&file, &range));
+    let work = move || {
+        for (file, range) in receiver {
+            if let Some(file) = file.upgrade() {
+                begin(&file, &range);
+            }
+        }
+    };
     thread::Builder::new().name("write-out".to_owned()).spawn(work).is_ok().then_some(sender)
 }
 

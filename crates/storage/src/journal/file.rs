@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::tail::{Amount, Whereabouts};
 use super::{Append, Journal, Tail};
-use crate::{Descriptor, DiskFile};
+use crate::{Descriptor, DiskFile, OpenFiles};
 
 /// An open file of a segment.
 #[derive(Debug)]
@@ -14,11 +14,17 @@ pub(crate) struct JournaledFile {
     file: Arc<dyn DiskFile>,
     tail: Arc<Tail>,
     journal: Arc<Journal>,
+    open_files: Arc<OpenFiles>,
 }
 
 impl JournaledFile {
-    pub(crate) fn new(file: Arc<dyn DiskFile>, tail: &Arc<Tail>, journal: &Arc<Journal>) -> Self {
-        Self { file, tail: Arc::clone(tail), journal: Arc::clone(journal) }
+    pub(crate) fn new(
+        file: Arc<dyn DiskFile>,
+        tail: &Arc<Tail>,
+        journal: &Arc<Journal>,
+        open_files: &Arc<OpenFiles>,
+    ) -> Self {
+        Self { file, tail: Arc::clone(tail), journal: Arc::clone(journal), open_files: Arc::clone(open_files) }
     }
 
     /// Has the file itself hold everything.
@@ -80,8 +86,12 @@ impl DiskFile for JournaledFile {
             return self.write_at(position, pieces);
         };
         self.forget_beyond(position)?;
+        // The journal keeps the file open for as long as it has entries for it.
+        let Some(file) = self.tail.file().or_else(|| self.open_files.retain(&self.file)) else {
+            return self.write_at(position, pieces);
+        };
         let append = Append { position, len_bytes, pieces };
-        if !self.journal.write(&self.tail, &self.file, &append)? {
+        if !self.journal.write(&self.tail, &file, &append)? {
             return self.write_at(position, pieces);
         }
         self.move_blocks();
@@ -132,7 +142,7 @@ mod tests {
     use parking_lot::Mutex;
 
     use super::*;
-    use crate::{Disk, JournalPlan, MemDisk};
+    use crate::{Disk, FileLimits, JournalPlan, MemDisk};
 
     /// A file that does something else in the middle of every write.
     #[derive(Debug, Default)]
@@ -179,7 +189,8 @@ mod tests {
         let journal = Journal::absent(&disk, Path::new("/d0"), JournalPlan::NONE, 0);
         let inner = Arc::new(Meanwhile::default());
         let tail = Arc::new(Tail::new(Path::new("/d0/t-0/0.log")));
-        let file = Arc::new(JournaledFile::new(Arc::clone(&inner) as Arc<dyn DiskFile>, &tail, &journal));
+        let open_files = OpenFiles::new(FileLimits::default());
+        let file = Arc::new(JournaledFile::new(Arc::clone(&inner) as Arc<dyn DiskFile>, &tail, &journal, &open_files));
         *inner.other.lock() = Some(Arc::clone(&file));
         let flushes = || inner.flushes.load(Ordering::Relaxed);
         for change in

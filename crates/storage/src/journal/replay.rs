@@ -3,10 +3,9 @@
 //! Whether bytes are in their file already does not matter: they are written once more. What a power loss left half written fails its
 //! checksum and is passed over; it was promised to nobody, and the logs' own recovery cuts what lies behind the hole.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IoSlice};
 use std::path::Path;
-use std::sync::Arc;
 
 use super::entry::{Entry, FILE_HEADER_BYTES, Kind, LAYOUT_BYTES, Layout};
 use super::is_sound;
@@ -45,7 +44,7 @@ pub(super) fn put_back(disk: &dyn Disk, folder: &Path, path: &Path) -> io::Resul
             forgotten.insert(entry.path, number as u64);
         }
     }
-    let mut files = Files { disk, folder, open: BTreeMap::new(), run: None };
+    let mut files = Files { disk, folder, written: BTreeSet::new(), run: None };
     for (number, (entry, bytes)) in areas.iter().flat_map(Area::entries).enumerate() {
         let is_void = forgotten.get(entry.path).is_some_and(|last| (number as u64) <= *last);
         if !is_void && is_sound(bytes, entry.crc) {
@@ -100,8 +99,8 @@ impl Area {
 struct Files<'a> {
     disk: &'a dyn Disk,
     folder: &'a Path,
-    /// `None`: there is no such file any more.
-    open: BTreeMap<String, Option<Arc<dyn DiskFile>>>,
+    /// The files to flush. They are not kept open: there may be more than the process has descriptors.
+    written: BTreeSet<String>,
     run: Option<Run>,
 }
 
@@ -129,22 +128,17 @@ impl Files<'_> {
 
     fn write_run(&mut self) -> io::Result<()> {
         let Some(Run { path, position, bytes }) = self.run.take() else { return Ok(()) };
-        if !self.open.contains_key(&path) {
-            let file = match self.disk.open(&self.folder.join(&path), FileMode::Write) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-                other => Some(other?),
-            };
-            self.open.insert(path.clone(), file);
+        match self.disk.open(&self.folder.join(&path), FileMode::Write) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            file => file?.write_at(position, &[IoSlice::new(&bytes)])?,
         }
-        if let Some(Some(file)) = self.open.get(&path) {
-            file.write_at(position, &[IoSlice::new(&bytes)])?;
-        }
+        self.written.insert(path);
         Ok(())
     }
 
     /// Makes everything durable.
     fn finish(mut self) -> io::Result<()> {
         self.write_run()?;
-        self.open.values().flatten().try_for_each(|file| file.sync_data())
+        self.written.iter().try_for_each(|path| self.disk.open(&self.folder.join(path), FileMode::Write)?.sync_data())
     }
 }

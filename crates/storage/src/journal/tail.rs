@@ -141,6 +141,11 @@ impl Tail {
         self.state.read().known.is_some()
     }
 
+    /// The handle that the journal holds while it has entries for the file.
+    pub(super) fn file(&self) -> Option<Arc<dyn DiskFile>> {
+        self.state.read().known.as_ref().map(|known| Arc::clone(&known.file))
+    }
+
     /// Whether the last entry of it is of this generation.
     pub(super) fn is_of(&self, generation: u64) -> bool {
         self.state.read().known.as_ref().is_some_and(|known| known.generation == generation)

@@ -61,7 +61,7 @@ impl Log {
             }
         };
         let slice = slice(&segment, &range)?;
-        let records = slice.into_records().or_fault("read", segment.path())?;
+        let records = slice.into_records(&self.shared.open_files).or_fault("read", segment.path())?;
         let aborted = if read.with_aborted { self.aborted(read.from, range.next_offset)? } else { Vec::new() };
         Ok(ReadSlice { records, next_offset: range.next_offset, time: range.time, aborted })
     }

@@ -26,17 +26,14 @@ use parking_lot::{Mutex, RwLock};
 
 use self::folder::LogFolder;
 use self::housekeeping::Trash;
-use crate::Disk;
 use crate::fault::{OrFault, flush_failed, missing};
 use crate::files::names;
 use crate::journal::JournalPlan;
 use crate::log::Log;
-use crate::segment::{OpenFiles, Shared};
+use crate::segment::Shared;
+use crate::{Disk, FileLimits, OpenFiles};
 
 pub use start::{FolderOwner, folder_owner};
-
-/// How many files of segments and indexes are kept open at most.
-const OPEN_FILES_MAX: usize = 4096;
 
 /// What a [`LogManager`] is started with.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -91,13 +88,32 @@ impl LogManager {
         setup: ManagerSetup,
         fresh_id: &mut dyn FnMut() -> Uuid,
     ) -> Result<Self, StartError> {
-        start::start(disk, setup, fresh_id)
+        Self::start_with_open_files(disk, OpenFiles::new(FileLimits::default()), setup, fresh_id)
     }
 
-    fn assemble(disk: Arc<dyn Disk>, cluster_id: String, folders: Vec<LogFolder>, metadata: usize) -> Self {
+    /// As [`LogManager::start`], keeping no more files open than `open_files` allows.
+    ///
+    /// # Errors
+    /// As for [`LogManager::start`].
+    pub fn start_with_open_files(
+        disk: Arc<dyn Disk>,
+        open_files: Arc<OpenFiles>,
+        setup: ManagerSetup,
+        fresh_id: &mut dyn FnMut() -> Uuid,
+    ) -> Result<Self, StartError> {
+        start::start(disk, open_files, setup, fresh_id)
+    }
+
+    fn assemble(
+        disk: Arc<dyn Disk>,
+        open_files: Arc<OpenFiles>,
+        cluster_id: String,
+        folders: Vec<LogFolder>,
+        metadata: usize,
+    ) -> Self {
         Self {
             disk,
-            open_files: Arc::new(OpenFiles::new(OPEN_FILES_MAX)),
+            open_files,
             cluster_id,
             folders: folders.into_iter().map(Arc::new).collect(),
             metadata,

@@ -8,8 +8,8 @@ use ottla_protocol::ids::{NodeId, Uuid};
 
 use super::folder::{FolderTrouble, LogFolder, Taken};
 use super::{LogManager, ManagerSetup, StartError};
-use crate::Disk;
 use crate::files::properties::{self, MetaProperties};
+use crate::{Disk, OpenFiles};
 
 /// Whose log folder it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +44,7 @@ pub fn folder_owner(disk: &dyn Disk, folders: &[PathBuf]) -> Result<Option<Folde
 
 pub(super) fn start(
     disk: Arc<dyn Disk>,
+    open_files: Arc<OpenFiles>,
     setup: ManagerSetup,
     fresh: &mut dyn FnMut() -> Uuid,
 ) -> Result<LogManager, StartError> {
@@ -91,7 +92,7 @@ pub(super) fn start(
     };
     let online = folders.get(metadata).map(LogFolder::check_online);
     match online {
-        Some(Ok(())) => Ok(LogManager::assemble(disk, cluster_id, folders, metadata)),
+        Some(Ok(())) => Ok(LogManager::assemble(disk, open_files, cluster_id, folders, metadata)),
         Some(Err(fault)) => Err(StartError(format!("{} (it holds the metadata log)", fault.detail))),
         None => Err(StartError("no log folder is configured: set log.dirs".to_owned())),
     }

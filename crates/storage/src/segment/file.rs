@@ -1,24 +1,14 @@
 //! Files opened when they are first needed, within a bound for the whole node.
 
-use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 
 use crate::journal::{Journal, JournaledFile, Tail};
-use crate::{Disk, DiskFile, FileMode};
-
-type Slot = Mutex<Option<Arc<dyn DiskFile>>>;
-
-/// Bounds how many files of segments and indexes are kept open: beyond it the one opened first is closed (once its last reader is done).
-#[derive(Debug)]
-pub(crate) struct OpenFiles {
-    max: usize,
-    /// In the order of their opening.
-    open: Mutex<VecDeque<Weak<Slot>>>,
-}
+use crate::open_files::Slot;
+use crate::{Disk, DiskFile, FileMode, OpenFiles};
 
 /// What the logs of a folder share.
 #[derive(Debug, Clone)]
@@ -40,25 +30,6 @@ pub(crate) struct LazyFile {
     slot: Arc<Slot>,
     /// Set once the name is another file's.
     pinned: OnceLock<Arc<dyn DiskFile>>,
-}
-
-impl OpenFiles {
-    pub(crate) const fn new(max: usize) -> Self {
-        Self { max, open: Mutex::new(VecDeque::new()) }
-    }
-
-    fn note(&self, slot: &Arc<Slot>) {
-        let mut closing = Vec::new();
-        let mut open = self.open.lock();
-        open.push_back(Arc::downgrade(slot));
-        while open.len() > self.max {
-            closing.extend(open.pop_front().and_then(|slot| slot.upgrade()));
-        }
-        drop(open);
-        for slot in closing {
-            *slot.lock() = None;
-        }
-    }
 }
 
 impl LazyFile {
@@ -84,8 +55,7 @@ impl LazyFile {
     pub(crate) fn create(shared: &Shared, path: PathBuf) -> io::Result<Self> {
         let file = shared.disk.open(&path, FileMode::CreateEmpty)?;
         let lazy = Self::journaled(shared, path);
-        *lazy.slot.lock() = Some(lazy.opened(file));
-        lazy.shared.open_files.note(&lazy.slot);
+        shared.open_files.cache(&lazy.slot, lazy.opened(file));
         Ok(lazy)
     }
 
@@ -108,19 +78,11 @@ impl LazyFile {
         if let Some(file) = self.pinned.get() {
             return Ok(Arc::clone(file));
         }
-        if let Some(file) = &*self.slot.lock() {
-            return Ok(Arc::clone(file));
+        if let Some(cached) = &*self.slot.lock() {
+            return Ok(Arc::clone(&cached.file));
         }
         let file = self.opened(self.shared.disk.open(&self.path, self.mode)?);
-        {
-            let mut slot = self.slot.lock();
-            if let Some(other) = &*slot {
-                return Ok(Arc::clone(other));
-            }
-            *slot = Some(Arc::clone(&file));
-        }
-        self.shared.open_files.note(&self.slot);
-        Ok(file)
+        Ok(self.shared.open_files.cache(&self.slot, file))
     }
 
     /// Keeps the file open from now on, because its name is about to go or to become another's: who still reads it finds what he knew.
@@ -132,7 +94,7 @@ impl LazyFile {
 
     fn opened(&self, file: Arc<dyn DiskFile>) -> Arc<dyn DiskFile> {
         match &self.tail {
-            Some(tail) => Arc::new(JournaledFile::new(file, tail, &self.shared.journal)),
+            Some(tail) => Arc::new(JournaledFile::new(file, tail, &self.shared.journal, &self.shared.open_files)),
             None => file,
         }
     }
@@ -148,14 +110,18 @@ mod tests {
     use std::io::IoSlice;
 
     use super::*;
-    use crate::{JournalPlan, MemDisk};
+    use crate::{FileLimits, JournalPlan, MemDisk};
 
     #[test]
     fn a_pinned_file_is_the_same_when_its_name_is_that_of_another() {
         let disk: Arc<dyn Disk> = Arc::new(MemDisk::new(1));
         disk.create_folder(Path::new("/d0")).unwrap();
         let journal = Journal::absent(&disk, Path::new("/d0"), JournalPlan::NONE, 0);
-        let shared = Shared { disk: Arc::clone(&disk), open_files: Arc::new(OpenFiles::new(1)), journal };
+        let shared = Shared {
+            disk: Arc::clone(&disk),
+            open_files: OpenFiles::new(FileLimits { cached: 1, retained: 1 }),
+            journal,
+        };
         let (old, new) = (PathBuf::from("/d0/old"), PathBuf::from("/d0/new"));
         for path in [&old, &new] {
             let content = path.to_str().unwrap().as_bytes();

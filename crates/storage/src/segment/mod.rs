@@ -16,7 +16,7 @@ use ottla_protocol::log::{LogConfig, PendingBatch, StorageFault};
 use ottla_protocol::records::BatchHeader;
 use parking_lot::Mutex;
 
-pub(crate) use self::file::{LazyFile, OpenFiles, Shared};
+pub(crate) use self::file::{LazyFile, Shared};
 pub(crate) use self::indexing::Kept;
 pub(crate) use self::scan::{BatchScanner, Step};
 pub(crate) use self::walk::{Found, Walk};

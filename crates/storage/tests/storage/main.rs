@@ -19,6 +19,8 @@ mod meanwhile;
 mod model;
 mod model_records;
 #[cfg(target_os = "linux")]
+mod open_files;
+#[cfg(target_os = "linux")]
 mod page_cache;
 mod real_full_disk;
 mod support;

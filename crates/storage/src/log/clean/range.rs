@@ -103,13 +103,15 @@ impl Log {
         let mut groups = Vec::new();
         while let Some(first) = segments.first() {
             let (mut size_bytes, mut entries) = (0, 0);
-            let fitting = segments.iter().take_while(|Ended { segment, next_base }| {
-                size_bytes += segment.size_bytes();
-                entries += segment.offsets.file().len().max(segment.times.file().len()) + 1;
-                size_bytes <= u64::from(config.segment_bytes)
-                    && entries * INDEX_ENTRY_BYTES <= config.segment_index_bytes as usize
-                    && next_base.get() - first.segment.base.get() <= MAX_RELATIVE_OFFSET
-            });
+            let fitting = segments.iter().take(self.shared.open_files.max_merged_segments()).take_while(
+                |Ended { segment, next_base }| {
+                    size_bytes += segment.size_bytes();
+                    entries += segment.offsets.file().len().max(segment.times.file().len()) + 1;
+                    size_bytes <= u64::from(config.segment_bytes)
+                        && entries * INDEX_ENTRY_BYTES <= config.segment_index_bytes as usize
+                        && next_base.get() - first.segment.base.get() <= MAX_RELATIVE_OFFSET
+                },
+            );
             let (group, rest) = segments.split_at(fitting.count().max(1));
             groups.push(group);
             segments = rest;

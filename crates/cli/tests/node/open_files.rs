@@ -1,0 +1,67 @@
+//! A node under a low open file limit.
+
+use std::process::{Command, Stdio};
+
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
+
+use crate::client::{Client, batch};
+use crate::process::{Folder, Node, read_log};
+
+const LIMIT: u64 = 256;
+
+fn start(data: &Folder) -> Node {
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("ulimit -n {LIMIT} && exec \"$0\" \"$@\""), env!("CARGO_BIN_EXE_ottla")]);
+    command.args(["start", "--log-format", "json", "--port", "0", "--http-port", "0", "--data", &data.join("data")]);
+    let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+    let lines = read_log(&mut child);
+    Node::once_serving(child, lines)
+}
+
+#[test]
+fn more_partitions_and_connections_than_descriptors_do_not_stop_a_node() {
+    let data = Folder::new("open-files");
+    let node = start(&data);
+    let mut client = Client::connect(node.kafka);
+    client.metadata().unwrap();
+    // Those beyond the limit wait in the listen queue.
+    let accepted = node.metrics()["ottla_connections_max"];
+    let idle: Vec<Client> = (0..LIMIT / 2).map(|_| Client::connect(node.kafka)).collect();
+    assert!(node.lines.find("the connection limit is reached").is_some());
+    let topics: Vec<String> = (0..LIMIT + 20).map(|number| format!("t{number}")).collect();
+    for topic in &topics {
+        client.create_topic(topic, &[]);
+        assert_eq!(client.produce(topic, batch(&[topic])).unwrap(), Ok(0));
+    }
+    let metrics = node.metrics();
+    assert_eq!(metrics["ottla_connections"], accepted);
+    assert!(metrics["ottla_log_files_cached"] <= metrics["ottla_log_files_cached_max"]);
+    drop((idle, client));
+    node.kill();
+
+    let node = start(&data);
+    let mut client = Client::connect(node.kafka);
+    for topic in &topics {
+        assert_eq!(client.fetch(topic, 0).unwrap(), [(0, topic.clone().into())]);
+    }
+    assert!(node.stop().success());
+}
+
+#[test]
+fn a_node_without_any_free_descriptor_waits_and_keeps_its_log_directory() {
+    let data = Folder::new("no-descriptors");
+    let node = start(&data);
+    let mut client = Client::connect(node.kafka);
+    client.metadata().unwrap();
+    let pid = Pid::from_raw(node.pid().try_into().unwrap());
+    let limit_to = |current| prlimit(pid, Resource::Nofile, Rlimit { current: Some(current), maximum: Some(LIMIT) });
+    limit_to(0).unwrap();
+    std::thread::scope(|scope| {
+        scope.spawn(|| client.create_topic("t", &[]));
+        assert!(node.lines.find("waiting for a file descriptor").is_some());
+        limit_to(LIMIT).unwrap();
+    });
+    assert_eq!(client.produce("t", batch(&["a"])).unwrap(), Ok(0));
+    assert!(node.metrics()["ottla_file_descriptor_waits_total"] > 0.0);
+    assert!(node.stop().success());
+}

@@ -1,0 +1,121 @@
+//! The real disk, with operations that wait for a file descriptor instead of failing.
+//!
+//! The budget makes `EMFILE` rare but cannot rule it out: the limit can be lowered at run time, and `ENFILE` depends on
+//! other processes. Neither error says anything about the device, so it must not take a log directory offline. It
+//! cannot be returned as a retriable error either, because it may interrupt a change that cannot be rolled back, such
+//! as the directory flush after a rename. To the rest of the node the wait looks like a slow disk.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use ottla_protocol::ids::Timestamp;
+use ottla_storage::{Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, Job, RealDisk};
+use rustix::io::Errno;
+
+use super::Descriptors;
+
+const BACKOFF: Duration = Duration::from_millis(10);
+/// A waiting operation is logged after about a second, and then about once a minute.
+const FIRST_WARNING_ATTEMPT: u64 = 100;
+const ATTEMPTS_PER_WARNING: u64 = 6000;
+
+/// [`RealDisk`], retrying every operation that fails for lack of a descriptor.
+#[derive(Debug)]
+pub(crate) struct RetryingDisk(pub(crate) Arc<Descriptors>);
+
+impl RetryingDisk {
+    fn retry<T>(&self, path: &Path, mut operation: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+        let mut attempt = 0_u64;
+        loop {
+            let error = match operation() {
+                Err(error) if matches!(Errno::from_io_error(&error), Some(Errno::MFILE | Errno::NFILE)) => error,
+                result => return result,
+            };
+            self.0.open_files.evict_all();
+            if attempt == 0 {
+                self.0.waits.fetch_add(1, Ordering::Relaxed);
+            } else {
+                std::thread::sleep(BACKOFF);
+            }
+            attempt += 1;
+            if attempt % ATTEMPTS_PER_WARNING == FIRST_WARNING_ATTEMPT {
+                tracing::warn!(
+                    path = %path.display(),
+                    %error,
+                    "waiting for a file descriptor; raise the open file limit (ulimit -n, LimitNOFILE, fs.file-max)"
+                );
+            }
+        }
+    }
+}
+
+impl Disk for RetryingDisk {
+    fn create_folder(&self, path: &Path) -> io::Result<()> {
+        RealDisk.create_folder(path)
+    }
+
+    fn list(&self, path: &Path) -> io::Result<Vec<Entry>> {
+        self.retry(path, || RealDisk.list(path))
+    }
+
+    fn open(&self, path: &Path, mode: FileMode) -> io::Result<Arc<dyn DiskFile>> {
+        self.retry(path, || RealDisk.open(path, mode))
+    }
+
+    fn file_len(&self, path: &Path) -> io::Result<u64> {
+        RealDisk.file_len(path)
+    }
+
+    fn modified(&self, path: &Path) -> io::Result<Timestamp> {
+        RealDisk.modified(path)
+    }
+
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        RealDisk.rename(from, to)
+    }
+
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        RealDisk.remove_file(path)
+    }
+
+    fn remove_folder(&self, path: &Path) -> io::Result<()> {
+        self.retry(path, || RealDisk.remove_folder(path))
+    }
+
+    fn sync_folder(&self, path: &Path) -> io::Result<()> {
+        self.retry(path, || RealDisk.sync_folder(path))
+    }
+
+    fn lock(&self, path: &Path) -> io::Result<Box<dyn DiskLock>> {
+        self.retry(path, || RealDisk.lock(path))
+    }
+
+    fn space(&self, path: &Path) -> io::Result<DiskSpace> {
+        RealDisk.space(path)
+    }
+
+    fn beside(&self, job: Job) {
+        RealDisk.beside(job);
+    }
+
+    fn side_by_side(&self, count: usize, job: &(dyn Fn(usize) + Sync)) {
+        RealDisk.side_by_side(count, job);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_lack_of_descriptors_is_retried() {
+        let disk = RetryingDisk(Descriptors::new(256));
+        let mut errors = [Errno::MFILE, Errno::NFILE, Errno::IO, Errno::MFILE].into_iter();
+        let result = disk.retry(Path::new("/"), || errors.next().map_or(Ok(()), |errno| Err(errno.into())));
+        assert_eq!(Errno::from_io_error(&result.unwrap_err()), Some(Errno::IO));
+        assert_eq!(disk.0.waits(), 1);
+    }
+}

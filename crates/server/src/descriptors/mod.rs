@@ -1,0 +1,98 @@
+//! Divides the process's file descriptor limit (`RLIMIT_NOFILE`) between log files and connections.
+//!
+//! Each user has its own share, so that neither connections nor partitions can exhaust the descriptors of the other.
+
+mod disk;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+
+use ottla_storage::{FileLimits, FileStats, OpenFiles};
+use rustix::process::{Resource, getrlimit};
+
+pub(crate) use disk::RetryingDisk;
+
+/// Enough for every disk thread to hold a few files, and for the connections to other nodes.
+const MAX_RESERVE: usize = 1024;
+/// More open log files cost kernel memory and gain nothing.
+const MAX_LOG_FILES: usize = 65_536;
+
+/// The limit belongs to the process, so the number of nodes that share it does too.
+static NODES_IN_PROCESS: AtomicUsize = AtomicUsize::new(1);
+
+/// Declares that this process runs `nodes` nodes. Each node started afterwards gets an equal part of the limit.
+pub fn share_among(nodes: usize) {
+    NODES_IN_PROCESS.store(nodes.max(1), Ordering::Relaxed);
+}
+
+/// One node's shares, in descriptors. The remainder is the reserve: listeners, connections to other nodes, directory
+/// locks, and the files that running disk jobs open.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Shares {
+    /// The node's part of the process's limit.
+    pub(crate) total: usize,
+    pub(crate) files: FileLimits,
+    pub(crate) http_connections: usize,
+    /// Connections that only controller listeners may accept, in addition to `client_connections`.
+    pub(crate) controller_connections: usize,
+    pub(crate) client_connections: usize,
+}
+
+impl Shares {
+    fn of(total: usize) -> Self {
+        let part = |divisor: usize| (total / divisor).max(1);
+        let files = FileLimits { cached: part(4).min(MAX_LOG_FILES), retained: part(16).min(MAX_LOG_FILES) };
+        let (http_connections, controller_connections) = (part(32), part(32));
+        let reserve = part(4).min(MAX_RESERVE);
+        let others = reserve + files.cached + files.retained + http_connections + controller_connections;
+        let client_connections = total.saturating_sub(others).max(1);
+        Self { total, files, http_connections, controller_connections, client_connections }
+    }
+}
+
+/// One node's descriptor budget and its use.
+#[derive(Debug)]
+pub struct Descriptors {
+    pub(crate) shares: Shares,
+    pub(crate) open_files: Arc<OpenFiles>,
+    /// Disk operations that had to wait for a descriptor.
+    waits: AtomicU64,
+}
+
+impl Descriptors {
+    /// The budget under the current soft limit.
+    pub(crate) fn from_process_limit() -> Arc<Self> {
+        let limit = getrlimit(Resource::Nofile).current.and_then(|limit| usize::try_from(limit).ok());
+        Self::new(limit.unwrap_or(usize::MAX) / NODES_IN_PROCESS.load(Ordering::Relaxed))
+    }
+
+    fn new(total: usize) -> Arc<Self> {
+        // Descriptors are C ints, even where the limit is infinite.
+        let shares = Shares::of(total.min(i32::MAX.unsigned_abs() as usize));
+        Arc::new(Self { shares, open_files: OpenFiles::new(shares.files), waits: AtomicU64::new(0) })
+    }
+
+    pub(crate) fn file_stats(&self) -> FileStats {
+        self.open_files.stats()
+    }
+
+    /// How many disk operations have had to wait for a descriptor since the start.
+    pub(crate) fn waits(&self) -> u64 {
+        self.waits.load(Ordering::Relaxed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_shares_leave_a_reserve_under_every_limit() {
+        for total in [64, 256, 1024, 4096, 65_536, 1 << 20, 1 << 30] {
+            let Shares { files, http_connections, controller_connections, client_connections, .. } = Shares::of(total);
+            let used = files.cached + files.retained + http_connections + controller_connections + client_connections;
+            assert_eq!(total - used, (total / 4).min(MAX_RESERVE), "limit {total}");
+            assert!(client_connections >= total / 3, "limit {total}");
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! Limits on the segment and index files that a node keeps open, independent of the number of partitions and segments.
+//!
+//! | a file is open because | limit | at the limit |
+//! |---|---|---|
+//! | it was used recently | [`FileLimits::cached`] | the file opened first is closed, and reopened on demand |
+//! | an unsent fetch response or the journal refers to it | [`FileLimits::retained`] | records are copied; appends bypass the journal |
+//! | compaction is replacing it | [`OpenFiles::max_merged_segments`] | fewer segments are merged into one |
+//! | a running job uses it | a few per thread | |
+
+use std::collections::VecDeque;
+use std::io::{self, IoSlice};
+use std::ops::Range;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+
+use crate::{Descriptor, DiskFile};
+
+/// Batches, offset index and time index.
+const FILES_PER_SEGMENT: usize = 3;
+
+/// How many segment and index files a node keeps open between jobs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FileLimits {
+    /// Maximum number of files kept open for reuse.
+    pub cached: usize,
+    /// Maximum number of handles held by unsent fetch responses and by journals.
+    pub retained: usize,
+}
+
+impl Default for FileLimits {
+    /// For disks without a descriptor limit.
+    fn default() -> Self {
+        Self { cached: 4096, retained: 4096 }
+    }
+}
+
+/// A snapshot of [`OpenFiles`], for metrics.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FileStats {
+    /// The configured limits.
+    pub limits: FileLimits,
+    /// Files in the cache.
+    pub cached: usize,
+    /// Handles held by unsent fetch responses and by journals.
+    pub retained: usize,
+    /// Files closed since the start to make space for others.
+    pub evictions: u64,
+}
+
+/// Enforces [`FileLimits`] across all log directories of a node.
+#[derive(Debug)]
+pub struct OpenFiles {
+    limits: FileLimits,
+    /// In the order of their opening.
+    slots: Mutex<VecDeque<Weak<Slot>>>,
+    cached: Arc<AtomicUsize>,
+    retained: Arc<AtomicUsize>,
+    evictions: AtomicU64,
+}
+
+/// Holds a file while it is in the cache.
+pub(crate) type Slot = Mutex<Option<CountedFile>>;
+
+impl OpenFiles {
+    /// Starts with no file open.
+    #[must_use]
+    pub fn new(limits: FileLimits) -> Arc<Self> {
+        Arc::new(Self {
+            limits,
+            slots: Mutex::default(),
+            cached: Arc::default(),
+            retained: Arc::default(),
+            evictions: AtomicU64::new(0),
+        })
+    }
+
+    /// Closes every cached file. A file that a job is using closes when the job ends.
+    pub fn evict_all(&self) {
+        self.evict_down_to(0);
+    }
+
+    /// The current counts.
+    #[must_use]
+    pub fn stats(&self) -> FileStats {
+        FileStats {
+            limits: self.limits,
+            cached: self.cached.load(Ordering::Relaxed),
+            retained: self.retained.load(Ordering::Relaxed),
+            evictions: self.evictions.load(Ordering::Relaxed),
+        }
+    }
+
+    /// Caches a file in `slot` and returns it. If another thread filled the slot first, returns that thread's file.
+    pub(crate) fn cache(&self, slot: &Arc<Slot>, file: Arc<dyn DiskFile>) -> Arc<dyn DiskFile> {
+        {
+            let mut slot = slot.lock();
+            if let Some(other) = &*slot {
+                return Arc::clone(&other.file);
+            }
+            self.cached.fetch_add(1, Ordering::Relaxed);
+            *slot = Some(CountedFile { file: Arc::clone(&file), count: Arc::clone(&self.cached) });
+        }
+        self.slots.lock().push_back(Arc::downgrade(slot));
+        self.evict_down_to(self.limits.cached);
+        file
+    }
+
+    /// Returns a handle that may outlive the current job, or `None` at the limit.
+    pub(crate) fn retain(&self, file: &Arc<dyn DiskFile>) -> Option<Arc<dyn DiskFile>> {
+        let before = self.retained.fetch_add(1, Ordering::Relaxed);
+        let handle = CountedFile { file: Arc::clone(file), count: Arc::clone(&self.retained) };
+        if before < self.limits.retained { Some(Arc::new(handle)) } else { None }
+    }
+
+    /// How many segments compaction may merge into one. It holds all their files open while it replaces them.
+    pub(crate) fn max_merged_segments(&self) -> usize {
+        (self.limits.retained / FILES_PER_SEGMENT).max(2)
+    }
+
+    fn evict_down_to(&self, len: usize) {
+        let mut slots = self.slots.lock();
+        let excess = slots.len().saturating_sub(len);
+        let evicted: Vec<_> = slots.drain(..excess).filter_map(|slot| slot.upgrade()).collect();
+        drop(slots);
+        for slot in evicted {
+            let file = slot.lock().take();
+            self.evictions.fetch_add(u64::from(file.is_some()), Ordering::Relaxed);
+        }
+    }
+}
+
+/// A file that counts against a limit until it is dropped.
+#[derive(Debug)]
+pub(crate) struct CountedFile {
+    pub(crate) file: Arc<dyn DiskFile>,
+    count: Arc<AtomicUsize>,
+}
+
+impl Drop for CountedFile {
+    fn drop(&mut self) {
+        self.count.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+impl DiskFile for CountedFile {
+    fn len(&self) -> io::Result<u64> {
+        self.file.len()
+    }
+
+    fn read_at(&self, position: u64, buffer: &mut [u8]) -> io::Result<usize> {
+        self.file.read_at(position, buffer)
+    }
+
+    fn write_at(&self, position: u64, pieces: &[IoSlice<'_>]) -> io::Result<()> {
+        self.file.write_at(position, pieces)
+    }
+
+    fn set_len(&self, len_bytes: u64) -> io::Result<()> {
+        self.file.set_len(len_bytes)
+    }
+
+    fn reserve(&self, len_bytes: u64) -> io::Result<()> {
+        self.file.reserve(len_bytes)
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.file.sync_data()
+    }
+
+    fn append_before_flush(&self, position: u64, pieces: &[IoSlice<'_>]) -> io::Result<()> {
+        self.file.append_before_flush(position, pieces)
+    }
+
+    fn end_at(&self, len_bytes: u64) -> io::Result<()> {
+        self.file.end_at(len_bytes)
+    }
+
+    fn forget(&self) -> io::Result<()> {
+        self.file.forget()
+    }
+
+    fn descriptor(&self, range: Range<u64>) -> Option<Descriptor<'_>> {
+        self.file.descriptor(range)
+    }
+}

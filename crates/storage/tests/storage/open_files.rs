@@ -1,0 +1,59 @@
+//! The number of open files does not depend on the number of partitions, segments or unsent reads.
+
+use std::sync::Arc;
+
+use ottla_protocol::log::{LogId, LogRead};
+use ottla_storage::{FileLimits, JournalPlan, LogManager, ManagerSetup, OpenFiles};
+
+use crate::support::*;
+
+const LIMITS: FileLimits = FileLimits { cached: 4, retained: 6 };
+/// The directory lock, the journal, and files that the journal's background threads are using.
+const OTHER_FILES: usize = 6;
+
+/// The descriptors of this process that refer to files of this test.
+#[allow(clippy::disallowed_methods, reason = "only the operating system knows the real number")]
+fn descriptors(bed: &Bed) -> usize {
+    let root = bed.root.canonicalize().unwrap();
+    let targets = std::fs::read_dir("/proc/self/fd").unwrap().filter_map(|entry| entry.ok()?.path().read_link().ok());
+    targets.filter(|target| target.starts_with(&root)).count()
+}
+
+#[test]
+fn many_partitions_and_unsent_reads_stay_within_the_limits() {
+    let bed = Bed::real("open-files");
+    let open_files = OpenFiles::new(LIMITS);
+    let journal = JournalPlan { areas: 3, area_bytes: 1 << 20, block_bytes: 1 << 16 };
+    let start = || {
+        let setup = ManagerSetup { journal, ..bed.setup(&["d0"]) };
+        LogManager::start_with_open_files(Arc::clone(&bed.disk), Arc::clone(&open_files), setup, &mut ids()).unwrap()
+    };
+    let check = |when| {
+        let count = descriptors(&bed);
+        assert!(count <= LIMITS.cached + LIMITS.retained + OTHER_FILES, "{count} descriptors {when}");
+    };
+    let logs: Vec<LogId> = (100..140).map(log_id).collect();
+    let node = start();
+    for log in &logs {
+        node.open(&opening(*log, &format!("t{}", log.topic_id.as_u128()), config())).unwrap();
+        for offset in 0..2 {
+            append_to(&node, *log, vec![batch(offset, &[offset])]).unwrap();
+            node.flush(*log, at(offset + 1)).unwrap();
+        }
+    }
+    check("after journaled appends");
+
+    let read = |log: &LogId| {
+        let read =
+            LogRead { log: *log, from: at(0), upper: at(2), max_bytes: 1000, at_least_one: true, with_aborted: false };
+        node.read(&read).unwrap().records
+    };
+    let unsent: Vec<_> = logs.iter().map(read).collect();
+    check("with unsent reads");
+    assert!(unsent.iter().all(|records| bases(&bytes(records)) == [0, 1]));
+
+    drop(unsent);
+    node.stop(1).unwrap();
+    let stats = open_files.stats();
+    assert!(stats.cached <= LIMITS.cached && stats.retained <= LIMITS.retained && stats.evictions > 0, "{stats:?}");
+}
