@@ -458,7 +458,18 @@ impl Driver {
             self.flusher.request(self, log, up_to);
             return None;
         }
-        self.storage.carry_out(job).map(Input::Disk)
+        // The first job of a node opens the metadata log, so strays from earlier runs are logged too.
+        let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::SetAside(_));
+        let report = self.storage.carry_out(job);
+        if may_add_strays {
+            for path in self.storage.take_new_strays() {
+                tracing::warn!(
+                    path = %path.display(),
+                    "a stray log is not served and takes disk space; delete the directory if its records are not needed"
+                );
+            }
+        }
+        report.map(Input::Disk)
     }
 }
 

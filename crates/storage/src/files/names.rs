@@ -97,7 +97,9 @@ pub(crate) enum FolderName {
     Partition(String, PartitionId),
     /// `...-delete`: to be removed.
     Deleted,
-    /// `...-stray`, `...-future` or none of ours: left alone.
+    /// `...-stray`: kept for the operator, never served.
+    Stray,
+    /// `...-future` or none of ours: left alone.
     Other,
 }
 
@@ -112,6 +114,9 @@ pub(crate) fn parse_folder(name: &str) -> FolderName {
         && rest.contains('.')
     {
         return FolderName::Deleted;
+    }
+    if name.strip_suffix("-stray").is_some_and(|rest| rest.contains('.')) {
+        return FolderName::Stray;
     }
     let Some((topic, digits)) = name.rsplit_once('-') else { return FolderName::Other };
     let plain = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -182,7 +187,8 @@ mod tests {
     fn folders_are_told_apart() {
         assert_eq!(parse_folder("a-b-12"), FolderName::Partition("a-b".to_owned(), PartitionId::new(12)));
         assert_eq!(parse_folder("t-0.0123456789abcdef0123456789abcdef-delete"), FolderName::Deleted);
-        for other in ["t-0.0123456789abcdef0123456789abcdef-stray", "t-0-future", "t", "-1", "t-+1", "t-99999999999"] {
+        assert_eq!(parse_folder("t-0.0123456789abcdef0123456789abcdef-stray"), FolderName::Stray);
+        for other in ["t-0-future", "t", "-1", "t-+1", "t-99999999999"] {
             assert_eq!(parse_folder(other), FolderName::Other, "{other}");
         }
     }

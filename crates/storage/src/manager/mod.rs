@@ -24,6 +24,7 @@ use ottla_protocol::log::{
 };
 use parking_lot::{Mutex, RwLock};
 
+use self::aside::NewName;
 use self::folder::LogFolder;
 use self::housekeeping::Trash;
 use crate::fault::{OrFault, flush_failed, missing};
@@ -73,6 +74,8 @@ pub struct LogManager {
     metadata: usize,
     logs: RwLock<BTreeMap<LogId, Placed>>,
     trash: Mutex<Vec<Trash>>,
+    /// See [`LogManager::take_new_strays`].
+    new_strays: Mutex<Vec<PathBuf>>,
 }
 
 impl LogManager {
@@ -119,6 +122,7 @@ impl LogManager {
             metadata,
             logs: RwLock::new(BTreeMap::new()),
             trash: Mutex::new(Vec::new()),
+            new_strays: Mutex::default(),
         }
     }
 
@@ -287,6 +291,14 @@ impl LogManager {
     /// [`StorageFault`].
     pub fn delete(&self, log: LogId) -> Result<(), StorageFault> {
         let (folder, open) = self.find(log)?;
+        let gone = self.close_and_rename(&folder, &open, names::deleted_folder)?;
+        self.discard_folder(gone, open.delete_delay_ms());
+        Ok(())
+    }
+
+    /// Takes an open log out of use and renames its directory, durably. Returns the new path.
+    fn close_and_rename(&self, folder: &LogFolder, open: &Log, new_name: NewName) -> Result<PathBuf, StorageFault> {
+        let log = open.id;
         folder.check_online()?;
         if self.logs.write().remove(&log).is_some() {
             folder.open_logs.fetch_sub(1, Ordering::Relaxed);
@@ -295,20 +307,18 @@ impl LogManager {
         open.note_deleted();
         // Another log may be made under its name: nothing may be on its way to the old one's files then.
         let _cleaning = open.stop_cleaning();
-        open.forget_names().map_err(|fault| self.blame(&folder, fault))?;
+        open.forget_names().map_err(|fault| self.blame(folder, fault))?;
         let name = names::partition_folder(&open.topic, log.partition);
-        let gone = folder.path.join(names::deleted_folder(&name, log.topic_id));
-        let renamed = self.disk.rename(&open.folder, &gone).or_fault("rename", &open.folder);
+        let renamed = self.rename_uniquely(folder, &name, log.topic_id, new_name);
         if renamed.is_err() {
             // Whoever opens a log under this name finds out that this one is in the way.
             folder.unopened.lock().insert(name.clone(), ());
         }
-        let durable = renamed.and_then(|()| self.sync_folder(&folder));
-        durable.map_err(|fault| self.blame(&folder, fault))?;
-        self.discard_folder(gone, open.delete_delay_ms());
+        let durable = renamed.and_then(|path| self.sync_folder(folder).map(|()| path));
+        let path = durable.map_err(|fault| self.blame(folder, fault))?;
         folder.note_stale_checkpoint(name);
         folder.fall_behind();
-        Ok(())
+        Ok(path)
     }
 
     /// Why which log folders do not work.

@@ -66,6 +66,7 @@ impl LogManager {
             let path = folder.path.join(&entry.name);
             match names::parse_folder(&entry.name) {
                 FolderName::Deleted if entry.is_folder => self.discard_folder(path, 0),
+                FolderName::Stray if entry.is_folder => self.new_strays.lock().push(path),
                 FolderName::Partition(topic, partition) if entry.is_folder && topic != names::METADATA_TOPIC => {
                     let id = partition_metadata::read(self.disk.as_ref(), &path).or_fault("read", &path)?;
                     // A folder without an id never had a flushed record: it makes way when a log is opened under its name.
@@ -74,7 +75,7 @@ impl LogManager {
                         logs.push(FoundLog { log, topic, folder: folder.id });
                     }
                 }
-                FolderName::Partition(..) | FolderName::Deleted | FolderName::Other => {}
+                FolderName::Partition(..) | FolderName::Deleted | FolderName::Stray | FolderName::Other => {}
             }
         }
         Ok(())

@@ -21,6 +21,8 @@ on_both_disks!(
     a_deleted_log_goes_after_its_delay,
     a_namesake_is_set_aside,
     stray_logs_are_set_aside,
+    a_replica_can_be_removed_repeatedly,
+    an_open_log_is_set_aside_with_its_records,
     a_folder_that_names_no_topic_is_never_served,
     what_is_no_log_is_kept_when_a_topic_takes_its_name,
     a_stray_is_set_aside_while_its_namesake_is_opened,
@@ -340,6 +342,41 @@ fn a_namesake_is_set_aside(bed: &Bed) {
     let state = node.open(&opening(other, "t", config())).unwrap();
     assert!(state.created && state.log_end_offset == at(0));
     assert!(bed.names("d0").iter().any(|name| name.ends_with("-stray")));
+}
+
+fn a_replica_can_be_removed_repeatedly(bed: &Bed) {
+    for earlier in 0..3 {
+        let node = bed.start();
+        assert!(open(&node, config()).created);
+        drop(node);
+        let node = bed.start();
+        node.scan().unwrap();
+        assert_eq!(node.take_new_strays().len(), earlier, "every start reports the existing strays");
+        node.set_aside(LOG).unwrap();
+        assert_eq!(node.take_new_strays().len(), 1);
+    }
+    // Within `file.delete.delay.ms`, so the earlier directories still exist.
+    let node = bed.start();
+    for _ in 0..3 {
+        assert!(open(&node, config()).created);
+        node.delete(LOG).unwrap();
+    }
+    let count = |suffix| bed.names("d0").iter().filter(|name| name.ends_with(suffix)).count();
+    assert_eq!((count("-stray"), count("-delete")), (3, 3));
+}
+
+fn an_open_log_is_set_aside_with_its_records(bed: &Bed) {
+    let node = bed.start_with(SMALL_JOURNAL);
+    open(&node, config());
+    let end = fill(&node, 0, 3);
+    node.set_aside(LOG).unwrap();
+    let strays = node.take_new_strays();
+    let state = open(&node, config());
+    assert!(state.created && state.log_end_offset == at(0));
+    node.delete(LOG).unwrap();
+    drop(node);
+    bed.disk.rename(&strays[0], &bed.root.join("d0/t-0")).unwrap();
+    assert_eq!(open(&bed.start(), config()).log_end_offset, at(end));
 }
 
 fn stray_logs_are_set_aside(bed: &Bed) {
