@@ -27,7 +27,11 @@ impl Broker {
                     self.open(&hosted, cx);
                 }
             }
-            Change::PartitionChanged(hosted) => self.partition_changed(&hosted, cx),
+            Change::PartitionChanged(hosted) => {
+                self.partition_changed(&hosted, cx);
+                self.exclude_withdrawn_followers(hosted.log, cx);
+                self.advance_withdrawal(hosted.log, cx);
+            }
             Change::ReplicaRemoved(log) => self.delete(log, cx),
             Change::TopicDeleted { topic_id, name, logs } => {
                 for log in logs {
@@ -51,15 +55,18 @@ impl Broker {
         if self.replicas.get(hosted.log).is_some() {
             return;
         }
-        // A topic that is gone again has no settings, and its deletion follows.
-        let Some(topic) = cx.image.topics.by_id(hosted.log.topic_id) else { return };
-        let config = metadata::topic_config(cx.image, &self.properties, topic);
-        let replica = Replica::new(self.node, hosted, config, cx.config.replication.lag_time_max_ms, cx.now);
+        let Some(replica) = self.new_replica(hosted, cx) else { return };
         if !self.deletions.must_wait(&replica.name, hosted.log) {
             cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
         }
         self.opening.insert(hosted.log);
         self.replicas.insert(replica);
+    }
+
+    /// `None` if the topic is gone again: it has no settings, and its deletion follows.
+    pub(super) fn new_replica(&self, hosted: &HostedPartition, cx: &Context<'_>) -> Option<Replica> {
+        let config = metadata::topic_config(cx.image, &self.properties, cx.image.topics.by_id(hosted.log.topic_id)?);
+        Some(Replica::new(self.node, hosted, config, cx.config.replication.lag_time_max_ms, cx.now))
     }
 
     fn partition_changed(&mut self, hosted: &HostedPartition, cx: &mut Context<'_>) {
@@ -87,7 +94,12 @@ impl Broker {
             // It may have more replicas than before.
             return self.serve_early_followers(log, cx);
         }
-        if !replica.is_leader() {
+        self.leader_changed(log, cx);
+    }
+
+    /// Updates everything that depends on a partition's leader or leader epoch.
+    pub(super) fn leader_changed(&mut self, log: LogId, cx: &mut Context<'_>) {
+        if !self.replicas.get(log).is_some_and(Replica::is_leader) {
             self.queries.log_gone(log, ErrorCode::NotLeaderOrFollower, cx);
         }
         self.groups.partition_changed(log, &mut self.replicas, cx);
@@ -99,6 +111,7 @@ impl Broker {
     fn delete(&mut self, log: LogId, cx: &mut Context<'_>) {
         self.cleaner.forget(log, cx.timers);
         self.without_folder.remove(&log);
+        self.withdrawals.forget(log);
         let replica = self.replicas.get(log);
         if replica.is_none_or(|replica| self.deletions.begin(&replica.name, log)) {
             cx.effects.push(Effect::Disk(DiskJob::Delete(log)));

@@ -3,27 +3,24 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::{TopicId, Uuid};
+use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::AssignReplicasToDirsRequest;
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
+use ottla_protocol::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 
 use super::Broker;
 use super::channel::Purpose;
 use crate::context::Context;
-use crate::metadata::Cause;
+use crate::metadata::{Cause, LOST_DIRECTORY};
 
 impl Broker {
     /// Compares what the metadata says of this node's replicas with where they are.
     pub(super) fn tell_directories(&mut self, cx: &Context<'_>) {
         let Some(epoch) = self.epoch.filter(|_| !self.channel.is_waiting(&Purpose::Directories)) else { return };
         let mut directories: BTreeMap<Uuid, BTreeMap<TopicId, Vec<i32>>> = BTreeMap::new();
-        for LogId { topic_id, partition } in core::mem::take(&mut self.moved) {
-            let replica = self.replicas.get(LogId { topic_id, partition }).filter(|replica| replica.is_online());
-            let Some(folder) = replica.and_then(|replica| replica.folder()) else { continue };
-            let known = cx.image.topics.by_id(topic_id).and_then(|topic| topic.partition(partition));
-            if known.is_some_and(|known| known.directory_of(self.node) != Some(folder)) {
-                directories.entry(folder).or_default().entry(topic_id).or_default().push(partition.get());
+        for log in core::mem::take(&mut self.moved) {
+            if let Some(directory) = self.directory_to_report(log, cx) {
+                directories.entry(directory).or_default().entry(log.topic_id).or_default().push(log.partition.get());
             }
         }
         if directories.is_empty() {
@@ -47,5 +44,28 @@ impl Broker {
             ..Default::default()
         };
         self.channel.ask(Purpose::Directories, Cause::Node, body);
+    }
+
+    /// Handles the controller's response, and reports what has changed since the request.
+    pub(super) fn on_directories_assigned(&mut self, response: &AssignReplicasToDirsResponse, cx: &mut Context<'_>) {
+        for directory in &response.directories {
+            for topic in &directory.topics {
+                for accepted in topic.partitions.iter().filter(|partition| partition.error_code == 0) {
+                    let log = LogId { topic_id: topic.topic_id, partition: PartitionId::new(accepted.partition_index) };
+                    self.directory_accepted(log, directory.id, cx);
+                }
+            }
+        }
+        self.tell_directories(cx);
+    }
+
+    /// `None` if the controller knows the replica's directory already, or the replica has none that works.
+    fn directory_to_report(&self, log: LogId, cx: &Context<'_>) -> Option<Uuid> {
+        if self.withdrawals.is_withdrawn(log) {
+            return Some(LOST_DIRECTORY);
+        }
+        let directory = self.replicas.get(log).filter(|replica| replica.is_online())?.folder()?;
+        let known = cx.image.topics.by_id(log.topic_id)?.partition(log.partition)?.directory_of(self.node);
+        (known != Some(directory) || self.withdrawals.is_restoring(log)).then_some(directory)
     }
 }

@@ -35,6 +35,7 @@ mod reports;
 mod requests;
 #[cfg(test)]
 mod tests;
+mod withdrawals;
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
@@ -67,6 +68,7 @@ use on_demand::TopicsOnDemand;
 use producer_ids::ProducerIdBlocks;
 use reminders::Reminders;
 use replies::HeldReply;
+use withdrawals::Withdrawals;
 
 /// The broker of one node.
 #[derive(Debug)]
@@ -105,7 +107,8 @@ pub(crate) struct Broker {
     fetchers: Fetchers,
     isr_proposals: IsrProposals,
     /// Logs whose folder the controller may not know.
-    moved: Vec<LogId>,
+    moved: BTreeSet<LogId>,
+    withdrawals: Withdrawals,
     held_replies: Vec<HeldReply>,
     /// What the disks held at the start, until it is known which of it belongs here.
     found: Vec<FoundLog>,
@@ -144,7 +147,8 @@ impl Broker {
             deletions: Deletions::default(),
             fetchers: Fetchers::default(),
             isr_proposals: IsrProposals::default(),
-            moved: Vec::new(),
+            moved: BTreeSet::new(),
+            withdrawals: Withdrawals::default(),
             held_replies: Vec::new(),
             found: Vec::new(),
             online_folders: BTreeSet::new(),
@@ -166,7 +170,7 @@ impl Broker {
 
     /// How the partitions of this broker are replicated.
     pub(crate) fn replication(&self) -> ReplicationReport {
-        self.replicas.report()
+        ReplicationReport { withdrawn: self.withdrawals.count(), ..self.replicas.report() }
     }
 
     /// A partition that this broker leads.
@@ -232,6 +236,7 @@ impl Broker {
                 Timer::Heartbeat => self.heartbeat_if_needed(cx),
                 Timer::HandOver => self.give_up_hand_over_if_due(cx),
                 Timer::InSync => self.look_for_lagging_followers(cx),
+                Timer::Withdrawals => self.check_withdrawals(cx),
                 Timer::Fetcher(leader) => self.fetchers.time_came(leader),
             }
         }

@@ -49,7 +49,9 @@ impl Broker {
             }
             (Some(Purpose::InSyncReplicas), ResponseBody::AlterPartition(answer)) => self.on_isr_answered(&answer, cx),
             // What was refused is told again with the next replica, or at the next start.
-            (Some(Purpose::Directories), ResponseBody::AssignReplicasToDirs(_)) => self.tell_directories(cx),
+            (Some(Purpose::Directories), ResponseBody::AssignReplicasToDirs(response)) => {
+                self.on_directories_assigned(&response, cx)
+            }
             (Some(Purpose::Topics(names)), ResponseBody::CreateTopics(answer)) => {
                 self.on_topics_created(&names, answer, cx);
             }

@@ -56,6 +56,9 @@ impl Broker {
                 faults.extend(result.err());
             }
             DiskReport::FolderFailed(fault) => faults.push(fault),
+            DiskReport::FoldersDescribed(ticket, folders) if self.withdrawals.requested(ticket) => {
+                self.free_space_measured(&folders, cx);
+            }
             DiskReport::FoldersDescribed(ticket, folders) => {
                 self.queries.folders_described(ticket, folders, &self.replicas, cx)
             }
@@ -73,6 +76,7 @@ impl Broker {
     }
 
     fn log_opened(&mut self, log: LogId, result: Result<LogState, StorageFault>, cx: &mut Context<'_>) {
+        self.adopt_replacement(log, &result, cx);
         if self.replicas.get(log).is_some_and(Replica::is_realigning) {
             return self.realigned(log, result, cx);
         }
@@ -85,6 +89,7 @@ impl Broker {
                 replica.opening_found_disk_full();
                 cx.timers.set(cx.now.mono.plus_ms(OPEN_AGAIN_MS), Timer::Open(log));
                 self.on_fault(&fault, cx);
+                self.hand_over_full_replica(log, 0, cx);
             }
             Ok(state) => {
                 replica.opened(state, &mut cx.events);
@@ -93,7 +98,8 @@ impl Broker {
                 self.expect_cleaning(log, cx);
                 self.follow_leader(log);
                 self.watch_followers(log, cx);
-                self.moved.push(log);
+                self.moved.insert(log);
+                self.advance_withdrawal(log, cx);
                 self.tell_directories(cx);
             }
             Err(fault) => {
@@ -101,6 +107,7 @@ impl Broker {
                 if fault.kind == FaultKind::Offline && fault.folder.is_none() {
                     self.without_folder.insert(log);
                 }
+                self.replica_failed(log, &fault, cx);
                 self.on_fault(&fault, cx);
             }
         }
@@ -128,6 +135,7 @@ impl Broker {
         if let Some((append, fault)) = refused {
             self.fetchers.put_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
             self.on_disk_full(&fault, append, cx);
+            self.hand_over_full_replica(log, append.size_bytes, cx);
         } else if let Some(size_bytes) = size_bytes {
             self.on_log_written(log, size_bytes, cx);
         }
@@ -234,6 +242,10 @@ impl Broker {
             self.follow_leader(log);
             self.queries.log_gone(log, ErrorCode::KafkaStorageError, cx);
             self.groups.partition_changed(log, &mut self.replicas, cx);
+            match &fault {
+                Some(fault) => self.replica_failed(log, fault, cx),
+                None => self.withdrawals.forget(log),
+            }
         }
         if let Some(fault) = fault {
             self.on_fault(&fault, cx);

@@ -27,6 +27,8 @@ pub(crate) enum Timer {
     HandOver,
     /// See whether followers lag.
     InSync,
+    /// Check whether withdrawn replicas can return.
+    Withdrawals,
     /// A fetcher's pause, or that of one of its partitions, is over.
     Fetcher(NodeId),
     /// A produce request waits no longer.

@@ -11,7 +11,7 @@
 //! | the partition epoch is an old one | `INVALID_UPDATE_VERSION` |
 //! | the ISR names a broker twice or without a replica, or lacks the leader | `INVALID_REQUEST` |
 //! | the leader recovers from an unclean election, and others are in sync; or it begins to | `INVALID_REQUEST` |
-//! | a member is fenced, is shutting down, or has registered again | `INELIGIBLE_REPLICA` |
+//! | a member is fenced, is shutting down, has registered again, or is in the `LOST` directory | `INELIGIBLE_REPLICA` |
 //! | nothing, but the change ended a reassignment, and another replica leads now | `NEW_LEADER_ELECTED`; the change is made |
 
 use alloc::collections::BTreeSet;
@@ -123,7 +123,8 @@ impl Controller {
         if recovers && (members.len() > 1 || partition.leader_recovery_state == 0) {
             return Err(ErrorCode::InvalidRequest);
         }
-        if members.iter().all(|member| self.can_be_in_sync(member)) {
+        if members.iter().all(|member| self.can_be_in_sync(member) && !partition.is_lost(NodeId::new(member.broker_id)))
+        {
             Ok(())
         } else {
             Err(ErrorCode::IneligibleReplica)

@@ -12,7 +12,7 @@ use ottla_protocol::messages::assign_replicas_to_dirs_response::{
 
 use super::Controller;
 use super::leadership::{FIRST_FOLDER, UNASSIGNED_FOLDER, is_online};
-use crate::metadata::wire;
+use crate::metadata::{LOST_DIRECTORY, wire};
 
 impl Controller {
     pub(super) fn assign_replicas_to_dirs(
@@ -60,6 +60,12 @@ impl Controller {
         let former = core::mem::replace(&mut directories[index], folder);
         if former == folder {
             return Ok(());
+        }
+        // A broker that withdraws a replica from a working directory may not know yet that its followers have left the
+        // ISR. The last in-sync replica keeps leading, so that the partition stays readable.
+        let is_withdrawal = folder == LOST_DIRECTORY && self.image.brokers[&node].log_dirs.contains(&former);
+        if is_withdrawal && partition.isr == [node] {
+            return Err(ErrorCode::EligibleLeadersNotAvailable);
         }
         // Outside the ISR, a log in another folder than before may be a new and empty one.
         let is_doubtful = former.as_u128() >= FIRST_FOLDER && !partition.isr.contains(&node);

@@ -8,12 +8,10 @@ use ottla_protocol::messages::PartitionChangeRecord;
 use super::Controller;
 use super::partition_change::{Preference, Rules, change};
 use crate::config::{ConfigMap, ElectionConfig};
-use crate::metadata::{ConfigResource, Partition, Topic};
+use crate::metadata::{ConfigResource, LOST_DIRECTORY, Partition, Topic};
 
 /// Stands for the folder of a replica whose broker has not said where it is (KIP-858).
 pub(super) const UNASSIGNED_FOLDER: Uuid = Uuid::from_u128(1);
-/// What a broker reports as the folder of a replica that it has lost.
-const LOST_FOLDER: Uuid = Uuid::from_u128(2);
 /// Ids below this one are Kafka's own, and name no folder.
 pub(super) const FIRST_FOLDER: u128 = 100;
 
@@ -154,7 +152,7 @@ fn folder_of(node: NodeId, partition: &Partition) -> Option<Uuid> {
 
 /// Whether a replica's folder works. One that is not assigned yet will.
 pub(super) fn is_online(folder: Uuid, log_dirs: &[Uuid]) -> bool {
-    folder != LOST_FOLDER && (folder.as_u128() < FIRST_FOLDER || log_dirs.contains(&folder))
+    folder != LOST_DIRECTORY && (folder.as_u128() < FIRST_FOLDER || log_dirs.contains(&folder))
 }
 
 /// The partition without this replica in its ISR.

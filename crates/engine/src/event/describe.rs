@@ -108,6 +108,8 @@ impl EventKind {
             Self::LastStableOffsetAdvanced { .. } => "lso.advanced",
             Self::PartitionOnline { .. } => "part.online",
             Self::PartitionOffline { .. } => "part.offline",
+            Self::ReplicaWithdrawn { .. } => "replica.withdrawn",
+            Self::ReplicaRestored { .. } => "replica.restored",
             Self::FolderFull { .. } => "folder.full",
             Self::FolderWritable { .. } => "folder.writable",
             Self::ProducerAcked { .. } => "producer.acked",
@@ -157,6 +159,7 @@ impl EventKind {
             | Self::TransactionLeftOpen { .. }
             | Self::LogUncleanable { .. }
             | Self::FolderFull { .. }
+            | Self::ReplicaWithdrawn { .. }
             | Self::Group { change: GroupChange::Consumer(consumer::Change::PatternFailed { .. }), .. }
             | Self::GroupsFull { .. }
             | Self::GroupsNotLoaded { .. }
@@ -175,6 +178,7 @@ impl EventKind {
             | Self::BrokerWaits { .. }
             | Self::LogTruncated { .. }
             | Self::FolderWritable { .. }
+            | Self::ReplicaRestored { .. }
             | Self::GroupsOpen { .. } => Level::Notice,
             Self::Metadata(_)
             | Self::BrokerStopping { .. }
@@ -214,6 +218,8 @@ impl EventKind {
             | Self::LastStableOffsetAdvanced { part, .. }
             | Self::PartitionOnline { part, .. }
             | Self::PartitionOffline { part, .. }
+            | Self::ReplicaWithdrawn { part, .. }
+            | Self::ReplicaRestored { part }
             | Self::ProducerAcked { part, .. }
             | Self::ProducerFailed { part, .. }
             | Self::GroupsNotLoaded { part, .. }
@@ -294,6 +300,8 @@ impl EventKind {
             Self::PartitionOffline { reason, .. } | Self::LogUncleanable { reason, .. } => {
                 visit("reason", Text(reason))
             }
+            Self::ReplicaWithdrawn { reason, .. } => visit("reason", Text(reason)),
+            Self::ReplicaRestored { .. } => {}
             Self::ProducerAcked { base_offset, latency_us, is_duplicate, .. } => {
                 visit("base_offset", Integer(base_offset.get()));
                 visit("latency_us", unsigned(*latency_us));

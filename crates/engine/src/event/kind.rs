@@ -258,6 +258,18 @@ pub enum EventKind {
         /// For the operator.
         reason: String,
     },
+    /// A replica has left the ISR and cannot be elected until it is restored (`replica.withdrawn`).
+    ReplicaWithdrawn {
+        /// The partition.
+        part: PartitionName,
+        /// The cause and what happens next, for the operator.
+        reason: &'static str,
+    },
+    /// A withdrawn replica may rejoin the ISR (`replica.restored`).
+    ReplicaRestored {
+        /// The partition.
+        part: PartitionName,
+    },
     /// A log folder has too little free space for a write (`folder.full`). Reads and retention go on.
     FolderFull {
         /// The node it belongs to.

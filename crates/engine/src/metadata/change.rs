@@ -40,7 +40,7 @@ impl HostedPartition {
         Some(Self {
             log: LogId { topic_id: topic.id, partition: id },
             topic: topic.name.clone(),
-            folder: partition.directory_of(node),
+            folder: if partition.is_lost(node) { Some(super::LOST_DIRECTORY) } else { partition.directory_of(node) },
             leader: partition.leader,
             leader_epoch: partition.leader_epoch,
             partition_epoch: partition.partition_epoch,

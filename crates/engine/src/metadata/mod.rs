@@ -26,7 +26,7 @@ pub(crate) use describe::topic_entries;
 pub(crate) use effective::{layers, topic_config};
 pub(crate) use features::{ELR_VERSION, FEATURES, Feature, KRAFT_VERSION, METADATA, METADATA_CHANGES};
 pub use image::{Broker, ConfigResource, Image, Partition, ReplayError, ResourceType, Topic};
-pub(crate) use image::{NO_LEADER, wire};
+pub(crate) use image::{LOST_DIRECTORY, NO_LEADER, wire};
 pub(crate) use large::{refuse_cursor, refuse_invalid, refuse_resource};
 pub(crate) use leader_hint::{LeaderHint, push_new};
 pub(crate) use locate::{TopicRef, group_log, locate};

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
 use ottla_protocol::log::LogId;
 
@@ -121,6 +122,21 @@ impl Replica {
     pub(crate) fn has_enough_in_sync(&self) -> bool {
         let wanted = (self.config.min_insync_replicas as usize).min(self.replica_count);
         self.isr().len() >= wanted
+    }
+
+    /// Whether this replica leads, and the ISR would satisfy `min.insync.replicas` without it.
+    pub(crate) fn is_dispensable(&self) -> bool {
+        self.isr().len() > (self.config.min_insync_replicas as usize).max(1)
+    }
+
+    /// The controller has removed this replica from the ISR. If it was the leader, it serves nothing more in this epoch.
+    pub(crate) fn resign(&mut self, done: &mut impl Extend<Completion>) {
+        if self.is_leader() {
+            self.resigned_epoch = Some(self.leader_epoch);
+            self.leader = None;
+            self.leadership = None;
+            self.fail_waiting(ErrorCode::NotLeaderOrFollower, done);
+        }
     }
 
     /// Whether the high watermark has reached what was there when this leader's epoch began: only then does it cover all that leaders

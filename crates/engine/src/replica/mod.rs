@@ -46,7 +46,7 @@ use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionEpoch, Uuid};
-use ottla_protocol::log::{DerivedState, LogConfig, LogId, LogOpen, LogState, StorageFault};
+use ottla_protocol::log::{DerivedState, FaultKind, LogConfig, LogId, LogOpen, LogState, StorageFault};
 
 use crate::config::TopicConfig;
 use crate::effect::Effects;
@@ -78,7 +78,7 @@ pub(crate) enum State {
     Opening,
     /// It serves.
     Online,
-    /// Its log cannot be used until the node starts again.
+    /// Its log cannot be used until the node starts again, or the broker replaces a corrupt log and this replica with it.
     Offline,
 }
 
@@ -97,6 +97,8 @@ pub(crate) struct Replica {
     leader_epoch: LeaderEpoch,
     /// On a leader: its log end offset when it became the leader in this epoch.
     leader_epoch_start: Offset,
+    /// The leader epoch that this replica gave up before its metadata showed the successor.
+    resigned_epoch: Option<LeaderEpoch>,
     partition_epoch: PartitionEpoch,
     /// How many replicas the partition has.
     replica_count: usize,
@@ -131,6 +133,8 @@ pub(crate) struct Replica {
     realignment: Option<Realignment>,
     /// The disk is too full to open the log.
     is_disk_full: bool,
+    /// The replica is offline because its log is corrupt.
+    is_corrupt: bool,
     unsettled: VecDeque<Unsettled>,
     /// Appends that are settled and not visible yet.
     invisible: VecDeque<Unsettled>,
@@ -159,6 +163,7 @@ impl Replica {
             leader: hosted.leader,
             leader_epoch: hosted.leader_epoch,
             leader_epoch_start: Offset::ZERO,
+            resigned_epoch: None,
             partition_epoch: hosted.partition_epoch,
             replica_count: hosted.replicas.len(),
             leadership: leads.then(|| Leadership::begin(node, &hosted.replicas, &hosted.isr, now.mono)),
@@ -180,6 +185,7 @@ impl Replica {
             unwritten: Unwritten::default(),
             realignment: None,
             is_disk_full: false,
+            is_corrupt: false,
             unsettled: VecDeque::new(),
             invisible: VecDeque::new(),
             leader_acks: AckQueue::default(),
@@ -250,7 +256,7 @@ impl Replica {
         }
         let is_news = hosted.partition_epoch > self.partition_epoch;
         self.partition_epoch = hosted.partition_epoch;
-        self.leader = hosted.leader;
+        self.leader = hosted.leader.filter(|_| self.resigned_epoch != Some(hosted.leader_epoch));
         self.replica_count = hosted.replicas.len();
         let is_new_epoch = hosted.leader_epoch > self.leader_epoch;
         self.leader_epoch = hosted.leader_epoch;
@@ -313,6 +319,7 @@ impl Replica {
         done: &mut impl Extend<Completion>,
         events: &mut Events<'_>,
     ) {
+        self.is_corrupt |= fault.kind == FaultKind::Corrupt;
         self.fail(Cause::Storage, &fault.detail, done, events);
     }
 
@@ -333,7 +340,9 @@ impl Replica {
 
     /// Whether consumers may read here, be it from the leader or a follower.
     pub(crate) fn can_be_read(&self, current_leader_epoch: Option<LeaderEpoch>) -> Result<(), ErrorCode> {
-        if self.state == State::Offline || (self.is_opening() && self.is_disk_full) {
+        // A corrupt follower is repaired by replication, and clients only need to find the leader.
+        let has_failed = self.state == State::Offline && (self.is_leader() || !self.is_corrupt);
+        if has_failed || (self.is_opening() && self.is_disk_full) {
             return Err(ErrorCode::KafkaStorageError);
         }
         match current_leader_epoch {
@@ -343,7 +352,8 @@ impl Replica {
         }
         // What a new leader is about to cut off must not get into its followers' logs.
         let is_ready = self.is_online() && !(self.is_leader() && self.is_being_cut());
-        if is_ready { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
+        let has_resigned = self.resigned_epoch == Some(self.leader_epoch);
+        if is_ready && !has_resigned { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
     }
 
     /// The end of what may be read, exclusive.

@@ -37,6 +37,8 @@ pub struct ReplicationReport {
     pub under_min_isr: usize,
     /// Replicas here that cannot be used, since their folder failed (`OfflineReplicaCount`).
     pub offline: usize,
+    /// Replicas here that have left their partition because the disk is full or the log is corrupt.
+    pub withdrawn: usize,
 }
 
 impl Replicas {
@@ -49,6 +51,7 @@ impl Replicas {
             under_replicated: count(|replica| replica.is_leader() && replica.isr().len() < replica.replica_count),
             under_min_isr: count(|replica| replica.is_leader() && !replica.has_enough_in_sync()),
             offline: count(|replica| !replica.is_online() && !replica.is_opening()),
+            ..ReplicationReport::default()
         }
     }
 }

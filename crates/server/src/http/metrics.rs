@@ -170,6 +170,7 @@ impl NodeCollector {
             "Led partitions with too few replicas in sync for acks=all",
             found.under_min_isr as u64,
         )?;
+        out.gauge("replicas_withdrawn", "Replicas withdrawn for a full disk or a corrupt log", found.withdrawn as u64)?;
         out.gauge("replicas_offline", "Replicas whose log folder has failed", found.offline as u64)
     }
 }

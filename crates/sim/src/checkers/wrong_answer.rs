@@ -59,7 +59,7 @@ fn failing(history: &History) -> Vec<Anomaly> {
         .collect()
 }
 
-/// A follower takes its log offline when it finds what a lie of the disk has damaged. A client with old metadata still asks it.
+/// A replica that a lying disk has corrupted may be elected before it has withdrawn, or be the last in-sync replica.
 fn may_be_offline(op: &Operation, history: &History) -> bool {
     let mut losses = op.what.tp().into_iter().flat_map(|tp| history.losses_of(tp));
     history.is_replicated && losses.any(|loss| loss.told_until <= op.completed)

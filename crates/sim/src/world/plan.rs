@@ -268,7 +268,7 @@ impl Plan {
         let mut random = Random::stream(seed, "replication");
         for topic in &mut plan.topics {
             topic.replication_factor = replication_factor;
-            // A replica that a lie of the disk has damaged may never be in sync again.
+            // The followers of a leader whose log a lying disk has corrupted may never be in sync again.
             if replication_factor > 2 && !plan.lies && random.chance(1, 2) {
                 topic.configs.push(("min.insync.replicas", "2".to_owned()));
             }

@@ -68,8 +68,8 @@ impl World {
             return behind(format!("nobody leads {log}"));
         };
         let replicas = || self.machines.iter().filter(|machine| partition.replicas.contains(&machine.node_id()));
-        // What a lie of the disk took from the middle of a log stays lost there: a leader cannot give it, and a follower stays offline.
-        if replicas().any(|machine| machine.has_scar(log)) {
+        // A leader cannot replicate past what a lying disk took from the middle of its log.
+        if leader.has_scar(log) {
             return None;
         }
         if partition.isr.len() < partition.replicas.len() {
@@ -81,6 +81,10 @@ impl World {
         let ends: Vec<Option<Offset>> = replicas().map(|replica| replica.end_of(log)).collect();
         if ends.iter().any(|end| *end != leader.end_of(log)) {
             return behind(format!("{log}: the replicas {:?} end at {ends:?}", partition.replicas));
+        }
+        // A follower does not read its log, so corruption in the middle of it can go unnoticed.
+        if replicas().any(|machine| machine.has_scar(log)) {
+            return None;
         }
         if let Some(follower) = replicas().find(|replica| replica.start_of(log) < leader.start_of(log)) {
             let (node, own, leaders) = (follower.node_id(), follower.start_of(log), leader.start_of(log));

@@ -114,6 +114,7 @@ impl Broker {
             self.on_replica(log, cx, |replica, done, cx| {
                 (replica.leader_committed(high_watermark, cx.now, done, cx.effects, &mut cx.events), None)
             });
+            self.restore_if_caught_up(log, high_watermark, cx);
         }
     }
 

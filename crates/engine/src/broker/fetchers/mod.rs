@@ -169,7 +169,7 @@ impl Broker {
     pub(super) fn follow_leader(&mut self, log: LogId) {
         let replica = self.replicas.get(log).filter(|replica| replica.is_online() && !replica.is_leader());
         let leader = replica.and_then(|replica| replica.leader()).filter(|_| self.life != Life::Stopping);
-        self.fetchers.follow(log, leader);
+        self.fetchers.follow(log, leader.filter(|_| !self.withdrawals.is_awaiting_space(log)));
     }
 
     /// Sends what can be sent to the leaders of others.

@@ -13,6 +13,7 @@ use ottla_protocol::messages::{
 };
 
 use super::cluster::{Cluster, folder};
+use crate::metadata::LOST_DIRECTORY;
 
 /// The leader's proposal for partition 0, right in every respect.
 pub(super) fn proposal(cluster: &Cluster, topic: &str, isr: &[i32]) -> PartitionData {
@@ -139,6 +140,22 @@ fn a_broker_says_where_its_replicas_are() {
     assert_eq!(assign(&mut cluster, 2, id, Uuid::from_u128(2), 0), 0);
     assert_eq!(cluster.partition("orders", 0).directories, [Uuid::from_u128(2), folder(3)]);
     assert_eq!(cluster.state("orders", 0), (Some(3), vec![3], vec![]));
+}
+
+#[test]
+fn a_withdrawn_replica_stays_out_of_the_isr_until_it_is_restored() {
+    let mut cluster = Cluster::new(&[2, 3]);
+    let id = cluster.create("orders", &[&[2, 3]]);
+    assert_eq!(assign(&mut cluster, 2, id, LOST_DIRECTORY, 0), 0);
+    assert_eq!(assign(&mut cluster, 3, id, LOST_DIRECTORY, 0), ErrorCode::EligibleLeadersNotAvailable.code());
+    assert_eq!(cluster.state("orders", 0), (Some(3), vec![3], vec![]), "the last in-sync replica keeps leading");
+    let expand = |cluster: &mut Cluster| {
+        let both = proposal(cluster, "orders", &[2, 3]);
+        propose(cluster, 3, id, both).error_code
+    };
+    assert_eq!(expand(&mut cluster), ErrorCode::IneligibleReplica.code());
+    assert_eq!(assign(&mut cluster, 2, id, folder(2), 0), 0);
+    assert_eq!(expand(&mut cluster), 0);
 }
 
 #[test]

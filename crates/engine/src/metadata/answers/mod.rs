@@ -90,6 +90,7 @@ impl View<'_> {
         self.image.brokers.get(&node).is_some_and(|broker| {
             !broker.is_fenced
                 && broker.endpoints.contains_key(&*self.request.origin.listener)
+                && !partition.is_lost(node)
                 && partition.directory_of(node).is_none_or(|folder| broker.log_dirs.contains(&folder))
         })
     }

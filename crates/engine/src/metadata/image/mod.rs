@@ -24,7 +24,7 @@ pub use protections::Protections;
 pub use replay::ReplayError;
 pub(in crate::metadata) use replay::type_name;
 pub(crate) use snapshot::METADATA_VERSION;
-pub(crate) use topics::{NO_LEADER, wire};
+pub(crate) use topics::{LOST_DIRECTORY, NO_LEADER, wire};
 pub use topics::{Partition, Topic, Topics};
 
 /// The cluster's metadata at one offset of its log.

@@ -12,6 +12,8 @@ use ottla_protocol::messages::{PartitionChangeRecord, PartitionRecord};
 pub(crate) const NO_LEADER: i32 = -1;
 /// The wire's "the leader did not change".
 const SAME_LEADER: i32 = -2;
+/// The directory of a replica that its broker cannot use (KIP-858). Such a replica is not elected.
+pub(crate) const LOST_DIRECTORY: Uuid = Uuid::from_u128(2);
 
 /// One partition's state.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,6 +49,12 @@ impl Partition {
         let index = self.replicas.iter().position(|replica| *replica == node)?;
         // Kafka's reserved ids (unassigned, migrating, lost) are below 100 and name no folder.
         self.directories.get(index).copied().filter(|id| id.as_u128() >= 100)
+    }
+
+    /// Whether this node's replica is assigned to the `LOST` directory (KIP-858).
+    #[must_use]
+    pub fn is_lost(&self, node: NodeId) -> bool {
+        self.replicas.iter().zip(&self.directories).any(|(replica, id)| *replica == node && *id == LOST_DIRECTORY)
     }
 
     pub(super) fn from_record(record: &PartitionRecord) -> Self {

@@ -73,6 +73,10 @@ impl Machine {
                 let committed = life.opened.get(log).map(|opened| opened.high_watermark);
                 self.cuts.extend(committed.filter(|committed| to < committed).map(|committed| (*log, *to, committed)));
             }
+            DiskJob::SetAside(log) => {
+                life.opened.remove(log);
+                self.memory.set_aside(*log);
+            }
             _ => {}
         }
     }

@@ -4,6 +4,8 @@ mod jobs;
 mod namesakes;
 mod observed;
 mod recovery;
+#[cfg(test)]
+mod scripted_faults;
 mod spoil;
 mod starting;
 

@@ -52,6 +52,23 @@ impl Memory {
         }
     }
 
+    /// The node has renamed a log to a stray. A log that it opens under the same id is a new one.
+    pub(super) fn set_aside(&mut self, log: LogId) {
+        let former = self.former.remove(&log);
+        self.note_loss(log, former.as_ref());
+        self.flushed.remove(&log);
+    }
+
+    /// Records what the last crash took of a log although the disk had reported it flushed.
+    fn note_loss(&mut self, log: LogId, former: Option<&Former>) {
+        if let Some(from) = former.and_then(|former| former.first_taken) {
+            let scar = self.scars.entry(log).or_insert(from);
+            *scar = from.min(*scar);
+            self.flushed.entry(log).and_modify(|flushed| *flushed = from.min(*flushed));
+            self.losses.push((log, from));
+        }
+    }
+
     /// Whether the disk ever lied about a log.
     pub(super) fn has_scar(&self, log: LogId) -> bool {
         let waits = self.former.get(&log).is_some_and(|former| former.first_taken.is_some());
@@ -98,12 +115,7 @@ impl Machine {
             return;
         }
         let is_half_cleaned = self.memory.half_cleaned.remove(&log);
-        if let Some(from) = former.as_ref().and_then(|former| former.first_taken) {
-            let scar = self.memory.scars.entry(log).or_insert(from);
-            *scar = from.min(*scar);
-            self.memory.flushed.entry(log).and_modify(|flushed| *flushed = from.min(*flushed));
-            self.memory.losses.push((log, from));
-        }
+        self.memory.note_loss(log, former.as_ref());
         let held = dump::load(&life.manager, self.namesakes.place_of(log));
         let (headers, broken) = dump::headers(log, &held);
         // What a lie cost lies there, and is no state to be told.

@@ -8,13 +8,15 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_protocol::messages::{AlterPartitionReassignmentsRequest, DeleteRecordsRequest, ProduceRequest};
+use ottla_protocol::messages::{
+    AlterPartitionReassignmentsRequest, DeleteRecordsRequest, ElectLeadersRequest, ProduceRequest,
+};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 use ottla_storage::CrashKind;
 
 use super::super::network::{Fault, Place};
 use super::{Plan, World};
-use crate::history::{Outcome, What};
+use crate::history::{Outcome, TroubleKind, What};
 use crate::world::PlannedTopic;
 
 const SECOND_US: u64 = 1_000_000;
@@ -46,6 +48,16 @@ impl World {
         );
         world.pass_until("the cluster forms", |world| world.is_whole() && !world.topics.is_empty());
         world.goes_on();
+        world
+    }
+
+    /// Four machines. The first is the only controller and has no replica of the partition, so faults of replicas spare it.
+    fn with_separate_controller() -> Self {
+        let mut world = Self::working(0, 4, 1);
+        world.reassign([2, 3, 4]);
+        world.pass_until("it has moved", |world| {
+            world.decisions.partition(world.log()).unwrap().replicas == [2, 3, 4].map(NodeId::new)
+        });
         world
     }
 
@@ -88,6 +100,24 @@ impl World {
         let here = Place::Machine(at);
         let ways: Vec<_> = others.chain(clients).flat_map(|there| [(here, there), (there, here)]).collect();
         self.disturb(at, &ways, Fault::Cut, self.now + us);
+    }
+
+    /// Fills a machine's disk until [`Self::free_space`].
+    fn exhaust_space(&mut self, at: usize) {
+        self.machines[at].exhaust_disk();
+        self.begin_trouble(at, TroubleKind::Full);
+    }
+
+    fn free_space(&mut self, at: usize) {
+        self.free_disk(at, self.machines[at].life());
+    }
+
+    fn leader_epoch(&self) -> i32 {
+        self.decisions.partition(self.log()).unwrap().leader_epoch.get()
+    }
+
+    fn elect_preferred_leaders(&mut self) {
+        self.ask(2, ElectLeadersRequest { topic_partitions: None, timeout_ms: 10_000, ..Default::default() }.into());
     }
 
     fn reassign(&mut self, to: [i32; 3]) {
@@ -166,6 +196,90 @@ fn the_disk_of_a_leader_fills_up() {
         world.pass(6 * SECOND_US);
         world.ends_well();
     });
+}
+
+#[test]
+fn a_leader_with_a_full_disk_hands_over_and_leads_again_only_with_free_space() {
+    let mut world = World::with_separate_controller();
+    let full = 1;
+    world.elect_preferred_leaders();
+    world.pass_until("the preferred replica leads", |world| world.leader() == Some(full));
+    world.goes_on();
+    // Its metadata log is on the same disk, so it does not see the result of the election.
+    world.exhaust_space(full);
+    world.pass_until("another replica leads", |world| world.leader().is_some_and(|at| at != full));
+    world.goes_on();
+    let epoch = world.leader_epoch();
+    world.pass(6 * SECOND_US);
+    world.elect_preferred_leaders();
+    world.pass(SECOND_US);
+    assert_eq!((world.leader_epoch(), world.in_sync()), (epoch, 2));
+    world.free_space(full);
+    world.pass_until("it is in sync again", |world| world.in_sync() == MACHINES);
+    world.elect_preferred_leaders();
+    world.pass_until("it leads again", |world| world.leader() == Some(full));
+    world.ends_well();
+}
+
+#[test]
+fn leadership_does_not_circle_when_all_disks_are_full() {
+    let mut world = World::with_separate_controller();
+    world.goes_on();
+    let epoch = world.leader_epoch();
+    (1..4).for_each(|at| world.exhaust_space(at));
+    world.pass(12 * SECOND_US);
+    assert_eq!((world.leader_epoch(), world.in_sync()), (epoch + 1, 2));
+    (1..4).for_each(|at| world.free_space(at));
+    world.ends_well();
+}
+
+#[test]
+fn a_follower_that_cannot_open_its_log_replicates_it_again() {
+    each_quorum(|mut world| {
+        let follower = (world.leader().unwrap() + 1) % MACHINES;
+        let directory = world.machines[follower].directory_of(world.log());
+        world.crash(follower);
+        world.machines[follower].corrupt_compaction(&directory);
+        world.boot_in(follower, SECOND_US);
+        world.pass_until("the log is set aside", |world| world.machines[follower].strays_beside(&directory) == 1);
+        world.ends_well();
+    });
+}
+
+#[test]
+fn a_follower_that_cannot_truncate_its_corrupt_log_replicates_it_again() {
+    let mut world = World::working(1, MACHINES, MACHINES);
+    let (former, log) = (world.leader().unwrap(), world.log());
+    let directory = world.machines[former].directory_of(log);
+    world.cut_off(former, 8 * SECOND_US);
+    world.pass_until("another replica leads", |world| world.leader().is_some_and(|at| at != former));
+    // No client reads the corrupt log, so the truncation of its uncommitted records finds the corruption.
+    let here = Place::Machine(former);
+    let clients = (0..world.clients.len()).map(Place::Client);
+    let ways: Vec<_> = clients.flat_map(|client| [(here, client), (client, here)]).collect();
+    world.disturb(former, &ways, Fault::Cut, world.now + 12 * SECOND_US);
+    world.pass(SECOND_US);
+    world.machines[former].corrupt_batches(&directory);
+    world.pass_until("the log is set aside", |world| world.machines[former].strays_beside(&directory) == 1);
+    world.ends_well();
+}
+
+#[test]
+fn a_corrupt_log_stays_in_place_while_no_other_replica_leads() {
+    let mut world = World::with_separate_controller();
+    let directory = world.machines[1].directory_of(world.log());
+    for (at, in_sync) in [(1, 2), (2, 1), (3, 0)] {
+        world.crash(at);
+        world.pass_until("it has left the ISR", |world| world.in_sync() == in_sync);
+    }
+    world.machines[1].corrupt_compaction(&directory);
+    world.boot_in(1, 1);
+    world.pass(6 * SECOND_US);
+    assert_eq!((world.leader(), world.machines[1].strays_beside(&directory)), (None, 0));
+    world.boot_in(2, 1);
+    world.boot_in(3, 1);
+    world.pass_until("the log is set aside", |world| world.machines[1].strays_beside(&directory) == 1);
+    world.ends_well();
 }
 
 #[test]

@@ -1,0 +1,311 @@
+//! Withdraws a replica from its partition while its disk is full or its log is corrupt, and restores it afterwards.
+//!
+//! A leader cannot remove itself from the ISR with AlterPartition. Instead the broker assigns the replica to the `LOST`
+//! directory (AssignReplicasToDirs, KIP-858). The controller then removes it from the ISR, elects another leader, and
+//! does not elect the replica, not even as preferred leader, until the broker reports its real directory again.
+//!
+//! | state | event | next |
+//! |---|---|---|
+//! | none | a leader's disk is full, and `min.insync.replicas` other replicas are in sync | `HandingOver` |
+//! | `HandingOver` | the controller accepts | `AwaitingSpace`; the replica stops leading and does not fetch |
+//! | `HandingOver` | the controller has not accepted by the next check | `Restoring` |
+//! | `AwaitingSpace` | the disk has free space, or the partition has no leader | `Restoring` |
+//! | none | a replica goes offline because its log is corrupt | `Corrupt` |
+//! | `Corrupt` | the controller has accepted, and another replica leads | `Replacing`; the log is kept as a stray |
+//! | `Replacing` | an empty log is open | `Refetching` |
+//! | `Refetching` | it has reached the leader's high watermark, or the partition has no leader | `Restoring` |
+//! | `Restoring` | the controller accepts the real directory | none |
+//!
+//! Every handover shrinks the ISR, so leadership cannot circle between full disks. See `docs/adr/0011-replica-withdrawal.md`.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::log::{DiskJob, FaultKind, FolderUsage, LogId, LogState, StorageFault, Ticket};
+
+use super::Broker;
+use super::channel::Purpose;
+use super::life::Life;
+use crate::context::{Context, Timer};
+use crate::effect::Effect;
+use crate::event::{Cause, EventKind};
+use crate::metadata::{HostedPartition, LOST_DIRECTORY, Partition};
+use crate::replica::{Advance, Replica};
+
+/// How often free space is measured, and rejected requests and failed disk jobs are retried.
+const CHECK_INTERVAL_MS: i64 = 5_000;
+/// A replica returns when 1% of its volume is free, or this much. With less it would soon have to withdraw again.
+const MAX_HEADROOM_BYTES: u64 = 64 << 20;
+
+const DISK_FULL: &str = "The disk is full, so another in-sync replica takes over. This replica returns when there is \
+    free space.";
+const LOG_CORRUPT: &str = "The log is corrupt. It is kept as a -stray directory and replicated again from the leader.";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    /// `needed_bytes` is the size of the write that failed.
+    HandingOver {
+        needed_bytes: u64,
+    },
+    AwaitingSpace {
+        needed_bytes: u64,
+    },
+    Corrupt {
+        is_accepted: bool,
+    },
+    Replacing,
+    Refetching,
+    Restoring,
+}
+
+/// The replicas that are withdrawn, or are about to be.
+#[derive(Debug, Default)]
+pub(super) struct Withdrawals {
+    states: BTreeMap<LogId, State>,
+    is_check_scheduled: bool,
+    /// The pending measurement of free space.
+    measurement: Option<Ticket>,
+}
+
+impl Withdrawals {
+    /// Whether the controller should have the replica in the `LOST` directory.
+    pub(super) fn is_withdrawn(&self, log: LogId) -> bool {
+        self.states.get(&log).is_some_and(|state| *state != State::Restoring)
+    }
+
+    /// Whether the replica's real directory must be reported, whatever the local metadata says. That metadata is stale
+    /// while the metadata log shares the full disk.
+    pub(super) fn is_restoring(&self, log: LogId) -> bool {
+        self.states.get(&log) == Some(&State::Restoring)
+    }
+
+    /// Such a replica does not fetch: it could rejoin the ISR of an idle partition and then stall the next write.
+    pub(super) fn is_awaiting_space(&self, log: LogId) -> bool {
+        matches!(self.states.get(&log), Some(State::AwaitingSpace { .. }))
+    }
+
+    pub(super) fn requested(&self, ticket: Ticket) -> bool {
+        self.measurement == Some(ticket)
+    }
+
+    pub(super) fn forget(&mut self, log: LogId) {
+        self.states.remove(&log);
+    }
+
+    /// The number of withdrawn replicas.
+    pub(super) fn count(&self) -> usize {
+        self.states.keys().filter(|log| self.is_withdrawn(**log)).count()
+    }
+}
+
+impl Broker {
+    /// A write of `needed_bytes` found the disk full. A leader hands over if the others can accept `acks=all` without it.
+    pub(super) fn hand_over_full_replica(&mut self, log: LogId, needed_bytes: u64, cx: &mut Context<'_>) {
+        if !self.withdrawals.states.contains_key(&log) && self.replicas.get(log).is_some_and(Replica::is_dispensable) {
+            self.enter(log, State::HandingOver { needed_bytes }, cx);
+            self.report_directory(log, cx);
+        }
+    }
+
+    /// A storage error has taken a replica offline.
+    pub(super) fn replica_failed(&mut self, log: LogId, error: &StorageFault, cx: &mut Context<'_>) {
+        // If the replacement is corrupt too, further attempts would only fill the disk with strays.
+        let is_replacement = self.withdrawals.states.remove(&log) == Some(State::Refetching);
+        if error.kind == FaultKind::Corrupt && !is_replacement {
+            self.enter(log, State::Corrupt { is_accepted: false }, cx);
+            self.advance_withdrawal(log, cx);
+        }
+    }
+
+    /// Takes the next step that the partition's current metadata allows.
+    pub(super) fn advance_withdrawal(&mut self, log: LogId, cx: &mut Context<'_>) {
+        let Some(partition) = partition_of(log, cx) else { return };
+        match self.withdrawals.states.get(&log).copied() {
+            // Left over from before a restart, or from a request whose response was lost.
+            None if partition.is_lost(self.node) && self.replicas.get(log).is_some_and(Replica::is_online) => {
+                self.restore(log, cx);
+            }
+            Some(State::AwaitingSpace { .. } | State::Refetching) if partition.leader.is_none() => {
+                self.restore(log, cx);
+            }
+            Some(State::Corrupt { is_accepted }) => {
+                // Without a live in-sync replica elsewhere, this log may hold the only copy of committed records.
+                if partition.leader.is_none() || partition.isr == [self.node] {
+                    return;
+                }
+                let is_electable =
+                    partition.isr.contains(&self.node) || partition.eligible_leader_replicas.contains(&self.node);
+                if !is_accepted || is_electable {
+                    self.report_directory(log, cx);
+                } else if partition.is_lost(self.node) {
+                    self.replace_log(log, cx);
+                }
+            }
+            None | Some(_) => {}
+        }
+    }
+
+    /// The controller has accepted `directory` for a replica.
+    pub(super) fn directory_accepted(&mut self, log: LogId, directory: Uuid, cx: &mut Context<'_>) {
+        match (self.withdrawals.states.get(&log).copied(), directory == LOST_DIRECTORY) {
+            (Some(State::HandingOver { needed_bytes }), true) => {
+                self.enter(log, State::AwaitingSpace { needed_bytes }, cx);
+                self.resign(log, DISK_FULL, cx);
+            }
+            (Some(State::Corrupt { is_accepted: false }), true) => {
+                self.enter(log, State::Corrupt { is_accepted: true }, cx);
+                self.resign(log, LOG_CORRUPT, cx);
+                self.advance_withdrawal(log, cx);
+            }
+            (Some(State::Restoring), false) => self.withdrawals.forget(log),
+            _ => {}
+        }
+    }
+
+    /// The periodic check, which runs while any replica is withdrawn.
+    pub(super) fn check_withdrawals(&mut self, cx: &mut Context<'_>) {
+        self.withdrawals.is_check_scheduled = false;
+        if self.life == Life::Stopping {
+            return;
+        }
+        let is_request_pending = self.channel.is_waiting(&Purpose::Directories);
+        let states: Vec<_> = self.withdrawals.states.iter().map(|(log, state)| (*log, *state)).collect();
+        for (log, state) in states {
+            self.schedule_withdrawal_check(cx);
+            match state {
+                State::HandingOver { .. } | State::Restoring if !is_request_pending => self.restore(log, cx),
+                State::AwaitingSpace { .. } if self.withdrawals.measurement.is_none() => {
+                    let ticket = cx.tickets.next();
+                    self.withdrawals.measurement = Some(ticket);
+                    cx.effects.push(Effect::Disk(DiskJob::DescribeFolders(ticket)));
+                }
+                State::Corrupt { .. } => self.advance_withdrawal(log, cx),
+                State::HandingOver { .. }
+                | State::AwaitingSpace { .. }
+                | State::Replacing
+                | State::Refetching
+                | State::Restoring => {}
+            }
+        }
+    }
+
+    /// Restores the replicas whose log directory has free space again.
+    pub(super) fn free_space_measured(&mut self, directories: &[FolderUsage], cx: &mut Context<'_>) {
+        self.withdrawals.measurement = None;
+        let has_space = |(log, state): (&LogId, &State)| {
+            let State::AwaitingSpace { needed_bytes } = *state else { return None };
+            let id = self.replicas.get(*log)?.folder();
+            let usage = directories.iter().find(|directory| Some(directory.id) == id);
+            // Where free space is unknown, only another write can show it.
+            let space = usage.and_then(|usage| usage.total_bytes.zip(usage.usable_bytes));
+            let is_enough = |(total, usable): (u64, u64)| usable >= needed_bytes + MAX_HEADROOM_BYTES.min(total / 100);
+            space.is_none_or(is_enough).then_some(*log)
+        };
+        let logs: Vec<LogId> = self.withdrawals.states.iter().filter_map(has_space).collect();
+        for log in logs {
+            self.restore(log, cx);
+        }
+    }
+
+    /// If `result` is the empty log that replaces a corrupt one, gives it a new replica, which is opening.
+    pub(super) fn adopt_replacement(
+        &mut self,
+        log: LogId,
+        result: &Result<LogState, StorageFault>,
+        cx: &mut Context<'_>,
+    ) {
+        if self.withdrawals.states.get(&log) != Some(&State::Replacing) {
+            return;
+        }
+        let topic = cx.image.topics.by_id(log.topic_id);
+        let hosted = topic.and_then(|topic| HostedPartition::of(topic, log.partition, self.node));
+        match (hosted.and_then(|hosted| self.new_replica(&hosted, cx)), result) {
+            (Some(replica), Ok(state)) if state.created => {
+                cx.effects.push(Effect::Disk(DiskJob::Configure(log, replica.config.log.clone())));
+                self.cleaner.forget(log, cx.timers);
+                self.replicas.insert(replica);
+                self.enter(log, State::Refetching, cx);
+            }
+            (_, Ok(_)) => self.enter(log, State::Corrupt { is_accepted: true }, cx),
+            (_, Err(error)) => {
+                self.enter(log, State::Corrupt { is_accepted: true }, cx);
+                self.on_fault(error, cx);
+            }
+        }
+    }
+
+    /// A fetch response carried the leader's high watermark.
+    ///
+    /// A replacement stays withdrawn until now because the leader may remember the end offset of the corrupt log, and
+    /// could add the replica to the ISR on the strength of it.
+    pub(super) fn restore_if_caught_up(&mut self, log: LogId, high_watermark: Offset, cx: &mut Context<'_>) {
+        if self.withdrawals.states.get(&log) == Some(&State::Refetching)
+            && self.replicas.get(log).is_some_and(|replica| replica.next_offset() >= high_watermark)
+        {
+            self.restore(log, cx);
+        }
+    }
+
+    /// A leader neither waits for withdrawn followers nor proposes them for the ISR.
+    pub(super) fn exclude_withdrawn_followers(&mut self, log: LogId, cx: &mut Context<'_>) {
+        let Some(partition) = partition_of(log, cx) else { return };
+        for node in partition.replicas.iter().filter(|node| partition.is_lost(**node)) {
+            self.on_replica(log, cx, |replica, done, cx| {
+                (replica.broker_changed(*node, |_| false, cx.now, done, cx.effects, &mut cx.events), None)
+            });
+        }
+    }
+
+    /// Stops leading without waiting for the metadata, which cannot be replicated to a full disk.
+    fn resign(&mut self, log: LogId, reason: &'static str, cx: &mut Context<'_>) {
+        self.on_replica(log, cx, |replica, done, cx| {
+            let part = replica.name.clone();
+            cx.events.report(Cause::Storage, || EventKind::ReplicaWithdrawn { part, reason });
+            replica.resign(done);
+            (Advance::default(), None)
+        });
+        self.leader_changed(log, cx);
+    }
+
+    fn replace_log(&mut self, log: LogId, cx: &mut Context<'_>) {
+        let Some(replica) = self.replicas.get(log).filter(|_| self.life != Life::Stopping) else { return };
+        // The offline replica stays until the new log is open, and absorbs the reports of its earlier jobs.
+        cx.effects.push(Effect::Disk(DiskJob::SetAside(log)));
+        cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
+        self.opening.insert(log);
+        self.enter(log, State::Replacing, cx);
+    }
+
+    fn restore(&mut self, log: LogId, cx: &mut Context<'_>) {
+        let former = self.withdrawals.states.get(&log).copied();
+        self.enter(log, State::Restoring, cx);
+        if let (Some(State::AwaitingSpace { .. } | State::Refetching), Some(replica)) = (former, self.replicas.get(log))
+        {
+            let part = replica.name.clone();
+            cx.events.report(Cause::Node, || EventKind::ReplicaRestored { part });
+            self.follow_leader(log);
+        }
+        self.report_directory(log, cx);
+    }
+
+    fn report_directory(&mut self, log: LogId, cx: &Context<'_>) {
+        self.moved.insert(log);
+        self.tell_directories(cx);
+    }
+
+    fn enter(&mut self, log: LogId, state: State, cx: &mut Context<'_>) {
+        self.withdrawals.states.insert(log, state);
+        self.schedule_withdrawal_check(cx);
+    }
+
+    fn schedule_withdrawal_check(&mut self, cx: &mut Context<'_>) {
+        if !core::mem::replace(&mut self.withdrawals.is_check_scheduled, true) {
+            cx.timers.set(cx.now.mono.plus_ms(CHECK_INTERVAL_MS), Timer::Withdrawals);
+        }
+    }
+}
+
+fn partition_of<'a>(log: LogId, cx: &Context<'a>) -> Option<&'a Partition> {
+    cx.image.topics.by_id(log.topic_id)?.partition(log.partition)
+}
