@@ -3,7 +3,7 @@
 //! | a file is open because | limit | at the limit |
 //! |---|---|---|
 //! | it was used recently | [`FileLimits::cached`] | the file opened first is closed, and reopened on demand |
-//! | an unsent fetch response or the journal refers to it | [`FileLimits::retained`] | records are copied; appends bypass the journal |
+//! | an unsent response or the journal holds it | [`FileLimits::retained`] | reads copy; appends bypass it |
 //! | compaction is replacing it | [`OpenFiles::max_merged_segments`] | fewer segments are merged into one |
 //! | a running job uses it | a few per thread | |
 

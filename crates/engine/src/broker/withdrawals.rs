@@ -16,7 +16,8 @@
 //! | `Refetching` | it has reached the leader's high watermark, or the partition has no leader | `Restoring` |
 //! | `Restoring` | the controller accepts the real directory | none |
 //!
-//! Every handover shrinks the ISR, so leadership cannot circle between full disks. See `docs/adr/0011-replica-withdrawal.md`.
+//! Every handover shrinks the ISR, so leadership cannot circle between full disks. See
+//! `docs/adr/0011-replica-withdrawal.md`.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -100,7 +101,8 @@ impl Withdrawals {
 }
 
 impl Broker {
-    /// A write of `needed_bytes` found the disk full. A leader hands over if the others can accept `acks=all` without it.
+    /// A write of `needed_bytes` found the disk full. A leader hands over if the others can accept `acks=all` without
+    /// it.
     pub(super) fn hand_over_full_replica(&mut self, log: LogId, needed_bytes: u64, cx: &mut Context<'_>) {
         if !self.withdrawals.states.contains_key(&log) && self.replicas.get(log).is_some_and(Replica::is_dispensable) {
             self.enter(log, State::HandingOver { needed_bytes }, cx);

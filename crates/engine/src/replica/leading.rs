@@ -129,7 +129,8 @@ impl Replica {
         self.isr().len() > (self.config.min_insync_replicas as usize).max(1)
     }
 
-    /// The controller has removed this replica from the ISR. If it was the leader, it serves nothing more in this epoch.
+    /// The controller has removed this replica from the ISR. If it was the leader, it serves nothing more in this
+    /// epoch.
     pub(crate) fn resign(&mut self, done: &mut impl Extend<Completion>) {
         if self.is_leader() {
             self.resigned_epoch = Some(self.leader_epoch);

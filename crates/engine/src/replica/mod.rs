@@ -78,7 +78,8 @@ pub(crate) enum State {
     Opening,
     /// It serves.
     Online,
-    /// Its log cannot be used until the node starts again, or the broker replaces a corrupt log and this replica with it.
+    /// Its log cannot be used until the node starts again, or the broker replaces a corrupt log and this replica with
+    /// it.
     Offline,
 }
 

@@ -26,7 +26,8 @@ impl Listener for LimitedListener {
         // Accept first: a listener that held a permit while idle could starve the listener of another address.
         let (stream, address) = Listener::accept(&mut self.socket).await;
         let permit = Arc::clone(&self.permits).acquire_owned().await.expect("the semaphore is never closed");
-        // Small responses must not wait for the acknowledgement of earlier ones. Without the option they are only slower.
+        // Small responses must not wait for the acknowledgement of earlier ones. Without the option they are only
+        // slower.
         drop(stream.set_nodelay(true));
         (Connection { stream, _permit: permit }, address)
     }

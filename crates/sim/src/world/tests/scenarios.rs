@@ -51,7 +51,8 @@ impl World {
         world
     }
 
-    /// Four machines. The first is the only controller and has no replica of the partition, so faults of replicas spare it.
+    /// Four machines. The first is the only controller and has no replica of the partition, so faults of replicas spare
+    /// it.
     fn with_separate_controller() -> Self {
         let mut world = Self::working(0, 4, 1);
         world.reassign([2, 3, 4]);
