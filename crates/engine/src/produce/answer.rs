@@ -101,6 +101,7 @@ impl Pending {
             ErrorCode::InvalidRecord
                 | ErrorCode::InvalidTimestamp
                 | ErrorCode::OutOfOrderSequenceNumber
+                | ErrorCode::DuplicateSequenceNumber
                 | ErrorCode::InvalidProducerEpoch
                 | ErrorCode::UnknownProducerId
         );

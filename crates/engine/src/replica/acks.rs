@@ -92,12 +92,12 @@ pub(crate) struct Completion {
 /// Waiters by the end offset they wait for.
 #[derive(Debug, Default)]
 pub(crate) struct AckQueue {
-    waiting: BTreeMap<(Offset, Waiter), Acked>,
+    waiting: BTreeMap<(Offset, Waiter), Result<Acked, ErrorCode>>,
 }
 
 impl AckQueue {
-    pub(crate) fn wait(&mut self, end: Offset, waiter: Waiter, acked: Acked) {
-        self.waiting.insert((end, waiter), acked);
+    pub(crate) fn wait(&mut self, end: Offset, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
+        self.waiting.insert((end, waiter), outcome);
     }
 
     /// Everybody who waited for an end at or below `reached`.
@@ -106,8 +106,8 @@ impl AckQueue {
             if entry.key().0 > reached {
                 return;
             }
-            let ((_, waiter), acked) = entry.remove_entry();
-            done.extend([Completion { waiter, outcome: Ok(acked) }]);
+            let ((_, waiter), outcome) = entry.remove_entry();
+            done.extend([Completion { waiter, outcome: outcome.map_err(Refused::from) }]);
         }
     }
 

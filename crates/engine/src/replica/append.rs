@@ -73,7 +73,18 @@ impl Replica {
             Verdict::Duplicate { base_offset, timestamp } => {
                 let acked = Acked { base_offset, log_append_time: Some(timestamp), is_duplicate: true };
                 let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
-                self.wait(end, acks, waiter, acked);
+                self.wait(end, acks, waiter, Ok(acked));
+                self.acknowledge(done);
+            }
+            // A producer gets this far ahead of a batch only by sending to a new leader while the old one is silent.
+            // Without a leader change the request is a client bug, and gets Apache Kafka's error.
+            Verdict::OldDuplicate { .. } if self.leader_epoch_start == Offset::ZERO => {
+                return Err(ErrorCode::OutOfOrderSequenceNumber);
+            }
+            // After OUT_OF_ORDER_SEQUENCE_NUMBER the Java producer would write the batch again under a new epoch.
+            // Clients treat this code as success, so it has to wait like an acknowledgement.
+            Verdict::OldDuplicate { before } => {
+                self.wait(before, acks, waiter, Err(ErrorCode::DuplicateSequenceNumber));
                 self.acknowledge(done);
             }
             Verdict::New => {
@@ -88,7 +99,7 @@ impl Replica {
                 });
                 let log_append_time =
                     (summary.timestamp_type == TimestampType::LogAppendTime).then_some(summary.max_timestamp);
-                self.wait(end, acks, waiter, Acked { base_offset, log_append_time, is_duplicate: false });
+                self.wait(end, acks, waiter, Ok(Acked { base_offset, log_append_time, is_duplicate: false }));
                 let leader_epoch = self.leader_epoch;
                 let batches = vec![PendingBatch { bytes: batch.bytes, summary, base_offset, leader_epoch }];
                 effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
@@ -97,11 +108,11 @@ impl Replica {
         Ok(())
     }
 
-    fn wait(&mut self, end: Offset, acks: Acks, waiter: Waiter, acked: Acked) {
+    fn wait(&mut self, end: Offset, acks: Acks, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
         match acks {
             // An error must close the connection, so even this one waits for the disk's word.
-            Acks::None | Acks::Leader => self.leader_acks.wait(end, waiter, acked),
-            Acks::All => self.all_acks.wait(end, waiter, acked),
+            Acks::None | Acks::Leader => self.leader_acks.wait(end, waiter, outcome),
+            Acks::All => self.all_acks.wait(end, waiter, outcome),
         }
     }
 

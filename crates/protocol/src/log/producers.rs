@@ -98,7 +98,10 @@ impl ProducerTable {
     /// [`REMEMBERED_BATCHES`] are forgotten.
     pub fn insert(&mut self, id: ProducerId, mut state: ProducerState) {
         let surplus = state.batches.len().saturating_sub(REMEMBERED_BATCHES);
-        state.batches.drain(..surplus);
+        if surplus > 0 {
+            state.batches.drain(..surplus);
+            state.earlier_sequences = 0;
+        }
         self.remove(id);
         self.open.extend(state.current_txn_first_offset.map(|first| (first, id)));
         self.producers.insert(id, state);

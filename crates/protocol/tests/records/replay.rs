@@ -56,6 +56,7 @@ fn kafkas_snapshot(offset: i64) -> ProducerTable {
             last_timestamp: timestamp,
             current_txn_first_offset,
             batches: last.into_iter().collect(),
+            earlier_sequences: 0,
         };
         table.insert(id, state);
     }

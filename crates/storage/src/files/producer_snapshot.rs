@@ -130,7 +130,14 @@ fn decode(bytes: &[u8]) -> Option<ProducerTable> {
         let batches = batch.into_iter().collect();
         table.insert(
             id,
-            ProducerState { epoch, coordinator_epoch, last_timestamp: timestamp, current_txn_first_offset, batches },
+            ProducerState {
+                epoch,
+                coordinator_epoch,
+                last_timestamp: timestamp,
+                current_txn_first_offset,
+                batches,
+                earlier_sequences: 0,
+            },
         );
     }
     Some(table)
@@ -166,6 +173,7 @@ mod tests {
                 last_timestamp: Timestamp::new(5000),
                 current_txn_first_offset: (id == 2).then(|| Offset::new(98)),
                 batches: if id == 0 { Vec::new() } else { vec![batch] },
+                earlier_sequences: 0,
             };
             table.insert(ProducerId::new(id), state);
         }

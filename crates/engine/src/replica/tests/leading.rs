@@ -4,7 +4,10 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch, Timestamp};
+use ottla_protocol::ids::{
+    BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId, Sequence, Timestamp,
+};
+use ottla_protocol::records::ProducerBatch;
 
 use super::{Advance, Bench, ME, empty_log, hosted, summary};
 use crate::event::{Cause, Events};
@@ -291,4 +294,33 @@ fn the_last_one_in_sync_commits_nothing_where_one_is_too_few() {
     let state_on_disk = super::LogState { log_end_offset: Offset::new(5), ..empty_log() };
     let b = Bench::of(&state(1, 1, 1, &[1]), 2, None, state_on_disk);
     assert_eq!(b.high_watermark(), 0);
+}
+
+/// The Java producer keeps sending to a new leader while its request to a silent old leader is still in flight.
+#[test]
+fn a_retry_behind_any_number_of_later_batches_is_a_duplicate_after_a_leader_change() {
+    let batch = |sequence| {
+        let base_sequence = Some(Sequence::new(sequence));
+        summary(1, Some(ProducerBatch { id: ProducerId::new(7), epoch: ProducerEpoch::new(0), base_sequence }))
+    };
+    for (later, has_changed) in [(5, true), (7, true), (500, true), (7, false)] {
+        let mut b = leader(&[1, 2], 1);
+        for sequence in 0..=later {
+            if sequence == 1 && has_changed {
+                b.change(&state(1, LEADER_EPOCH + 1, 2, &[1, 2]));
+            }
+            b.append_batch(batch(sequence), sequence.unsigned_abs().into());
+            let (base, end) = b.write().unwrap();
+            b.appended(base, end);
+        }
+        b.append_batch(batch(0), 1000);
+        assert_eq!(b.write(), None, "the retry is not appended");
+        if !has_changed {
+            assert_eq!(b.acked(), [(1000, Err(ErrorCode::OutOfOrderSequenceNumber))]);
+            continue;
+        }
+        assert_eq!(b.acked(), [], "clients take the response for an acknowledgement, and nothing is committed yet");
+        b.fetched(2, i64::from(later) + 1, after(1));
+        assert!(b.acked().contains(&(1000, Err(ErrorCode::DuplicateSequenceNumber))));
+    }
 }

@@ -3,6 +3,7 @@
 //! | batch of a producer | its state here | verdict |
 //! |---|---|---|
 //! | same epoch, first and last sequence of one of its last 5 batches | known | duplicate: answer as then, append nothing |
+//! | same epoch, older sequences that are known to have been appended | known | old duplicate: its offset is forgotten |
 //! | epoch below | known | INVALID_PRODUCER_EPOCH |
 //! | epoch above, first sequence 0 | known | new |
 //! | epoch above, other sequence | known | OUT_OF_ORDER_SEQUENCE_NUMBER |
@@ -19,6 +20,9 @@ use crate::records::{BatchSummary, ProducerBatch};
 
 /// How many of a producer's batches are remembered; a producer may have as many requests in flight (KIP-185).
 pub const REMEMBERED_BATCHES: usize = 5;
+
+/// The limit of [`ProducerState::earlier_sequences`]. Sequences wrap at 2^31, so half of them count as the past.
+const MAX_EARLIER_SEQUENCES: u32 = 1 << 30;
 
 /// A batch that a producer appended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,6 +67,9 @@ pub struct ProducerState {
     pub current_txn_first_offset: Option<Offset>,
     /// Its last batches under this epoch, oldest first; at most [`REMEMBERED_BATCHES`].
     pub batches: Vec<AppendedBatch>,
+    /// How many sequences directly before the first of `batches` are known to have been appended, without a gap. Kafka's
+    /// snapshot format has no place for this, so it restarts at 0 when a snapshot is loaded.
+    pub earlier_sequences: u32,
 }
 
 impl ProducerState {
@@ -75,6 +82,7 @@ impl ProducerState {
             last_timestamp: Timestamp::new(-1),
             current_txn_first_offset: None,
             batches: Vec::new(),
+            earlier_sequences: 0,
         }
     }
 
@@ -93,9 +101,9 @@ impl ProducerState {
         let Some(ProducerBatch { id, epoch, base_sequence }) = batch.producer else { return Ok(Verdict::New) };
         if let Some(sent) = base_sequence
             && epoch == self.epoch
-            && let Some(found) = self.duplicate(sent, last_sequence(sent, batch))
+            && let Some(verdict) = self.duplicate(sent, batch)
         {
-            return Ok(Verdict::Duplicate { base_offset: found.base_offset(), timestamp: found.timestamp });
+            return Ok(verdict);
         }
         if epoch < self.epoch {
             return Err(ProducerError::Epoch { id, sent: epoch, current: self.epoch });
@@ -122,7 +130,7 @@ impl ProducerState {
         self.last_timestamp = batch.max_timestamp;
         if let Some(first) = base_sequence {
             if self.batches.len() == REMEMBERED_BATCHES {
-                self.batches.remove(0);
+                self.forget_oldest_batch();
             }
             let offset_delta = batch.offset_count.saturating_sub(1);
             self.batches.push(AppendedBatch {
@@ -167,11 +175,32 @@ impl ProducerState {
         if self.epoch != epoch {
             self.epoch = epoch;
             self.batches.clear();
+            self.earlier_sequences = 0;
         }
     }
 
-    fn duplicate(&self, base: Sequence, last: Sequence) -> Option<&AppendedBatch> {
-        self.batches.iter().find(|batch| batch.base_sequence() == base && batch.last_sequence == last)
+    fn forget_oldest_batch(&mut self) {
+        let oldest = self.batches.remove(0);
+        // A follower sees gaps where its leader had compacted the log, or had expired the producer.
+        let next = oldest.last_sequence.advance_wrapping(1);
+        self.earlier_sequences = if self.batches.first().is_some_and(|batch| batch.base_sequence() == next) {
+            self.earlier_sequences.saturating_add(oldest.offset_delta).saturating_add(1).min(MAX_EARLIER_SEQUENCES)
+        } else {
+            0
+        };
+    }
+
+    fn duplicate(&self, base: Sequence, batch: &BatchSummary) -> Option<Verdict> {
+        let last = last_sequence(base, batch);
+        if let Some(found) = self.batches.iter().find(|it| it.base_sequence() == base && it.last_sequence == last) {
+            return Some(Verdict::Duplicate { base_offset: found.base_offset(), timestamp: found.timestamp });
+        }
+        // A low sequence alone proves nothing: an unknown producer may start anywhere, so a batch that was overtaken by
+        // its successors was never appended.
+        let oldest = self.batches.first()?;
+        let distance = (oldest.base_sequence().get().wrapping_sub(base.get()) & i32::MAX).unsigned_abs();
+        let is_appended = (batch.offset_count..=self.earlier_sequences).contains(&distance);
+        is_appended.then(|| Verdict::OldDuplicate { before: oldest.base_offset() })
     }
 }
 
@@ -186,6 +215,11 @@ pub enum Verdict {
         base_offset: Offset,
         /// Its largest timestamp, which is the append time on topics that use it.
         timestamp: Timestamp,
+    },
+    /// It is in the log already, but older than the remembered batches, so its offset is unknown.
+    OldDuplicate {
+        /// All of its records are below this offset.
+        before: Offset,
     },
 }
 

@@ -68,8 +68,24 @@ fn the_last_five_batches_are_recognised() {
         let base_offset = Offset::new(i64::from(i) * 10);
         assert_eq!(it.check(&batch(0, i * 2, 2)), Ok(Verdict::Duplicate { base_offset, timestamp }));
     }
-    assert_eq!(code(it.check(&batch(0, 0, 2))), ErrorCode::OutOfOrderSequenceNumber, "the sixth is forgotten");
+    assert_eq!(it.check(&batch(0, 0, 2)), Ok(Verdict::OldDuplicate { before: Offset::new(10) }));
     assert_eq!(code(it.check(&batch(0, 2, 1))), ErrorCode::OutOfOrderSequenceNumber, "another length is no duplicate");
+}
+
+#[test]
+fn an_old_batch_is_a_duplicate_only_if_it_is_known_to_have_been_appended() {
+    // The last start wraps around. Two sequences are missing after the third batch.
+    for start in [0, 100, i32::MAX - 9] {
+        let sequence = |batch: i32| Sequence::new(start).advance_wrapping(batch * 2).get();
+        let appended = (1..20).filter(|at| *at != 4).map(|at| (batch(0, sequence(at), 2), i64::from(at) * 10));
+        let mut it = table(&appended.collect::<Vec<_>>());
+        let is_old =
+            |it: &ProducerTable, at| matches!(it.check(&batch(0, sequence(at), 2)), Ok(Verdict::OldDuplicate { .. }));
+        assert_eq!((0..25).filter(|at| is_old(&it, *at)).collect::<Vec<_>>(), (5..15).collect::<Vec<_>>());
+        assert_eq!(code(it.check(&batch(0, sequence(14), 3))), ErrorCode::OutOfOrderSequenceNumber, "it overlaps");
+        it.apply(&batch(1, 0, 2), Offset::new(200));
+        assert_eq!(it.get(ID).unwrap().earlier_sequences, 0, "sequences count within an epoch");
+    }
 }
 
 #[test]
