@@ -17,11 +17,15 @@ use crate::context::{Context, Timer};
 use crate::metadata::{Cause, Image};
 use crate::replica::{IsrAnswer, IsrProposal, Replica};
 
-/// Proposals that are not sent yet, and those that are, with the partition epoch that each is based on.
+/// The backoff before a proposal with an unknown outcome is sent again, in ms.
+const RETRY_BACKOFF_MS: i64 = 50;
+
+/// Proposals that are not sent yet, and those in flight.
 #[derive(Debug, Default)]
 pub(super) struct IsrProposals {
     waiting: BTreeMap<LogId, IsrProposal>,
-    sent: BTreeMap<LogId, PartitionEpoch>,
+    sent: BTreeMap<LogId, IsrProposal>,
+    is_backing_off: bool,
     is_watching: bool,
 }
 
@@ -57,16 +61,21 @@ impl Broker {
         }
     }
 
+    /// The backoff after an unknown outcome is over.
+    pub(super) fn retry_isr_proposals(&mut self) {
+        self.isr_proposals.is_backing_off = false;
+        self.send_isr_proposals();
+    }
+
     fn send_isr_proposals(&mut self) {
-        let Some(epoch) = self.epoch else { return };
+        let Some(epoch) = self.epoch.filter(|_| !self.isr_proposals.is_backing_off) else { return };
         if self.isr_proposals.waiting.is_empty() || self.channel.is_waiting(&Purpose::InSyncReplicas) {
             return;
         }
-        let proposals = core::mem::take(&mut self.isr_proposals.waiting);
-        self.isr_proposals.sent = proposals.iter().map(|(log, it)| (*log, it.partition_epoch)).collect();
+        self.isr_proposals.sent = core::mem::take(&mut self.isr_proposals.waiting);
         let mut topics: Vec<TopicData> = Vec::new();
-        for (log, proposal) in proposals {
-            let partition = partition_data(&proposal);
+        for (log, proposal) in &self.isr_proposals.sent {
+            let partition = partition_data(proposal);
             match topics.last_mut() {
                 Some(topic) if topic.topic_id == log.topic_id => topic.partitions.push(partition),
                 _ => topics.push(TopicData {
@@ -81,20 +90,27 @@ impl Broker {
         self.channel.ask(Purpose::InSyncReplicas, Cause::Node, body);
     }
 
-    /// The controller has answered.
+    /// Handles the controller's response.
+    ///
+    /// A proposal whose outcome is unknown stays in force and is sent again. If it were withdrawn although it had been
+    /// committed, the high watermark would pass a replica that the controller may elect.
     pub(super) fn on_isr_answered(&mut self, answer: &AlterPartitionResponse, cx: &mut Context<'_>) {
-        let mut unanswered = core::mem::take(&mut self.isr_proposals.sent);
-        for topic in &answer.topics {
+        let mut unresolved = core::mem::take(&mut self.isr_proposals.sent);
+        for topic in answer.topics.iter().filter(|_| answer.error_code == ErrorCode::None.code()) {
             for data in &topic.partitions {
                 let log = LogId { topic_id: topic.topic_id, partition: PartitionId::new(data.partition_index) };
-                if let Some(based_on) = unanswered.remove(&log) {
-                    self.apply_isr_answer(log, based_on, &isr_answer(data), cx);
+                if let Some(outcome) = isr_answer(data)
+                    && let Some(proposal) = unresolved.remove(&log)
+                {
+                    self.apply_isr_answer(log, proposal.partition_epoch, &outcome, cx);
                 }
             }
         }
-        // The request was refused as a whole.
-        for (log, based_on) in unanswered {
-            self.apply_isr_answer(log, based_on, &IsrAnswer::Refused, cx);
+        unresolved.retain(|log, proposal| self.replicas.get(*log).is_some_and(|it| it.awaits_outcome_of(proposal)));
+        if !unresolved.is_empty() {
+            self.isr_proposals.waiting.extend(unresolved);
+            self.isr_proposals.is_backing_off = true;
+            cx.timers.set(cx.now.mono.plus_ms(RETRY_BACKOFF_MS), Timer::IsrRetry);
         }
         self.send_isr_proposals();
     }
@@ -136,8 +152,9 @@ fn partition_data(proposal: &IsrProposal) -> PartitionData {
     }
 }
 
-fn isr_answer(data: &alter_partition_response::PartitionData) -> IsrAnswer {
-    match ErrorCode::from_code(data.error_code) {
+/// `None` if the outcome is unknown: the controller may have committed the proposal in spite of the error.
+fn isr_answer(data: &alter_partition_response::PartitionData) -> Option<IsrAnswer> {
+    Some(match ErrorCode::from_code(data.error_code) {
         Some(ErrorCode::None) => IsrAnswer::Changed {
             leader_epoch: LeaderEpoch::new(data.leader_epoch),
             partition_epoch: PartitionEpoch::new(data.partition_epoch),
@@ -151,6 +168,7 @@ fn isr_answer(data: &alter_partition_response::PartitionData) -> IsrAnswer {
             | ErrorCode::InvalidRequest
             | ErrorCode::NewLeaderElected,
         ) => IsrAnswer::Outdated,
-        _ => IsrAnswer::Refused,
-    }
+        Some(ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted) => IsrAnswer::Refused,
+        _ => return None,
+    })
 }

@@ -237,6 +237,7 @@ impl Broker {
                 Timer::HandOver => self.give_up_hand_over_if_due(cx),
                 Timer::InSync => self.look_for_lagging_followers(cx),
                 Timer::Withdrawals => self.check_withdrawals(cx),
+                Timer::IsrRetry => self.retry_isr_proposals(),
                 Timer::Fetcher(leader) => self.fetchers.time_came(leader),
             }
         }

@@ -1,6 +1,7 @@
 //! Node 1 among other brokers, which the test plays.
 
 mod early_followers;
+mod isr_proposals;
 mod log_start;
 mod stalled_partitions;
 

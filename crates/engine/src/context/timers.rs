@@ -29,6 +29,8 @@ pub(crate) enum Timer {
     InSync,
     /// Check whether withdrawn replicas can return.
     Withdrawals,
+    /// Send ISR proposals again whose outcome is unknown.
+    IsrRetry,
     /// A fetcher's pause, or that of one of its partitions, is over.
     Fetcher(NodeId),
     /// A produce request waits no longer.

@@ -30,7 +30,7 @@ pub(crate) struct IsrProposal {
 pub(crate) enum IsrAnswer {
     /// The in-sync replicas are these.
     Changed { leader_epoch: LeaderEpoch, partition_epoch: PartitionEpoch, isr: Vec<NodeId> },
-    /// Not now: the leader may try again.
+    /// The proposal was certainly not committed. The leader may make another one.
     Refused,
     /// The leader's view is not the controller's: the metadata will tell.
     Outdated,
@@ -105,6 +105,11 @@ impl Replica {
             IsrAnswer::Outdated => return Advance::default(),
         }
         self.reconsider(Cause::Node, now, done, effects, events)
+    }
+
+    /// Whether a proposal is still based on the current state. Any newer state reveals its outcome.
+    pub(crate) fn awaits_outcome_of(&self, proposal: &IsrProposal) -> bool {
+        self.is_leader() && self.partition_epoch == proposal.partition_epoch
     }
 
     /// `min.insync.replicas` may have changed.

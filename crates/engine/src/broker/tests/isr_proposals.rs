@@ -1,0 +1,113 @@
+//! What a leader does when the controller responds to AlterPartition with an error.
+
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
+use ottla_protocol::log::{DiskReport, LogId};
+use ottla_protocol::messages::alter_partition_response::{AlterPartitionResponse, PartitionData, TopicData};
+
+use crate::broker::Broker;
+use crate::config::{NodeConfig, Properties};
+use crate::context::{Context, Requests, Tickets, Timers};
+use crate::controller::tests::cluster::Cluster;
+use crate::controller::{ControllerRequest, ControllerResponse};
+use crate::event::{Cause, Event, Events};
+use crate::metadata::tests::driver::Disk;
+use crate::metadata::{HostedPartition, Image};
+use crate::replica::FollowerPosition;
+use crate::time::{Mono, Now};
+
+/// A broker without a controller. It leads one partition, and has proposed to add broker 2 to the ISR.
+struct Leader {
+    broker: Broker,
+    config: Arc<NodeConfig>,
+    image: Image,
+    timers: Timers,
+    log: LogId,
+}
+
+impl Leader {
+    fn new() -> Self {
+        let mut cluster = Cluster::with(&[2], &[]);
+        let topic_id = cluster.create("orders", &[&[1, 2]]);
+        cluster.heartbeat(2, |request| request.want_fence = true);
+        let image = cluster.node.image().clone();
+        let config = Arc::new(NodeConfig::from_properties(Properties::from([("node.id".into(), "1".into())])).unwrap());
+        let mut broker = Broker::new(config.clone(), Uuid::from_u128(1), 1);
+        broker.epoch = Some(BrokerEpoch::new(1));
+        let log = LogId { topic_id, partition: PartitionId::new(0) };
+        let mut leader = Self { broker, config, image, timers: Timers::default(), log };
+        leader.at(0, |broker, cx| {
+            broker.open(&HostedPartition::all(cx.image, NodeId::new(1))[0], cx);
+            broker.on_disk_report(DiskReport::Opened(log, Ok(Disk::default().state())), cx);
+            let position = FollowerPosition {
+                node: NodeId::new(2),
+                broker_epoch: None,
+                log_end_offset: Offset::ZERO,
+                log_start_offset: Offset::ZERO,
+                may_lead: true,
+            };
+            broker.on_replica(log, cx, |replica, done, cx| {
+                (replica.follower_fetched(position, Cause::Node, cx.now, done, cx.effects, &mut cx.events), None)
+            });
+            broker.consider_isr(log, cx);
+        });
+        leader
+    }
+
+    fn at(&mut self, ms: u64, act: impl FnOnce(&mut Broker, &mut Context<'_>)) {
+        let now = Now { mono: Mono::from_micros(ms * 1000), wall: Timestamp::new(0) };
+        let (mut last_event, mut events) = (0, Vec::<Event>::new());
+        let mut cx = Context {
+            now,
+            config: &self.config,
+            image: &self.image,
+            effects: &mut Vec::new(),
+            events: Events::new(now, &mut last_event, &mut events),
+            tickets: &mut Tickets::default(),
+            timers: &mut self.timers,
+            requests: &mut Requests::default(),
+        };
+        act(&mut self.broker, &mut cx);
+    }
+
+    fn take_proposal(&mut self) -> Option<ControllerRequest> {
+        let mut requests = self.broker.take_controller_requests().into_iter();
+        requests.find(|request| matches!(request.body, ottla_protocol::messages::RequestBody::AlterPartition(_)))
+    }
+
+    /// Fails the proposal. Returns whether the leader sends the same one again, and makes no other one before.
+    fn retries_after(mut self, request_error: ErrorCode, partition_error: ErrorCode) -> bool {
+        let proposal = self.take_proposal().unwrap();
+        let partitions = vec![PartitionData { error_code: partition_error.code(), ..Default::default() }];
+        let topics = vec![TopicData { topic_id: self.log.topic_id, partitions, ..Default::default() }];
+        let body = AlterPartitionResponse { error_code: request_error.code(), topics, ..Default::default() }.into();
+        self.at(1, |broker, cx| broker.on_controller_response(ControllerResponse { to: proposal.from, body }, cx));
+        assert!(self.take_proposal().is_none(), "a retry waits for the backoff");
+        self.at(1000, Broker::tick);
+        let retry = self.take_proposal();
+        let replica = self.broker.replicas.get_mut(self.log).unwrap();
+        let now = Now { mono: Mono::from_micros(1_000_000), wall: Timestamp::new(0) };
+        let is_in_force = replica.propose_isr(BrokerEpoch::new(1), now).is_none();
+        is_in_force && retry.is_some_and(|retry| retry.body == proposal.body)
+    }
+}
+
+#[test]
+fn a_proposal_stays_in_force_and_is_retried_while_its_outcome_is_unknown() {
+    use ErrorCode::{KafkaStorageError, NotController, RequestTimedOut, StaleBrokerEpoch, UnknownServerError};
+    for code in [RequestTimedOut, UnknownServerError, NotController, KafkaStorageError, StaleBrokerEpoch] {
+        assert!(Leader::new().retries_after(code, ErrorCode::None), "{code} for the request");
+        assert!(Leader::new().retries_after(ErrorCode::None, code), "{code} for the partition");
+    }
+}
+
+#[test]
+fn a_proposal_with_a_known_outcome_is_not_retried() {
+    for code in [ErrorCode::IneligibleReplica, ErrorCode::OperationNotAttempted, ErrorCode::InvalidUpdateVersion] {
+        assert!(!Leader::new().retries_after(ErrorCode::None, code), "{code}");
+    }
+}
