@@ -3,12 +3,16 @@
 use super::layers::Layers;
 use super::node::{NodeConfig, Reader};
 
+/// Whether the controller adds replicas to `__consumer_offsets` as brokers join.
+pub(crate) const OFFSETS_AUTO_REPLICATION: &str = "ottla.offsets.topic.auto.replication.enable";
+
 /// Their names.
-const CHANGEABLE: [&str; 5] = [
+const CHANGEABLE: [&str; 6] = [
     "group.consumer.assignment.interval.ms",
     "log.cleaner.backoff.ms",
     "log.cleaner.dedupe.buffer.size",
     "log.cleaner.threads",
+    OFFSETS_AUTO_REPLICATION,
     "producer.id.expiration.ms",
 ];
 

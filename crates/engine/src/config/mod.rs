@@ -19,7 +19,7 @@ mod value;
 
 pub use client_metrics::CLIENT_METRICS;
 pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
-pub(crate) use dynamic::is_changeable;
+pub(crate) use dynamic::{OFFSETS_AUTO_REPLICATION, is_changeable};
 pub use fault::ConfigFault;
 pub use group::GROUP;
 pub use groups::GroupsConfig;

@@ -2,21 +2,41 @@
 //!
 //! The first node of a cluster creates the topic when there is nobody else to hold a copy. Without this, the groups of the whole cluster would hang on
 //! that one node for ever. (Apache Kafka creates the topic only once there are as many brokers as `offsets.topic.replication.factor` asks for.)
+//!
+//! An operator's assignment always wins. Assigning any replicas of the topic explicitly turns this off, in the cluster's
+//! dynamic configuration, so that later controllers leave the topic alone too.
 
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::ConfigRecord;
 
 use super::Controller;
 use super::leadership::Absent;
 use super::partition_change::Preference;
 use super::reassignments::reassigned;
-use crate::metadata::{OFFSETS_TOPIC, Partition};
+use crate::config::{ConfigValue, OFFSETS_AUTO_REPLICATION, broker};
+use crate::metadata::{ConfigResource, OFFSETS_TOPIC, Partition};
 
 impl Controller {
+    /// Records that an operator has assigned replicas of this topic.
+    pub(super) fn note_explicit_assignment(&mut self, topic: &str) {
+        if topic == OFFSETS_TOPIC && self.grows_offsets_topic() {
+            let ConfigResource { kind, name: resource_name } = ConfigResource::cluster();
+            let (name, value) = (OFFSETS_AUTO_REPLICATION.into(), Some("false".into()));
+            self.emit(ConfigRecord { resource_type: kind.code(), resource_name, name, value, ..Default::default() });
+        }
+    }
+
+    fn grows_offsets_topic(&self) -> bool {
+        let key = broker::find(OFFSETS_AUTO_REPLICATION).expect("the key is in the table of broker properties");
+        matches!(self.layers().effective(key, None), Some((ConfigValue::Boolean(true), _)))
+    }
+
     /// Adds the replicas that are missing, as far as there are brokers for them.
     pub(super) fn grow_offsets_topic(&mut self) {
-        let Some(topic) = self.image.topics.by_name(OFFSETS_TOPIC).cloned() else { return };
+        let topic = self.image.topics.by_name(OFFSETS_TOPIC).filter(|_| self.grows_offsets_topic());
+        let Some(topic) = topic.cloned() else { return };
         let wanted = usize::try_from(self.config.groups.offsets_topic_replication_factor).unwrap_or(1);
         let brokers: Vec<NodeId> =
             self.image.brokers.iter().filter(|(_, broker)| broker.is_active()).map(|(node, _)| *node).collect();

@@ -88,6 +88,7 @@ impl Controller {
         if let Some(change) = change {
             self.emit(change);
         }
+        self.note_explicit_assignment(name);
         Ok(())
     }
 

@@ -55,6 +55,9 @@ impl Controller {
                     let result = self.created(&new, &mut described);
                     if !request.validate_only {
                         self.write_topic(new, &mut load);
+                        if !topic.assignments.is_empty() {
+                            self.note_explicit_assignment(&topic.name);
+                        }
                     }
                     result
                 }

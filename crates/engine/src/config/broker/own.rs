@@ -1,9 +1,9 @@
 //! Ottla's own properties. Few, and only where Kafka has no name for the thing.
 
 use super::{Row, key};
-use crate::config::ConfigType::{List, Long, String};
+use crate::config::ConfigType::{Boolean, List, Long, String};
 use crate::config::Status::Honoured;
-use crate::config::Update::ReadOnly;
+use crate::config::Update::{ClusterWide, ReadOnly};
 use crate::config::Valid::{Any, AtLeast};
 
 pub(super) const KEYS: &[Row] = &[
@@ -65,6 +65,16 @@ pub(super) const KEYS: &[Row] = &[
         "Host and port of the HTTP endpoint (metrics and health); an empty host means every address, port 0 a free one; empty: none.",
     ),
     key(
+        "ottla.offsets.topic.auto.replication.enable",
+        Boolean,
+        Some("true"),
+        Any,
+        ClusterWide,
+        Honoured,
+        "Whether the controller adds replicas to __consumer_offsets when a broker joins, up to \
+         offsets.topic.replication.factor. The controller sets it to false when an operator assigns that topic's replicas.",
+    ),
+    key(
         "ottla.request.memory.max.bytes",
         Long,
         Some("268435456"),
@@ -72,5 +82,15 @@ pub(super) const KEYS: &[Row] = &[
         ReadOnly,
         Honoured,
         "The most bytes of request frames held in memory at a time, over all connections.",
+    ),
+    key(
+        "ottla.unclean.recovery.timeout.ms",
+        Long,
+        Some("30000"),
+        AtLeast(0),
+        ReadOnly,
+        Honoured,
+        "How long the controller waits for missing replicas before it elects the best available log of a partition whose \
+         in-sync replicas have all crashed. Records that only a missing replica still has are lost by that election.",
     ),
 ];

@@ -2,17 +2,24 @@
 
 use alloc::vec::Vec;
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, creation};
 use crate::metadata::wire;
 
 fn replicas(cluster: &Cluster) -> Vec<Vec<i32>> {
     (0..3).map(|index| wire(&cluster.partition("__consumer_offsets", index).replicas)).collect()
 }
 
+/// Creates the topic as a broker does for the first group.
+fn create_offsets_topic(cluster: &mut Cluster) {
+    let mut request = creation("__consumer_offsets", &[]);
+    (request.topics[0].num_partitions, request.topics[0].replication_factor) = (3, 1);
+    cluster.node.ask(7, request);
+}
+
 #[test]
 fn offsets_get_up_to_three_copies_as_brokers_come_and_every_broker_leads_some() {
     let mut cluster = Cluster::new(&[]);
-    cluster.create("__consumer_offsets", &[&[1], &[1], &[1]]);
+    create_offsets_topic(&mut cluster);
     cluster.create("orders", &[&[1]]);
     cluster.start(2);
     assert_eq!(replicas(&cluster), [[1, 2], [2, 1], [1, 2]]);
@@ -29,7 +36,35 @@ fn offsets_get_up_to_three_copies_as_brokers_come_and_every_broker_leads_some() 
 #[test]
 fn offsets_stay_alone_where_that_is_wanted() {
     let mut cluster = Cluster::with(&[], &[("offsets.topic.replication.factor", "1")]);
-    cluster.create("__consumer_offsets", &[&[1], &[1], &[1]]);
+    create_offsets_topic(&mut cluster);
     cluster.start(2);
     assert_eq!(replicas(&cluster), [[1], [1], [1]]);
+}
+
+/// Restarts the controller, restarts broker 2, and adds broker 4.
+fn change_membership(cluster: &mut Cluster) {
+    cluster.node.crash(false);
+    cluster.node.pass_on_time(10_000);
+    cluster.start(2);
+    cluster.start(4);
+}
+
+#[test]
+fn an_explicit_assignment_is_never_changed() {
+    let mut created = Cluster::new(&[2]);
+    created.create("__consumer_offsets", &[&[2, 1], &[2, 1], &[1, 2]]);
+    change_membership(&mut created);
+    assert_eq!(replicas(&created), [[2, 1], [2, 1], [1, 2]]);
+
+    // The first reassignment changes nothing, the second one reverts the automatic one, the third one cancels it.
+    for (brokers, target) in [(&[][..], Some([1].to_vec())), (&[2], Some([1].to_vec())), (&[2], None)] {
+        let mut cluster = Cluster::new(&[]);
+        create_offsets_topic(&mut cluster);
+        brokers.iter().for_each(|broker| cluster.start(*broker));
+        assert_eq!(cluster.reassign("__consumer_offsets", target), 0);
+        let assigned = replicas(&cluster);
+        assert_eq!(assigned[0], [1]);
+        change_membership(&mut cluster);
+        assert_eq!(replicas(&cluster), assigned);
+    }
 }
