@@ -53,6 +53,8 @@ pub enum Link {
     Replicas,
     /// To a broker whose heartbeats' connection has closed: ApiVersions, to learn whether anybody listens there.
     Liveness,
+    /// From the controller to a replica of a leaderless partition: OffsetForLeaderEpoch, for unclean recovery.
+    Recovery,
 }
 
 /// Names a request to another node, for its answer. Each is used once in the life of a node.

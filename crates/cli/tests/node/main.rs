@@ -15,6 +15,7 @@ mod logging;
 mod members;
 #[cfg(target_os = "linux")]
 mod open_files;
+mod outage;
 mod pages;
 mod process;
 mod quorum;

@@ -103,9 +103,11 @@ impl Broker {
                 self.tell_directories(cx);
             }
             Err(fault) => {
-                replica.storage_failed(&fault, &mut Vec::new(), &mut cx.events);
                 if fault.kind == FaultKind::Offline && fault.folder.is_none() {
+                    replica.log_dir_missing(&fault, &mut cx.events);
                     self.without_folder.insert(log);
+                } else {
+                    replica.storage_failed(&fault, &mut Vec::new(), &mut cx.events);
                 }
                 self.replica_failed(log, &fault, cx);
                 self.on_fault(&fault, cx);

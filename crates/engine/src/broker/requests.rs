@@ -6,7 +6,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::{FetchRequest, RequestBody, ResponseBody};
+use ottla_protocol::messages::{
+    FetchRequest, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, RequestBody, ResponseBody,
+};
 
 use super::Broker;
 use crate::context::Context;
@@ -15,7 +17,7 @@ use crate::effect::Answer;
 use crate::event::{self, Caller};
 use crate::group::coordinator::Coordinator;
 use crate::input::{Request, RequestId};
-use crate::metadata::{self, Cause, View};
+use crate::metadata::{self, Cause, Image, View};
 use crate::query::{self, LogDirsRequest};
 use crate::replica::Replica;
 
@@ -36,7 +38,7 @@ impl Broker {
             RequestBody::DescribeLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Describe(body), cx),
             RequestBody::AlterReplicaLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Alter(body), cx),
             RequestBody::OffsetForLeaderEpoch(body) => {
-                let response = query::offset_for_leader_epoch(body, &self.replicas, cx.image);
+                let response = self.offset_for_leader_epoch(body, cx.image);
                 cx.respond(id, ResponseBody::OffsetForLeaderEpoch(response));
             }
             RequestBody::DescribeProducers(body) => {
@@ -56,6 +58,15 @@ impl Broker {
                 self.look_up(request, cx);
             }
         }
+    }
+
+    /// Where leader epochs end in this broker's logs, for a client or for this node's controller.
+    pub(crate) fn offset_for_leader_epoch(
+        &self,
+        request: OffsetForLeaderEpochRequest,
+        image: &Image,
+    ) -> OffsetForLeaderEpochResponse {
+        query::offset_for_leader_epoch(request, &self.replicas, |log| self.without_folder.contains(&log), image)
     }
 
     /// Consumers and followers read. A follower's fetch tells how far its logs are.

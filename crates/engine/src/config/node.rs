@@ -104,6 +104,8 @@ pub struct NodeConfig {
     pub replication: ReplicationConfig,
     /// Preferred leaders.
     pub leader_rebalance: RebalanceConfig,
+    /// `ottla.unclean.recovery.timeout.ms`.
+    pub unclean_recovery_timeout_ms: i64,
     /// `broker.rack`.
     pub rack: Option<String>,
     /// The cluster's id. Made up by the driver at the first start, then read from `meta.properties`; `ottla.cluster.id`
@@ -223,6 +225,7 @@ impl NodeConfig {
             lifecycle: reader.lifecycle(),
             replication: reader.replication(),
             leader_rebalance: reader.leader_rebalance(),
+            unclean_recovery_timeout_ms: reader.integer("ottla.unclean.recovery.timeout.ms"),
             rack: reader.text("broker.rack"),
             cluster_id: reader.text("ottla.cluster.id").unwrap_or_default(),
             listeners,

@@ -49,6 +49,7 @@ impl Controller {
         // Other settings may hold on this node, or have come to hold while nobody led the quorum.
         self.elect_missing_leaders(None);
         self.note_leaders();
+        self.find_recoveries();
         append(self, raft)?;
         self.wait_for_commit(base_offset, Err(Cause::Node), raft);
         Ok(())
@@ -59,7 +60,7 @@ impl Controller {
         let own = self.node();
         for (node, broker) in self.image.brokers.iter().filter(|(_, broker)| !broker.is_fenced) {
             if *node != own {
-                self.sessions.touch(*node, now);
+                self.sessions.assume_alive(*node, now);
             }
             if broker.is_in_controlled_shutdown {
                 self.sessions.begin_shutdown(*node, end_offset);

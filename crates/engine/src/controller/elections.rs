@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::PartitionId;
+use ottla_protocol::log::LogId;
 use ottla_protocol::messages::MetadataRecord;
 use ottla_protocol::messages::elect_leaders_request::{ElectLeadersRequest, TopicPartitions};
 use ottla_protocol::messages::elect_leaders_response::{ElectLeadersResponse, PartitionResult, ReplicaElectionResult};
@@ -135,7 +136,10 @@ impl Controller {
             ElectionType::Preferred => {
                 (partition.leader.as_ref() != partition.replicas.first(), Preference::FirstReplica)
             }
-            ElectionType::Unclean => (partition.leader.is_none(), Preference::Leader),
+            ElectionType::Unclean => {
+                let best = self.best_reported_log(LogId { topic_id: topic.id, partition: id }, partition);
+                (partition.leader.is_none(), best.map_or(Preference::Leader, Preference::BestLog))
+            }
         };
         if !is_needed {
             return Err(refuse(ErrorCode::ElectionNotNeeded, "Leader election not needed for topic partition."));

@@ -69,8 +69,13 @@ impl Controller {
         let can_go_on = has_folders || request.want_shut_down;
         let next = if can_go_on { self.next_state(node, request, is_caught_up) } else { Next::Fenced };
         let was_fenced = self.image.brokers[&node].is_fenced;
+        let is_first = self.sessions.confirm(node);
         match next {
             Next::Unfenced if was_fenced => self.unfence_broker(node),
+            Next::Unfenced if is_first => {
+                self.elect_missing_leaders(Some(node));
+                self.recoveries.wake();
+            }
             Next::Fenced | Next::FreeToStop if !was_fenced => self.fence_broker(node),
             Next::ShuttingDown => self.begin_shutdown(node, operation),
             Next::Unfenced | Next::Fenced | Next::FreeToStop => {}

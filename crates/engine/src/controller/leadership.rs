@@ -8,7 +8,7 @@ use ottla_protocol::messages::PartitionChangeRecord;
 use super::Controller;
 use super::partition_change::{Preference, Rules, change};
 use crate::config::{ConfigMap, ElectionConfig};
-use crate::metadata::{ConfigResource, LOST_DIRECTORY, Partition, Topic};
+use crate::metadata::{ConfigResource, Image, LOST_DIRECTORY, Partition, Topic};
 
 /// Stands for the folder of a replica whose broker has not said where it is (KIP-858).
 pub(super) const UNASSIGNED_FOLDER: Uuid = Uuid::from_u128(1);
@@ -33,7 +33,25 @@ impl Controller {
         });
     }
 
-    /// The same for the partitions whose logs a broker has in folders that have failed. They may have lost what was not flushed.
+    /// Prepares for a broker to leave its ISRs, where that would leave behind only a broker that this controller has not heard from.
+    ///
+    /// After a crash of the whole cluster, the ISR still lists brokers that are down. As its only member, such a broker would count as the
+    /// only complete replica, and the partition would depend on its return. So both leave together. If the other one is alive, it is
+    /// elected from the ELR at its first heartbeat.
+    pub(super) fn leave_isrs_with_unconfirmed(&mut self, node: NodeId, is_unclean: bool) {
+        let may_be_down = |other: &NodeId| *other != node && !self.is_running(*other);
+        let unconfirmed: Vec<NodeId> = self.image.brokers.keys().copied().filter(may_be_down).collect();
+        if unconfirmed.is_empty() || !self.has_eligible_leader_replicas() {
+            return;
+        }
+        self.change_partitions(Absent { node: Some(node), is_unclean }, |partition| {
+            let isr = &partition.isr;
+            let is_concerned = isr.len() == 2 && isr.contains(&node) && isr.iter().any(|it| unconfirmed.contains(it));
+            is_concerned.then(|| Partition { isr: Vec::new(), ..partition.clone() })
+        });
+    }
+
+    /// Like [`Self::leave_isrs`], for the partitions whose logs a broker has in folders that have failed. They may have lost what was not flushed.
     pub(super) fn leave_isrs_of_folders(&mut self, node: NodeId, has_failed: impl Fn(Uuid) -> bool) {
         self.change_partitions(Absent { node: Some(node), is_unclean: true }, |partition| {
             let is_concerned = partition.isr.contains(&node) || is_eligible(node, partition);
@@ -61,7 +79,8 @@ impl Controller {
     /// is committed there whatever the setting. (Apache Kafka forgets them, and such a partition has no clean way back.)
     pub(super) fn apply_election_config(&mut self, topic: Option<&str>) {
         let edit = |partition: &Partition| {
-            let is_concerned = partition.leader.is_none() || !partition.eligible_leader_replicas.is_empty();
+            let has_candidates = !partition.eligible_leader_replicas.is_empty() || !partition.last_known_elr.is_empty();
+            let is_concerned = partition.leader.is_none() || has_candidates;
             is_concerned.then(|| partition.clone())
         };
         let Some(name) = topic else { return self.change_partitions(Absent::default(), edit) };
@@ -111,7 +130,11 @@ impl Controller {
         absent: Absent,
     ) -> Option<PartitionChangeRecord> {
         let before = topic.partition(id)?;
-        let can_lead = |node| absent.node != Some(node) && self.can_lead(node, before);
+        // An election from outside the ISR discards the other candidates, so it must not pick a broker that may be down.
+        let has_isr = !next.isr.is_empty();
+        let can_lead = |node| {
+            absent.node != Some(node) && can_lead(&self.image, node, before) && (has_isr || self.is_running(node))
+        };
         let rules = Rules {
             min_insync_replicas: config.min_insync_replicas as usize,
             allows_unclean: config.unclean_leader_election_enable,
@@ -133,11 +156,16 @@ impl Controller {
         *shared.get_or_insert_with(|| self.layers().election_config(&ConfigMap::new()))
     }
 
-    /// Whether a broker serves, and has this partition's log in a folder that works.
-    fn can_lead(&self, node: NodeId, partition: &Partition) -> bool {
-        let broker = self.image.brokers.get(&node).filter(|broker| broker.is_active());
-        broker.is_some_and(|broker| folder_of(node, partition).is_none_or(|folder| is_online(folder, &broker.log_dirs)))
+    /// Whether this controller has been in contact with a broker, as opposed to having inherited its session.
+    pub(super) fn is_running(&self, node: NodeId) -> bool {
+        !self.sessions.is_unconfirmed(node)
     }
+}
+
+/// Whether a broker serves, and has this partition's log in a folder that works.
+pub(super) fn can_lead(image: &Image, node: NodeId, partition: &Partition) -> bool {
+    let broker = image.brokers.get(&node).filter(|broker| broker.is_active());
+    broker.is_some_and(|broker| folder_of(node, partition).is_none_or(|folder| is_online(folder, &broker.log_dirs)))
 }
 
 fn is_eligible(node: NodeId, partition: &Partition) -> bool {

@@ -22,6 +22,7 @@ mod placement;
 mod producer_ids;
 mod racks;
 mod reassignments;
+mod recovery;
 mod refusal;
 mod registration;
 mod requests;
@@ -45,10 +46,12 @@ use crate::raft::Raft;
 use crate::raft::batches::VersionedRecord;
 use crate::time::Mono;
 
+pub(crate) use recovery::LogRequest;
 pub(crate) use refusal::refuse_too_many;
 pub(crate) use requests::{Asker, ControllerRequest, ControllerResponse, Forwarded};
 
 use ids::IdSource;
+use recovery::Recoveries;
 use requests::Pending;
 use sessions::Sessions;
 use voters::VoterChanges;
@@ -79,6 +82,7 @@ pub(crate) struct Controller {
     /// Operations whose records, or those that they are based on, are not committed yet. In their order.
     pending: VecDeque<Pending>,
     sessions: Sessions,
+    recoveries: Recoveries,
     voter_changes: VoterChanges,
     /// The quorum is to write its voters into the log, with `kraft.version` 1.
     voters_for_log: Option<Vec<Voter>>,
@@ -96,6 +100,7 @@ impl Controller {
     pub(crate) fn new(image: Image, config: Arc<NodeConfig>, seed: u128, epoch: i32) -> Self {
         Self {
             sessions: Sessions::new(config.lifecycle.session_timeout_ms),
+            recoveries: Recoveries::new(epoch),
             image,
             config,
             ids: IdSource::new(seed, epoch),
@@ -122,6 +127,7 @@ impl Controller {
         }
         self.image = image;
         self.records.clear();
+        self.find_recoveries();
     }
 
     /// Everything below is committed: one copy of each topic will do again.
@@ -153,6 +159,7 @@ impl Controller {
         let replayed: Result<(), ReplayError> = self.image.replay(&record);
         replayed.expect("the controller checks a record against the image before it decides on it");
         self.note_leader(&record);
+        self.track_recoveries(&record);
         self.records.push(VersionedRecord::of(record));
     }
 

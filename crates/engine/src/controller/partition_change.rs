@@ -5,12 +5,13 @@
 //! | the leader, and it can lead | the same; in a preferred election the first replica, if it is in sync and can lead |
 //! | others that can lead | the first of them, in the order of the replicas |
 //! | nobody | the first eligible leader replica that can lead (KIP-966); only itself is in sync then |
-//! | nobody, and nobody is eligible | who led last. It may have lost records |
-//! | nobody that can lead, and the topic allows unclean elections | the first replica that can lead, whatever it lacks |
+//! | nobody, and no eligible replica can lead | the replica that [unclean recovery](super::recovery) chooses, or the only one |
+//! | nobody that can lead, and the topic allows unclean elections | a replica that can lead, preferably of the last known ELR |
 //! | anything else | nobody |
 //!
 //! Eligible are replicas that left the ISR while it was smaller than `min.insync.replicas`, or became so by that. Nothing was committed without
-//! them, so that they have every committed record, unless they stopped uncleanly since.
+//! them, so that they have every committed record, unless they stopped uncleanly since. An unclean shutdown moves a replica to the last known
+//! ELR: it had every committed record, but may have lost the unflushed ones.
 
 use alloc::vec::Vec;
 
@@ -29,6 +30,8 @@ pub(super) enum Preference {
     Leader,
     /// The first one.
     FirstReplica,
+    /// This one, which has the best log, if no replica of the ISR or the ELR can lead.
+    BestLog(NodeId),
 }
 
 /// What a change of one partition goes by.
@@ -55,23 +58,31 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
         next.isr = before.isr.iter().copied().filter(|node| next.replicas.contains(node)).collect();
     }
     next.eligible_leader_replicas = eligible(before, &next, rules);
-    let is_leaderless = !elect(&mut next, rules);
+    next.last_known_elr = last_known(before, &next, rules);
+    elect(&mut next, rules);
     if next.isr.len() >= min_isr(&next, rules) {
         next.eligible_leader_replicas.clear();
-    }
-    if !is_leaderless {
         next.last_known_elr.clear();
-    } else if next.isr.is_empty() {
-        next.last_known_elr = last_known(before, &next);
+    }
+    next.last_known_elr.retain(|node| !next.isr.contains(node));
+    if let Some(last) = before.leader.filter(|last| next.isr.is_empty() && next.replicas.contains(last)) {
+        // Apache Kafka's controller expects the last leader here, even while that is still eligible.
+        next.last_known_elr.retain(|node| *node != last);
+        next.last_known_elr.insert(0, last);
     }
     difference(before, &next)
 }
 
-/// Who led last, of those that still have a replica; or else somebody who could have led.
-fn last_known(before: &Partition, next: &Partition) -> Vec<NodeId> {
-    let led = before.last_known_elr.iter().chain(&before.leader);
-    let known = led.chain(&before.isr).chain(&next.eligible_leader_replicas);
-    known.copied().find(|node| next.replicas.contains(node)).into_iter().collect()
+/// The last known ELR: replicas that left the ISR or the ELR by an unclean shutdown, with nothing committed since.
+fn last_known(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<NodeId> {
+    // Apache Kafka's controller does not clear the list when the ISR grows.
+    let could_commit = before.leader.is_some() && before.isr.len() >= min_isr(before, rules);
+    let mut known = if could_commit { Vec::new() } else { before.last_known_elr.clone() };
+    let was_complete = |node: &NodeId| before.isr.contains(node) || before.eligible_leader_replicas.contains(node);
+    let crashed = rules.unclean.filter(|node| rules.has_eligible_replicas && was_complete(node));
+    known.extend(crashed.filter(|node| !known.contains(node)));
+    known.retain(|node| next.replicas.contains(node));
+    known
 }
 
 /// Ends a reassignment once every replica that stays is in sync (KIP-455).
@@ -110,36 +121,45 @@ fn eligible(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<Node
     eligible
 }
 
-/// Elects a leader. Returns whether there is one.
-fn elect(next: &mut Partition, rules: &Rules<'_>) -> bool {
+/// Elects a leader, if any replica qualifies.
+fn elect(next: &mut Partition, rules: &Rules<'_>) {
     let can_lead = rules.can_lead;
     let is_in_sync = |node: &NodeId| next.isr.contains(node) && can_lead(*node);
     let first = |is_wanted: &dyn Fn(&NodeId) -> bool| next.replicas.iter().copied().find(is_wanted);
     let preferred = match rules.preference {
         Preference::FirstReplica => next.replicas.first().copied().filter(is_in_sync),
-        Preference::Leader => None,
+        Preference::Leader | Preference::BestLog(_) => None,
     };
     if let Some(leader) = preferred.or(next.leader.filter(is_in_sync)).or_else(|| first(&is_in_sync)) {
         next.leader = Some(leader);
-        return true;
+        return;
     }
     let is_eligible = |node: &NodeId| next.eligible_leader_replicas.contains(node) && can_lead(*node);
     if let Some(leader) = first(&is_eligible).filter(|_| next.isr.is_empty()) {
         next.leader = Some(leader);
         next.isr = Vec::from([leader]);
         next.eligible_leader_replicas.retain(|node| *node != leader);
-        return true;
+        return;
     }
-    let nobody_is_left = next.isr.is_empty() && next.eligible_leader_replicas.is_empty();
-    let led_last = |node: &NodeId| next.last_known_elr == [*node] && can_lead(*node);
-    let unclean = first(&led_last).filter(|_| nobody_is_left);
-    next.leader = unclean.or_else(|| first(&|node| can_lead(*node)).filter(|_| rules.allows_unclean));
+    next.leader = unclean_leader(next, rules);
     if let Some(leader) = next.leader {
         next.isr = Vec::from([leader]);
         next.eligible_leader_replicas.clear();
+        next.last_known_elr.clear();
         next.leader_recovery_state = RECOVERING;
     }
-    next.leader.is_some()
+}
+
+/// The replica to elect although it may lack committed records.
+fn unclean_leader(next: &Partition, rules: &Rules<'_>) -> Option<NodeId> {
+    let best = match rules.preference {
+        Preference::BestLog(node) => Some(node),
+        Preference::Leader | Preference::FirstReplica => None,
+    };
+    let may_be_incomplete = rules.allows_unclean || next.replicas.len() == 1;
+    let last_known = next.last_known_elr.iter().filter(|_| may_be_incomplete);
+    let any = next.replicas.iter().filter(|_| rules.allows_unclean);
+    best.iter().chain(last_known).chain(any).copied().find(|node| (rules.can_lead)(*node))
 }
 
 /// What has changed. Naming a leader begins a new leader epoch, and so does the loss of a replica: it must not be able to fetch any more.

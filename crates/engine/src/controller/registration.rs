@@ -45,6 +45,7 @@ impl Controller {
         if epoch.is_none() {
             let has_stopped_cleanly = former.is_some_and(|it| it.epoch.get() == request.previous_broker_epoch);
             self.sessions.end(node);
+            self.leave_isrs_with_unconfirmed(node, !has_stopped_cleanly);
             self.leave_isrs(node, !has_stopped_cleanly);
         }
         let broker_epoch = epoch.unwrap_or_else(|| self.next_offset(operation).get());

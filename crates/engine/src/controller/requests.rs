@@ -239,7 +239,7 @@ impl Controller {
 
     /// When [`Self::tick`] is wanted; `None` while nothing waits for a time.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        [self.sessions.next_deadline(), self.balance_at].into_iter().flatten().min()
+        [self.sessions.next_deadline(), self.balance_at, self.recoveries.next_deadline()].into_iter().flatten().min()
     }
 
     /// Does what is due.
@@ -250,17 +250,23 @@ impl Controller {
             // A silent broker is found again a moment later. Leaders can wait.
             self.balance_at = self.balance_at.filter(|_| !is_balance_due);
             self.has_imbalance |= is_balance_due;
+            self.recoveries.postpone(now.mono);
             return;
         }
         let base_offset = raft.log_end_offset();
         let mut cause = Cause::Node;
         if let Some(silent) = silent {
             cause = if self.sessions.is_gone(silent) { Cause::Death(silent) } else { Cause::Silence(silent) };
+            // After an ordinary failover, live brokers may not have sent a heartbeat yet when a death is detected.
+            if !self.sessions.is_gone(silent) {
+                self.leave_isrs_with_unconfirmed(silent, false);
+            }
             self.fence_broker(silent);
         }
         if is_balance_due {
             self.balance_leaders(now.mono);
         }
+        self.recover_partitions(now.mono);
         if self.append_decided(Batches::Several, committed, now, raft, effects) == Ok(true) {
             self.wait_for_commit(base_offset, Err(cause), raft);
         }

@@ -3,7 +3,7 @@
 //! None of this stands in the metadata log: a new controller begins without it, and gives every unfenced broker a fresh session. The broker of
 //! the controller's own node has no session, since neither can die without the other.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::ids::{NodeId, Offset};
 
@@ -45,6 +45,8 @@ pub(super) struct Sessions {
     brokers: BTreeMap<NodeId, Session>,
     /// The offset after the last record of each broker's controlled shutdown. The others have to know it before the broker stops.
     shutdowns: BTreeMap<NodeId, Offset>,
+    /// Brokers that were unfenced when this controller took over, and have not sent it a heartbeat since.
+    unconfirmed: BTreeSet<NodeId>,
     /// No session expires earlier; `None` if there is none.
     check_at: Option<Mono>,
 }
@@ -52,7 +54,13 @@ pub(super) struct Sessions {
 impl Sessions {
     /// Sessions that expire after this time (`broker.session.timeout.ms`).
     pub(super) const fn new(timeout_ms: i64) -> Self {
-        Self { timeout_ms, brokers: BTreeMap::new(), shutdowns: BTreeMap::new(), check_at: None }
+        Self {
+            timeout_ms,
+            brokers: BTreeMap::new(),
+            shutdowns: BTreeMap::new(),
+            unconfirmed: BTreeSet::new(),
+            check_at: None,
+        }
     }
 
     /// A broker has given a sign of life. A new session begins if it had none.
@@ -62,6 +70,22 @@ impl Sessions {
         (session.heard_at, session.contact) = (now, Contact::Kept);
         let expires_at = now.plus_ms(self.timeout_ms);
         self.check_at = Some(self.check_at.map_or(expires_at, |at| at.min(expires_at)));
+    }
+
+    /// Starts the session of a broker that was unfenced under the previous controller. It may have crashed since.
+    pub(super) fn assume_alive(&mut self, node: NodeId, now: Mono) {
+        self.touch(node, now);
+        self.unconfirmed.insert(node);
+    }
+
+    /// Records a heartbeat of a broker. Returns whether it was only assumed to be alive until now.
+    pub(super) fn confirm(&mut self, node: NodeId) -> bool {
+        self.unconfirmed.remove(&node)
+    }
+
+    /// Whether a broker is only assumed to be alive.
+    pub(super) fn is_unconfirmed(&self, node: NodeId) -> bool {
+        self.unconfirmed.contains(&node)
     }
 
     /// Notes how far a broker has read the metadata.
@@ -86,6 +110,7 @@ impl Sessions {
     pub(super) fn end(&mut self, node: NodeId) {
         self.brokers.remove(&node);
         self.shutdowns.remove(&node);
+        self.unconfirmed.remove(&node);
     }
 
     /// The connection of a broker's last heartbeat has closed.

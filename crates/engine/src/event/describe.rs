@@ -54,6 +54,10 @@ const NOBODY_TOOK_OVER: &str =
     "the controller did not answer: what this broker led has no leader until the controller counts it as dead";
 const TOO_FEW_IN_SYNC: &str =
     "min.insync.replicas wants more: records with acks=all are refused until other replicas have caught up";
+const RECOVERY_WAITING: &str = "an unavailable replica may have committed records that the others lack. Start its broker, and \
+    check that the controller can reach its inter-broker listener. If at least half of the replicas have reported and one of them was \
+    in sync, the best log is elected after ottla.unclean.recovery.timeout.ms. To elect it now and accept data loss, run \
+    kafka-leader-election --election-type unclean";
 const NOBODY_LEADS: &str = "most controllers are off or out of reach: clients go on where leaders are, but topics do not change, and nobody replaces a \
                             leader that dies. Start the missing voters; a new cluster needs all of controller.quorum.voters once";
 const LISTENERS_MISSING: &str =
@@ -80,6 +84,8 @@ impl EventKind {
                 MetadataEventKind::MinInsyncReplicasOverridden { .. } => "config.overridden",
                 MetadataEventKind::ControllerMissing { .. } => "ctrl.missing",
                 MetadataEventKind::ControllerFound { .. } => "ctrl.found",
+                MetadataEventKind::UncleanRecovery { .. } => "recovery.elected",
+                MetadataEventKind::RecoveryWaiting { .. } => "recovery.waiting",
                 MetadataEventKind::ControllerUnreachable { .. } => "ctrl.unreachable",
                 MetadataEventKind::ListenersMissing { .. } => "listeners.missing",
                 MetadataEventKind::VoterRecovering { .. } => "voter.recovering",
@@ -147,6 +153,8 @@ impl EventKind {
                 | MetadataEventKind::ControllerMissing { .. }
                 | MetadataEventKind::VoterRecovering { .. }
                 | MetadataEventKind::VotersDiffer { .. }
+                | MetadataEventKind::UncleanRecovery { .. }
+                | MetadataEventKind::RecoveryWaiting { .. }
                 | MetadataEventKind::ControllerUnreachable { .. },
             )
             | Self::HandOverFailed { .. }
@@ -411,7 +419,9 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         | MetadataEventKind::VoterRecovered { node }
         | MetadataEventKind::VotersDiffer { node, .. }
         | MetadataEventKind::ControllerFound { node } => format!("ctrl:{node}"),
-        MetadataEventKind::LeaderChanged { topic, partition, .. } => format!("part:{topic}/{partition}"),
+        MetadataEventKind::UncleanRecovery { topic, partition, .. }
+        | MetadataEventKind::RecoveryWaiting { topic, partition, .. }
+        | MetadataEventKind::LeaderChanged { topic, partition, .. } => format!("part:{topic}/{partition}"),
     }
 }
 
@@ -465,6 +475,15 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
             visit("configured", Text(configured));
             visit("voters", Text(voters));
             visit("reason", Text(VOTERS_DIFFER));
+        }
+        MetadataEventKind::UncleanRecovery { leader, logs, .. } => {
+            visit("leader", Integer(leader.get().into()));
+            visit("logs", Text(logs));
+        }
+        MetadataEventKind::RecoveryWaiting { logs, partitions, .. } => {
+            visit("partitions", Integer(i64::try_from(*partitions).unwrap_or(i64::MAX)));
+            visit("logs", Text(logs));
+            visit("reason", Text(RECOVERY_WAITING));
         }
         MetadataEventKind::ControllerUnreachable { brokers, .. } => {
             visit("brokers", Text(brokers));

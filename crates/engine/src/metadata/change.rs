@@ -239,6 +239,28 @@ pub enum MetadataEventKind {
         /// The ids in the metadata log.
         voters: String,
     },
+    /// The controller elected a leader by comparing the replicas' logs (`recovery.elected`).
+    UncleanRecovery {
+        /// The topic's name.
+        topic: Arc<str>,
+        /// The partition.
+        partition: PartitionId,
+        /// The replica with the best log.
+        leader: NodeId,
+        /// What each replica reported, for the operator.
+        logs: String,
+    },
+    /// Leaderless partitions are waiting for replicas that may have more records (`recovery.waiting`).
+    RecoveryWaiting {
+        /// The topic of one of these partitions.
+        topic: Arc<str>,
+        /// That partition.
+        partition: PartitionId,
+        /// What each of its replicas reported, for the operator.
+        logs: String,
+        /// How many partitions this event covers.
+        partitions: usize,
+    },
     /// A configuration changed (`config.changed`).
     ConfigChanged {
         /// The resource, as Kafka names it: `TOPIC orders`, `BROKER 1`, `BROKER default`.

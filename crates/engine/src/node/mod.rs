@@ -17,6 +17,7 @@
 mod broker_connections;
 mod cluster_listeners;
 mod leaderless;
+mod log_requests;
 mod membership;
 mod peers;
 mod remote_controller;

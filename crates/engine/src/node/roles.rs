@@ -91,6 +91,7 @@ impl Node {
                 let (broker, mut cx) = self.broker(io);
                 broker.leader_answered(id, body, &mut cx);
             }
+            Link::Recovery => self.on_log_response(id, body.as_ref(), io),
             Link::Liveness => self.broker_connections.answered(id, body.is_some(), io.now.mono),
         }
         Ok(())
@@ -100,7 +101,9 @@ impl Node {
     pub(super) fn on_refused(&mut self, id: CallId, io: &mut Io<'_>) -> Result<(), Fatal> {
         match id.link {
             Link::Quorum | Link::Elections | Link::Voters => self.raft.on_refused(io.now, id, io.effects),
-            Link::Lifecycle | Link::Partitions | Link::Forwarding | Link::Replicas => self.on_answered(id, None, io),
+            Link::Lifecycle | Link::Partitions | Link::Forwarding | Link::Replicas | Link::Recovery => {
+                self.on_answered(id, None, io)
+            }
             Link::Liveness => {
                 if let (Some(broker), Some(controller)) = (self.broker_connections.refused(id), &mut self.controller) {
                     controller.end_session(broker, io.now);
@@ -114,6 +117,10 @@ impl Node {
     pub(super) fn tick_controller(&mut self, io: &mut Io<'_>) {
         if let Some(controller) = &mut self.controller {
             controller.tick(self.metadata.image(), io.now, &mut self.raft, io.effects);
+            for event in controller.take_recovery_events() {
+                self.report(event, io);
+            }
+            self.send_log_requests(io);
         }
     }
 

@@ -1,8 +1,8 @@
 //! OffsetForLeaderEpoch: where an epoch ends (API key 23; KIP-101, KIP-279, KIP-320).
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::LeaderEpoch;
-use ottla_protocol::log::FoundEpoch;
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::log::LogId;
 use ottla_protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
 use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
@@ -10,23 +10,36 @@ use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpoch
 use crate::metadata::{Image, TopicRef, locate};
 use crate::replica::Replicas;
 
+/// The replica id with which tools, and Ottla's controller, inspect replicas that are not the leader.
+pub(crate) const DEBUGGING_REPLICA_ID: i32 = -2;
+
+/// A leader epoch and the offset after its last record; either is `None` if the log does not have it.
+type EpochEnd = (Option<LeaderEpoch>, Option<Offset>);
+
 /// Answers at once: everything is in memory. An epoch that is not known is no error: it ends at -1.
+///
+/// Unlike in Apache Kafka, the replicas of a leaderless partition respond to [`DEBUGGING_REPLICA_ID`], for unclean recovery. A replica
+/// for which `is_lost` holds responds with `LOG_DIR_NOT_FOUND` then. None responds with `NOT_LEADER_OR_FOLLOWER`, by which the
+/// controller recognizes an Apache Kafka broker.
 pub(crate) fn offset_for_leader_epoch(
     body: OffsetForLeaderEpochRequest,
     replicas: &Replicas,
+    is_lost: impl Fn(LogId) -> bool,
     image: &Image,
 ) -> OffsetForLeaderEpochResponse {
+    let is_inspection = body.replica_id == DEBUGGING_REPLICA_ID;
     let topics = body.topics.into_iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|asked| {
-            let answer = EpochEndOffset { partition: asked.partition, ..Default::default() };
-            match find(&topic.topic, asked, replicas, image) {
-                Err(code) => EpochEndOffset { error_code: code.code(), ..answer },
-                Ok(None) => answer,
-                Ok(Some(found)) => EpochEndOffset {
-                    leader_epoch: found.leader_epoch.get(),
-                    end_offset: found.end_offset.get(),
-                    ..answer
-                },
+        let partitions = topic.partitions.iter().map(|wanted| {
+            let found = locate(image, TopicRef::Name(&topic.topic), wanted.partition).and_then(|log| {
+                if is_inspection { inspect(log, wanted, replicas, is_lost(log)) } else { find(log, wanted, replicas) }
+            });
+            let (epoch, end) = found.unwrap_or_default();
+            EpochEndOffset {
+                partition: wanted.partition,
+                error_code: found.err().unwrap_or(ErrorCode::None).code(),
+                leader_epoch: epoch.map_or(-1, LeaderEpoch::get),
+                end_offset: end.map_or(-1, Offset::get),
+                ..Default::default()
             }
         });
         let partitions = partitions.collect();
@@ -35,14 +48,33 @@ pub(crate) fn offset_for_leader_epoch(
     OffsetForLeaderEpochResponse { topics: topics.collect(), ..Default::default() }
 }
 
-fn find(
-    topic: &str,
-    asked: &OffsetForLeaderPartition,
+fn find(log: LogId, wanted: &OffsetForLeaderPartition, replicas: &Replicas) -> Result<EpochEnd, ErrorCode> {
+    let replica = replicas.serving(log, LeaderEpoch::from_wire(wanted.current_leader_epoch))?;
+    let found = LeaderEpoch::from_wire(wanted.leader_epoch).and_then(|epoch| replica.end_offset_for(epoch));
+    Ok(found.map(|found| (found.leader_epoch, found.end_offset)).unzip())
+}
+
+fn inspect(
+    log: LogId,
+    wanted: &OffsetForLeaderPartition,
     replicas: &Replicas,
-    image: &Image,
-) -> Result<Option<FoundEpoch>, ErrorCode> {
-    let log = locate(image, TopicRef::Name(topic), asked.partition)?;
-    let replica = replicas.serving(log, LeaderEpoch::from_wire(asked.current_leader_epoch))?;
-    let requested = LeaderEpoch::from_wire(asked.leader_epoch);
-    Ok(requested.and_then(|epoch| replica.end_offset_for(epoch)))
+    is_lost: bool,
+) -> Result<EpochEnd, ErrorCode> {
+    let replica = replicas.get(log).ok_or(ErrorCode::ReplicaNotAvailable)?;
+    if is_lost {
+        return Err(ErrorCode::LogDirNotFound);
+    }
+    if replica.is_opening() {
+        return Err(ErrorCode::ReplicaNotAvailable);
+    }
+    replica.can_be_read(LeaderEpoch::from_wire(wanted.current_leader_epoch))?;
+    if replica.leader().is_some() {
+        return find(log, wanted, replicas);
+    }
+    // An append or truncation from the previous epoch would still move the log end.
+    if !replica.is_idle() {
+        return Err(ErrorCode::ReplicaNotAvailable);
+    }
+    let end = LeaderEpoch::from_wire(wanted.leader_epoch).map(|epoch| replica.written_up_to(epoch));
+    Ok(end.map_or((None, None), |(epoch, offset)| (epoch, Some(offset))))
 }

@@ -50,6 +50,15 @@ impl Replica {
         self.ask_epochs(|epochs| epochs.epoch_at(offset))
     }
 
+    /// The largest epoch at or below `requested` that has records here, and the offset after them. Without any records there is no epoch,
+    /// and the offset is the log end offset.
+    pub(crate) fn written_up_to(&self, requested: LeaderEpoch) -> (Option<LeaderEpoch>, Offset) {
+        let mut epochs = self.derived.ask_epochs(EpochCache::clone);
+        epochs.truncate_end(self.log_end_offset);
+        let found = epochs.latest().and_then(|last| epochs.end_offset_for(requested.min(last), self.log_end_offset));
+        found.map_or((None, self.log_end_offset), |found| (Some(found.leader_epoch), found.end_offset))
+    }
+
     fn ask_epochs<T>(&self, ask: impl FnOnce(&EpochCache) -> T) -> T {
         // What was removed from the front may have taken the epoch's first records along.
         let start = self.leader_epoch_start.max(self.log_start_offset);

@@ -42,7 +42,9 @@ mod tests;
 mod unwritten;
 
 use alloc::collections::VecDeque;
+use alloc::format;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionEpoch, Uuid};
@@ -322,6 +324,16 @@ impl Replica {
     ) {
         self.is_corrupt |= fault.kind == FaultKind::Corrupt;
         self.fail(Cause::Storage, &fault.detail, done, events);
+    }
+
+    /// The log cannot be opened, because the broker has restarted without its log directory.
+    pub(crate) fn log_dir_missing(&mut self, error: &StorageFault, events: &mut Events<'_>) {
+        let otherwise = if self.replica_count > 1 {
+            "the log is fetched again as soon as another replica is the leader"
+        } else {
+            "delete the topic to continue without its records"
+        };
+        self.fail(Cause::Storage, &format!("{}. Otherwise {otherwise}", error.detail), &mut Vec::new(), events);
     }
 
     pub(crate) fn configure(&mut self, config: TopicConfig) -> Option<Arc<LogConfig>> {

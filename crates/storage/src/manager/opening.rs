@@ -172,8 +172,8 @@ impl LogManager {
             kind: FaultKind::Offline,
             folder: None,
             detail: format!(
-                "the log {log} lies in the log folder with directory.id={folder}, which is not among log.dirs: add it there, or delete the topic \
-                 to go on without its records"
+                "the log {log} lies in the log folder with directory.id={folder}, which is not among log.dirs: add it there if it \
+                 still exists"
             ),
         })
     }

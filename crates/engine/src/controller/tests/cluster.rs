@@ -33,6 +33,8 @@ pub(crate) struct Broker {
 pub(crate) struct Cluster {
     pub(crate) node: Node,
     pub(crate) brokers: BTreeMap<i32, Broker>,
+    /// Brokers register with a [`listener`] from now on.
+    pub(crate) has_listeners: bool,
     last_run: u128,
     /// How much of the metadata log the test has looked at.
     seen: usize,
@@ -47,7 +49,13 @@ impl Cluster {
     pub(crate) fn with(brokers: &[i32], properties: &[(&str, &str)]) -> Self {
         let listeners = ("listeners", "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093");
         let properties: Vec<_> = [listeners].iter().chain(properties).copied().collect();
-        let mut cluster = Self { node: Node::with(&properties), brokers: BTreeMap::new(), last_run: 100, seen: 0 };
+        let mut cluster = Self {
+            node: Node::with(&properties),
+            brokers: BTreeMap::new(),
+            has_listeners: false,
+            last_run: 100,
+            seen: 0,
+        };
         for id in brokers {
             cluster.start(*id);
         }
@@ -98,7 +106,9 @@ impl Cluster {
         self.last_run += 1;
         let former = self.brokers.get(&id).map_or(-1, |broker| broker.epoch);
         let previous_broker_epoch = if is_clean { former } else { -1 };
-        self.register(BrokerRegistrationRequest { previous_broker_epoch, ..Self::registration(id, self.last_run) })
+        let registration = Self::registration(id, self.last_run);
+        let listeners = if self.has_listeners { vec![listener(id)] } else { Vec::new() };
+        self.register(BrokerRegistrationRequest { previous_broker_epoch, listeners, ..registration })
     }
 
     /// Registers a broker, and has it serve.
@@ -189,6 +199,12 @@ pub(crate) fn creation(name: &str, replicas: &[&[i32]]) -> CreateTopicsRequest {
         ..Default::default()
     };
     CreateTopicsRequest { topics: vec![topic], ..Default::default() }
+}
+
+/// A broker's listener. Its port is the broker's id.
+pub(crate) fn listener(id: i32) -> broker_registration_request::Listener {
+    let (name, port) = ("PLAINTEXT".into(), u16::try_from(id).unwrap());
+    broker_registration_request::Listener { name, port, ..Default::default() }
 }
 
 /// The log folder of a node.

@@ -108,7 +108,9 @@ struct World {
 
 impl World {
     fn new() -> Self {
-        let mut cluster = Cluster::new(&BROKERS);
+        let mut cluster = Cluster::new(&[]);
+        cluster.has_listeners = true;
+        BROKERS.into_iter().for_each(|broker| cluster.start(broker));
         for (name, replicas) in TOPICS {
             cluster.create(name, &[replicas]);
         }
@@ -145,7 +147,11 @@ impl World {
             Step::SetMinIsr { topic, min } => self.set_min_isr(topic, min),
             Step::Reassign { topic, replicas } => drop(self.cluster.reassign(TOPICS[topic].0, replicas)),
             Step::AskForLeaders { is_unclean } => {
-                self.cluster.ask(ElectLeadersRequest { election_type: is_unclean.into(), ..Default::default() });
+                self.cluster.ask(ElectLeadersRequest {
+                    election_type: is_unclean.into(),
+                    topic_partitions: None,
+                    ..Default::default()
+                });
             }
             Step::Elect => self.cluster.node.crash(false),
         }
@@ -230,6 +236,18 @@ impl World {
 
     /// Looks at every partition after a step.
     fn check(&mut self) {
+        self.check_partitions();
+        self.cluster.node.pass_on_time(1);
+        self.cluster.respond_to_log_requests(|broker, name| {
+            let topic = TOPICS.iter().position(|(known, _)| *known == name)?;
+            let end = self.logs[topic].ends.get(&broker).filter(|_| self.running.contains(&broker))?;
+            Some(Ok(i64::try_from(*end).unwrap()))
+        });
+        self.cluster.node.pass_on_time(1);
+        self.check_partitions();
+    }
+
+    fn check_partitions(&mut self) {
         for (topic, (name, _)) in TOPICS.iter().enumerate() {
             let partition = self.cluster.partition(name, 0).clone();
             let ends = &mut self.logs[topic].ends;
@@ -301,6 +319,10 @@ proptest! {
                 world.take(Step::Live { broker, loses: 0 });
                 world.check();
             }
+        }
+        for _ in 0..3 {
+            world.cluster.node.pass_on_time(1000);
+            world.check();
         }
         for (name, _) in TOPICS {
             prop_assert!(world.cluster.state(name, 0).0.is_some(), "{:?}", world.cluster.partition(name, 0));

@@ -11,4 +11,5 @@ mod heartbeats;
 mod listener;
 mod lives;
 mod reassignments;
+mod recovery;
 mod registration;

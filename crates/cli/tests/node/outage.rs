@@ -1,0 +1,76 @@
+//! All brokers crash at once, and one of them returns damaged or not at all.
+
+use std::path::Path;
+
+use rustix::process::Signal;
+
+use super::client::{Client, batch};
+use super::cluster::{create_topic, wait_for_isr};
+use super::process::{Folder, Node};
+
+const RECORDS: usize = 100;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Damage {
+    LosesLogTail,
+    LosesDisk,
+    NeverReturns,
+}
+
+/// Node 1 is the controller and holds no replica, so that the brokers can restart on new ports in any order.
+fn start_controller(dir: &Folder, timeout_ms: u64) -> Node {
+    let timeout = format!("ottla.unclean.recovery.timeout.ms={timeout_ms}");
+    Node::start_on(&dir.join("1"), &["--controller-port", "0", "--set", "min.insync.replicas=2", "--set", &timeout])
+}
+
+fn start_broker(controller: &Node, dir: &Folder, id: i32) -> Node {
+    let (address, node_id) = (controller.kafka.to_string(), format!("node.id={id}"));
+    Node::start_on(&dir.join(&id.to_string()), &["--join", &address, "--set", &node_id])
+}
+
+/// Broker 2 leads the partition and is killed last, so it is the one that the metadata alone would suggest.
+fn no_acknowledged_record_is_lost(damage: Damage) {
+    let dir = Folder::new("outage");
+    let controller = start_controller(&dir, if damage == Damage::NeverReturns { 100 } else { 600_000 });
+    let brokers = [2, 3, 4].map(|id| start_broker(&controller, &dir, id));
+    let mut observer = Client::connect(controller.kafka);
+    create_topic(&mut observer, "orders", &[2, 3, 4]);
+    let mut producer = Client::connect(brokers[0].kafka);
+    // The leader applies the new topic a moment after the controller.
+    while producer.produce("orders", batch(&["a"; RECORDS])).unwrap().is_err() {}
+    brokers.iter().for_each(|broker| broker.signal(Signal::STOP));
+    for (broker, in_sync) in brokers.into_iter().rev().zip([2, 1, 0]) {
+        broker.kill();
+        wait_for_isr(&mut observer, "orders", in_sync);
+    }
+    let segment = Path::new(&dir.join("2")).join("orders-0/00000000000000000000.log");
+    match damage {
+        Damage::LosesLogTail => std::fs::write(segment, b"").unwrap(),
+        Damage::LosesDisk => std::fs::remove_dir_all(dir.join("2")).unwrap(),
+        Damage::NeverReturns => {}
+    }
+
+    let ids: &[i32] = if damage == Damage::NeverReturns { &[3, 4] } else { &[3, 4, 2] };
+    let brokers: Vec<Node> = ids.iter().map(|id| start_broker(&controller, &dir, *id)).collect();
+    let elected = controller.lines.find("recovery.elected").unwrap().to_string();
+    assert!(elected.contains("leader=3"), "{elected}");
+    wait_for_isr(&mut observer, "orders", ids.len());
+    let mut client = Client::connect(brokers[0].kafka);
+    assert_eq!(client.produce("orders", batch(&["b"])).unwrap(), Ok(i64::try_from(RECORDS).unwrap()));
+    assert_eq!(client.fetch_all("orders").unwrap().len(), RECORDS + 1);
+}
+
+#[test]
+fn the_last_leader_returns_without_its_log_tail() {
+    no_acknowledged_record_is_lost(Damage::LosesLogTail);
+}
+
+#[test]
+fn the_last_leader_returns_with_an_empty_disk() {
+    no_acknowledged_record_is_lost(Damage::LosesDisk);
+}
+
+#[test]
+fn the_last_leader_never_returns() {
+    no_acknowledged_record_is_lost(Damage::NeverReturns);
+}

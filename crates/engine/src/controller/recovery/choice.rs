@@ -1,0 +1,207 @@
+//! Chooses the leader of an unclean recovery from the logs that the replicas have reported.
+//!
+//! The log with the highest leader epoch wins, then the longest one. There is one exception. A higher epoch does not
+//! prove that a log has every committed record: a later leader can commit records of an old epoch without writing any
+//! of its own (figure 8 of the Raft paper). So the best log of the last known ELR, whose members had every committed
+//! record when they crashed, loses only to a log that extends it.
+
+use alloc::vec::Vec;
+use core::fmt;
+
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
+
+/// The end of a log, or of its part up to some leader epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct LogEnd {
+    /// The leader epoch of the last record; `None` if there are no records.
+    pub(super) epoch: Option<LeaderEpoch>,
+    /// The offset after the last record.
+    pub(super) offset: Offset,
+}
+
+impl LogEnd {
+    fn is_ahead_of(self, other: Self) -> bool {
+        match (self.epoch, other.epoch) {
+            (Some(own), Some(others)) => (own, self.offset) > (others, other.offset),
+            // Retention can empty a log that is up to date.
+            (None, _) | (_, None) => self.offset > other.offset,
+        }
+    }
+}
+
+/// What a broker has reported about its replica.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ReplicaLog {
+    /// The log is online.
+    Online {
+        end: LogEnd,
+        /// An earlier leader epoch that the controller has queried, and the end of the log up to that epoch.
+        prefix: Option<(LeaderEpoch, LogEnd)>,
+    },
+    /// The broker has restarted without the log directory.
+    Lost,
+    /// The broker reports only logs that it leads, as Apache Kafka does.
+    Unreported,
+}
+
+impl fmt::Display for ReplicaLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Online { end: LogEnd { epoch: Some(epoch), offset }, .. } => {
+                write!(f, "epoch {epoch}, end offset {offset}")
+            }
+            Self::Online { end, .. } => write!(f, "empty, end offset {}", end.offset),
+            Self::Lost => f.write_str("log lost"),
+            Self::Unreported => f.write_str("log not reported"),
+        }
+    }
+}
+
+/// A replica whose broker has responded.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Candidate {
+    pub(super) node: NodeId,
+    pub(super) log: ReplicaLog,
+    /// The replica had every committed record until its broker shut down.
+    pub(super) was_complete: bool,
+}
+
+/// The result of a comparison.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Choice {
+    /// This replica has the best log.
+    Leader(NodeId),
+    /// The result depends on where this leader epoch ends in this replica's log.
+    NeedsPrefix(NodeId, LeaderEpoch),
+}
+
+/// Compares the candidates' logs. Of equal logs the first one wins. `None` if no candidate has a log to elect.
+pub(super) fn choose(candidates: &[Candidate]) -> Option<Choice> {
+    let (complete, mut others): (Vec<Candidate>, Vec<Candidate>) = candidates.iter().partition(|it| it.was_complete);
+    // Taking the first of equal logs restores the preferred leaders, where all logs are intact.
+    let first_with = |end| {
+        let has_it = |it: &&Candidate| matches!(it.log, ReplicaLog::Online { end: own, .. } if own == end);
+        candidates.iter().find(has_it).map(|it| Choice::Leader(it.node))
+    };
+    let Some((_, base)) = best(&complete) else {
+        let unreported = complete.iter().find(|it| it.log == ReplicaLog::Unreported);
+        return unreported.map(|it| Choice::Leader(it.node)).or_else(|| first_with(best(&others)?.1));
+    };
+    while let Some((contender, end)) = best(&others) {
+        match extends(contender.log, base) {
+            Ok(true) => return first_with(end),
+            Ok(false) => others.retain(|other| other.node != contender.node),
+            Err(epoch) => return Some(Choice::NeedsPrefix(contender.node, epoch)),
+        }
+    }
+    first_with(base)
+}
+
+fn best(candidates: &[Candidate]) -> Option<(Candidate, LogEnd)> {
+    let online = candidates.iter().filter_map(|candidate| match candidate.log {
+        ReplicaLog::Online { end, .. } => Some((*candidate, end)),
+        ReplicaLog::Lost | ReplicaLog::Unreported => None,
+    });
+    online.reduce(|best, next| if next.1.is_ahead_of(best.1) { next } else { best })
+}
+
+/// Whether `log` continues the log that ends at `base`. The error is the epoch whose end in `log` would decide that.
+fn extends(log: ReplicaLog, base: LogEnd) -> Result<bool, LeaderEpoch> {
+    let ReplicaLog::Online { end, prefix } = log else { return Ok(false) };
+    if end.offset <= base.offset || !end.is_ahead_of(base) {
+        return Ok(false);
+    }
+    match (base.epoch, end.epoch) {
+        (Some(earlier), Some(later)) if earlier < later => {
+            let (_, prefix) = prefix.filter(|(queried, _)| *queried == earlier).ok_or(earlier)?;
+            Ok(prefix.epoch == base.epoch && prefix.offset >= base.offset)
+        }
+        _ => Ok(true),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// A log is the leader epoch of each of its records.
+    fn end_up_to(log: &[i32], epoch: i32) -> LogEnd {
+        let prefix = &log[..log.partition_point(|own| *own <= epoch)];
+        let offset = Offset::new(i64::try_from(prefix.len()).unwrap());
+        LogEnd { epoch: prefix.last().copied().map(LeaderEpoch::new), offset }
+    }
+
+    /// Runs the comparison to its end. Returns the index of the elected log.
+    fn elect(logs: &[(&[i32], bool)]) -> usize {
+        let candidate = |(id, (log, was_complete)): (i32, &(&[i32], bool))| Candidate {
+            node: NodeId::new(id),
+            log: ReplicaLog::Online { end: end_up_to(log, i32::MAX), prefix: None },
+            was_complete: *was_complete,
+        };
+        let mut candidates: Vec<Candidate> = (0..).zip(logs).map(candidate).collect();
+        let index = |node: NodeId| usize::try_from(node.get()).unwrap();
+        loop {
+            match choose(&candidates).unwrap() {
+                Choice::Leader(node) => return index(node),
+                Choice::NeedsPrefix(node, epoch) => {
+                    let ReplicaLog::Online { prefix, .. } = &mut candidates[index(node)].log else { unreachable!() };
+                    *prefix = Some((epoch, end_up_to(logs[index(node)].0, epoch.get())));
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn the_highest_epoch_wins_then_the_longest_log_then_the_first_replica() {
+        for was_complete in [true, false] {
+            let elect = |logs: [&[i32]; 3]| elect(&logs.map(|log| (log, was_complete)));
+            assert_eq!(elect([&[1, 1, 1, 1], &[1, 2], &[]]), 1);
+            assert_eq!(elect([&[1, 2], &[1], &[1, 2, 2]]), 2);
+            assert_eq!(elect([&[], &[1], &[1]]), 1);
+        }
+    }
+
+    #[test]
+    fn a_higher_epoch_beats_the_last_known_elr_only_by_extending_its_log() {
+        assert_eq!(elect(&[(&[1, 1], true), (&[1, 1, 1, 2], false)]), 1);
+        assert_eq!(elect(&[(&[1, 1], true), (&[1, 2, 2, 2], false)]), 0);
+        assert_eq!(elect(&[(&[1, 1], true), (&[1, 2, 2, 2], false), (&[1, 1, 1], false)]), 2);
+    }
+
+    #[test]
+    fn a_lost_log_is_never_elected() {
+        let candidate = |id, log, was_complete| Candidate { node: NodeId::new(id), log, was_complete };
+        let lost = candidate(1, ReplicaLog::Lost, true);
+        assert_eq!(choose(&[lost, candidate(2, ReplicaLog::Unreported, false)]), None);
+        let elected = Some(Choice::Leader(NodeId::new(2)));
+        assert_eq!(choose(&[lost, candidate(2, ReplicaLog::Unreported, true)]), elected);
+    }
+
+    proptest! {
+        /// Each log shares a prefix with the committed records, and may continue in an epoch of its own.
+        #[test]
+        fn one_intact_member_of_the_last_known_elr_preserves_every_committed_record(
+            mut committed in prop::collection::vec((0..4).prop_map(|epoch| epoch * 10), 0..8),
+            shapes in prop::collection::vec((0..10usize, 0..4usize, 0..4i32, any::<bool>()), 1..5),
+            intact in any::<prop::sample::Index>(),
+        ) {
+            committed.sort_unstable();
+            let intact = intact.index(shapes.len());
+            let logs: Vec<(Vec<i32>, bool)> = (0..).zip(shapes).map(|(at, (shared, tail, later, was_complete))| {
+                let is_intact = usize::try_from(at) == Ok(intact);
+                let mut log = committed.clone();
+                log.truncate(if is_intact { usize::MAX } else { shared });
+                // A complete replica can lose its tail in a crash, but cannot diverge from the committed records.
+                if log.len() == committed.len() || !was_complete {
+                    let epoch = log.last().unwrap_or(&0) + later * 10 + at + 1;
+                    log.extend(core::iter::repeat_n(epoch, tail));
+                }
+                (log, was_complete || is_intact)
+            }).collect();
+            let borrowed: Vec<(&[i32], bool)> = logs.iter().map(|(log, was)| (&log[..], *was)).collect();
+            prop_assert!(logs[elect(&borrowed)].0.starts_with(&committed), "{logs:?}");
+        }
+    }
+}

@@ -1,0 +1,247 @@
+//! Unclean recovery (after KIP-966): elects a leader by comparing logs when no available replica is known to be complete.
+//!
+//! A broker that restarts after a crash may have lost the unflushed end of its logs, so it leaves the ISR and the ELR.
+//! Once that has happened to every available replica, the metadata cannot identify a safe leader. The controller then
+//! queries the replicas' logs and elects the best one ([`choice`]).
+//!
+//! | reports | election |
+//! |---|---|
+//! | from every replica | immediately |
+//! | from at least half of them, one of which is in the last known ELR | after `ottla.unclean.recovery.timeout.ms` |
+//! | fewer | none, until a replica returns or an operator requests an unclean election |
+//!
+//! The reports are not persisted; a new controller queries again. See `docs/adr/0009-unclean-recovery.md`.
+
+mod choice;
+mod partition;
+mod queries;
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{NodeId, PartitionId};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::{MetadataRecord, OffsetForLeaderEpochResponse};
+
+use super::Controller;
+use super::leadership::Absent;
+use super::partition_change::Preference;
+use crate::config::ElectionConfig;
+use crate::metadata::{MetadataEventKind, Partition, Topic};
+use crate::peer::CallId;
+use crate::time::Mono;
+
+use partition::{Next, PartitionRecovery};
+pub(crate) use queries::LogRequest;
+use queries::{Queries, Query};
+
+/// How long a recovery waits before it warns the operator, in ms. Brokers that restart together take less.
+const WARN_AFTER_MS: i64 = 5000;
+/// How often a recovery checks again while it is blocked by something that writes no metadata record, in ms.
+const POLL_MS: i64 = 1000;
+
+/// All recoveries in progress.
+#[derive(Debug)]
+pub(super) struct Recoveries {
+    partitions: BTreeMap<LogId, PartitionRecovery>,
+    queries: Queries,
+    events: Vec<MetadataEventKind>,
+    /// When [`Controller::recover_partitions`] is due.
+    due: Option<Mono>,
+}
+
+impl Recoveries {
+    pub(super) fn new(quorum_epoch: i32) -> Self {
+        Self { partitions: BTreeMap::new(), queries: Queries::new(quorum_epoch), events: Vec::new(), due: None }
+    }
+
+    pub(super) const fn next_deadline(&self) -> Option<Mono> {
+        self.due
+    }
+
+    /// Delays a run that is due, because the metadata log cannot take its records now.
+    pub(super) fn postpone(&mut self, now: Mono) {
+        self.due = self.due.map(|due| if due <= now { now.plus_ms(POLL_MS) } else { due });
+    }
+
+    /// Schedules a run immediately, if any recovery is in progress.
+    pub(super) fn wake(&mut self) {
+        if !self.partitions.is_empty() {
+            self.due = Some(Mono::default());
+        }
+    }
+
+    /// Starts, restarts or ends a partition's recovery according to its state.
+    fn track(&mut self, log: LogId, partition: &Partition) {
+        if !needs_recovery(partition) {
+            self.partitions.remove(&log);
+            if self.partitions.is_empty() {
+                self.due = None;
+            }
+            return;
+        }
+        if self.partitions.get(&log).is_none_or(|known| known.leader_epoch != partition.leader_epoch) {
+            self.partitions.insert(log, PartitionRecovery::new(partition.leader_epoch));
+        }
+        self.wake();
+    }
+}
+
+/// A sole replica has nothing to be compared with: [`change`](super::partition_change::change) elects it directly.
+fn needs_recovery(partition: &Partition) -> bool {
+    partition.leader.is_none() && partition.isr.is_empty() && partition.replicas.len() > 1
+}
+
+/// What one run over all recoveries has collected.
+#[derive(Debug, Default)]
+struct Run {
+    queries: BTreeMap<NodeId, Vec<Query>>,
+    deadlines: Vec<Mono>,
+    /// Partitions that have been waiting for long enough to warn the operator.
+    overdue: Vec<LogId>,
+    election_config: Option<ElectionConfig>,
+}
+
+impl Controller {
+    /// Follows a record that the controller has just emitted.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "other records change neither partitions nor brokers")]
+    pub(super) fn track_recoveries(&mut self, record: &MetadataRecord) {
+        match record {
+            MetadataRecord::PartitionChangeRecord(change) => {
+                let log = LogId { topic_id: change.topic_id, partition: PartitionId::new(change.partition_id) };
+                let topic = self.image.topics.by_id(log.topic_id);
+                if let Some(partition) = topic.and_then(|topic| topic.partition(log.partition)) {
+                    self.recoveries.track(log, partition);
+                }
+            }
+            MetadataRecord::RegisterBrokerRecord(_) | MetadataRecord::BrokerRegistrationChangeRecord(_) => {
+                self.recoveries.wake()
+            }
+            _ => {}
+        }
+    }
+
+    /// Finds the partitions that need recovery in an image that this controller did not build record by record.
+    pub(super) fn find_recoveries(&mut self) {
+        for topic in self.image.topics.iter() {
+            for (id, partition) in topic.iter() {
+                self.recoveries.track(LogId { topic_id: topic.id, partition: id }, partition);
+            }
+        }
+    }
+
+    /// Advances every recovery, if a run is due: queries logs, elects leaders, and warns of partitions that wait.
+    pub(super) fn recover_partitions(&mut self, now: Mono) {
+        if self.recoveries.due.take_if(|due| *due <= now).is_none() {
+            return;
+        }
+        let mut run = Run::default();
+        for (log, mut recovery) in core::mem::take(&mut self.recoveries.partitions) {
+            let Some(topic) = self.image.topics.by_id(log.topic_id).cloned() else { continue };
+            if !self.advance_recovery(&topic, log, &mut recovery, now, &mut run) {
+                self.recoveries.partitions.insert(log, recovery);
+            }
+        }
+        self.warn_of_waiting(&run.overdue);
+        for (broker, queries) in run.queries {
+            let epoch = self.image.brokers[&broker].epoch;
+            run.deadlines.extend(self.recoveries.queries.send(broker, epoch, queries, now));
+        }
+        self.recoveries.due = run.deadlines.into_iter().min();
+    }
+
+    /// Returns whether the recovery has ended.
+    fn advance_recovery(
+        &mut self,
+        topic: &Topic,
+        log: LogId,
+        recovery: &mut PartitionRecovery,
+        now: Mono,
+        run: &mut Run,
+    ) -> bool {
+        let Some(partition) = topic.partition(log.partition) else { return true };
+        recovery.drop_stale_reports(&self.image);
+        let current_epoch = partition.leader_epoch;
+        let query = |up_to_epoch| Query { log, topic: topic.name.clone(), current_epoch, up_to_epoch };
+        // The timeout is for brokers that are down. One that is still loading its logs will report.
+        let is_awaited = recovery.missing(partition).any(|node| self.is_starting(node, now));
+        run.deadlines.extend(is_awaited.then(|| now.plus_ms(POLL_MS)));
+        let timeout_ms = (!is_awaited).then_some(self.config.unclean_recovery_timeout_ms);
+        match recovery.next(partition, &self.image, now, timeout_ms) {
+            Next::Elect(leader) => {
+                let config = self.election_config(topic, &mut run.election_config);
+                let (next, preference) = (partition.clone(), Preference::BestLog(leader));
+                if let Some(change) =
+                    self.plan_change(topic, log.partition, next, config, preference, Absent::default())
+                {
+                    let (topic, logs) = (topic.name.clone(), recovery.describe(partition));
+                    let event = MetadataEventKind::UncleanRecovery { topic, partition: log.partition, leader, logs };
+                    self.recoveries.events.push(event);
+                    self.emit(change);
+                    return true;
+                }
+            }
+            Next::Query(node, epoch) => run.queries.entry(node).or_default().push(query(epoch)),
+            Next::WaitUntil(deadline) => run.deadlines.push(deadline),
+            Next::Wait => {}
+        }
+        for node in recovery.missing(partition).filter(|node| self.image.is_active(*node) && self.is_running(*node)) {
+            run.queries.entry(node).or_default().push(query(current_epoch));
+        }
+        // With every replica down, the partition is simply offline, which has its own event.
+        let has_replica = partition.replicas.iter().any(|node| self.image.is_active(*node));
+        let warn_at = recovery.waiting_since(has_replica, now).map(|since| since.plus_ms(WARN_AFTER_MS));
+        match warn_at.filter(|_| !recovery.has_warned) {
+            Some(at) if at <= now => {
+                recovery.has_warned = true;
+                run.overdue.push(log);
+            }
+            at => run.deadlines.extend(at),
+        }
+        false
+    }
+
+    /// Whether a broker is running but not yet unfenced.
+    fn is_starting(&self, node: NodeId, now: Mono) -> bool {
+        let is_fenced = self.image.brokers.get(&node).is_some_and(|broker| broker.is_fenced);
+        is_fenced && (node == self.node() || self.sessions.is_alive(node, now))
+    }
+
+    /// Logs one warning for all of these partitions, with the first one as an example.
+    fn warn_of_waiting(&mut self, overdue: &[LogId]) {
+        let event = overdue.first().and_then(|log| {
+            let topic = self.image.topics.by_id(log.topic_id)?;
+            let logs = self.recoveries.partitions.get(log)?.describe(topic.partition(log.partition)?);
+            let (topic, partition, partitions) = (topic.name.clone(), log.partition, overdue.len());
+            Some(MetadataEventKind::RecoveryWaiting { topic, partition, logs, partitions })
+        });
+        self.recoveries.events.extend(event);
+    }
+
+    /// The replica with the best log reported so far, for an unclean election that an operator requests.
+    pub(super) fn best_reported_log(&self, log: LogId, partition: &Partition) -> Option<NodeId> {
+        self.recoveries.partitions.get(&log)?.best(partition, &self.image)
+    }
+
+    /// The requests to send to brokers. Each one's outcome goes to [`Self::on_log_response`].
+    pub(crate) fn take_log_requests(&mut self) -> Vec<LogRequest> {
+        self.recoveries.queries.take_outgoing()
+    }
+
+    /// Handles a broker's response to a [`LogRequest`], or the request's failure (`None`).
+    pub(crate) fn on_log_response(&mut self, id: CallId, response: Option<&OffsetForLeaderEpochResponse>, now: Mono) {
+        let Some(results) = self.recoveries.queries.complete(id, response, now) else { return };
+        for (query, log) in results.logs {
+            let recovery = self.recoveries.partitions.get_mut(&query.log);
+            if let Some(recovery) = recovery.filter(|recovery| recovery.leader_epoch == query.current_epoch) {
+                recovery.record((results.broker, results.broker_epoch), query.up_to_epoch, log);
+            }
+        }
+        self.recoveries.wake();
+    }
+
+    /// The events of recoveries since the last call.
+    pub(crate) fn take_recovery_events(&mut self) -> Vec<MetadataEventKind> {
+        core::mem::take(&mut self.recoveries.events)
+    }
+}

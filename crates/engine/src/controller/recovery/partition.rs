@@ -1,0 +1,131 @@
+//! The unclean recovery of one partition: the reports so far, and whether they are enough to elect a leader.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId};
+
+use super::choice::{Candidate, Choice, ReplicaLog, choose};
+use crate::controller::leadership::can_lead;
+use crate::metadata::{Image, Partition};
+use crate::time::Mono;
+
+/// What a recovery does next.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Next {
+    /// Elect this replica.
+    Elect(NodeId),
+    /// Query where this leader epoch ends in this replica's log.
+    Query(NodeId, LeaderEpoch),
+    /// The reports would suffice, but a missing replica may still return until this time.
+    WaitUntil(Mono),
+    /// Wait for more reports, without a time limit.
+    Wait,
+}
+
+/// The state of one recovery. It is valid for one leader epoch, in which no log changes unless its broker restarts.
+#[derive(Debug)]
+pub(super) struct PartitionRecovery {
+    pub(super) leader_epoch: LeaderEpoch,
+    reports: BTreeMap<NodeId, (BrokerEpoch, ReplicaLog)>,
+    /// Since when the reports would suffice for an election without the missing replicas.
+    sufficient_since: Option<Mono>,
+    /// Since when the broker of at least one replica has been available.
+    waiting_since: Option<Mono>,
+    /// The operator has been warned that the recovery is waiting.
+    pub(super) has_warned: bool,
+}
+
+impl PartitionRecovery {
+    pub(super) const fn new(leader_epoch: LeaderEpoch) -> Self {
+        Self { leader_epoch, reports: BTreeMap::new(), sufficient_since: None, waiting_since: None, has_warned: false }
+    }
+
+    /// Records a broker's report about its log up to `up_to_epoch`.
+    pub(super) fn record(&mut self, broker: (NodeId, BrokerEpoch), up_to_epoch: LeaderEpoch, log: ReplicaLog) {
+        let (node, broker_epoch) = broker;
+        match (self.reports.get_mut(&node), log) {
+            _ if up_to_epoch == self.leader_epoch => drop(self.reports.insert(node, (broker_epoch, log))),
+            (Some((_, ReplicaLog::Online { prefix, .. })), ReplicaLog::Online { end, .. }) => {
+                *prefix = Some((up_to_epoch, end));
+            }
+            // The log has gone offline since its first report.
+            _ => drop(self.reports.remove(&node)),
+        }
+    }
+
+    /// Drops the reports of brokers that have since been fenced or restarted.
+    pub(super) fn drop_stale_reports(&mut self, image: &Image) {
+        let is_current = |node, epoch| image.brokers.get(&node).is_some_and(|it| it.is_active() && it.epoch == epoch);
+        self.reports.retain(|node, (epoch, _)| is_current(*node, *epoch));
+    }
+
+    /// The replicas without a report.
+    pub(super) fn missing(&self, partition: &Partition) -> impl Iterator<Item = NodeId> {
+        partition.replicas.iter().copied().filter(|node| !self.reports.contains_key(node))
+    }
+
+    /// Decides what to do with the reports so far. `timeout_ms` is the wait for missing replicas; `None` suspends it.
+    pub(super) fn next(&mut self, partition: &Partition, image: &Image, now: Mono, timeout_ms: Option<i64>) -> Next {
+        let candidates = self.candidates(partition, image);
+        if let Some(leader) = unreported_last_leader(partition, &candidates) {
+            return Next::Elect(leader);
+        }
+        let has_all = candidates.len() == partition.replicas.len();
+        // Without a replica that was complete, the missing ones may hold the only copies of committed records.
+        let has_complete = candidates.iter().any(|it| it.was_complete && it.log != ReplicaLog::Lost);
+        let is_sufficient = timeout_ms.is_some() && has_complete && candidates.len() * 2 >= partition.replicas.len();
+        self.sufficient_since = is_sufficient.then(|| self.sufficient_since.unwrap_or(now));
+        match (choose(&candidates), self.sufficient_since.zip(timeout_ms).map(|(since, ms)| since.plus_ms(ms))) {
+            (Some(Choice::NeedsPrefix(node, epoch)), _) => Next::Query(node, epoch),
+            (Some(Choice::Leader(node)), _) if has_all => Next::Elect(node),
+            (Some(Choice::Leader(node)), Some(deadline)) if deadline <= now => Next::Elect(node),
+            (Some(Choice::Leader(_)), Some(deadline)) => Next::WaitUntil(deadline),
+            (Some(Choice::Leader(_)), None) | (None, _) => Next::Wait,
+        }
+    }
+
+    /// Since when the recovery has been waiting with a replica available; `None` while there is none.
+    pub(super) fn waiting_since(&mut self, has_available_replica: bool, now: Mono) -> Option<Mono> {
+        self.waiting_since = has_available_replica.then(|| self.waiting_since.unwrap_or(now));
+        self.waiting_since
+    }
+
+    /// The replica with the best log so far, if the comparison is conclusive.
+    pub(super) fn best(&self, partition: &Partition, image: &Image) -> Option<NodeId> {
+        match choose(&self.candidates(partition, image))? {
+            Choice::Leader(node) => Some(node),
+            Choice::NeedsPrefix(..) => None,
+        }
+    }
+
+    /// Every replica's log, for the operator.
+    pub(super) fn describe(&self, partition: &Partition) -> String {
+        let line = |node: &NodeId| match self.reports.get(node) {
+            Some((_, log)) => format!("broker {node}: {log}"),
+            None => format!("broker {node}: unavailable"),
+        };
+        partition.replicas.iter().map(line).collect::<Vec<_>>().join("; ")
+    }
+
+    /// The replicas that have reported, except those in a log directory that has failed since.
+    fn candidates(&self, partition: &Partition, image: &Image) -> Vec<Candidate> {
+        let candidate = |node: &NodeId| {
+            let was_complete =
+                partition.last_known_elr.contains(node) || partition.eligible_leader_replicas.contains(node);
+            let log = self.reports.get(node)?.1;
+            let counts = log == ReplicaLog::Lost || can_lead(image, *node, partition);
+            counts.then_some(Candidate { node: *node, log, was_complete })
+        };
+        partition.replicas.iter().filter_map(candidate).collect()
+    }
+}
+
+/// The last leader, if it is an Apache Kafka broker and no replica is eligible. Its log cannot be compared, so it is
+/// elected as Apache Kafka's controller would elect it.
+fn unreported_last_leader(partition: &Partition, candidates: &[Candidate]) -> Option<NodeId> {
+    let leader = *partition.last_known_elr.first().filter(|_| partition.eligible_leader_replicas.is_empty())?;
+    candidates.iter().any(|it| it.node == leader && it.log == ReplicaLog::Unreported).then_some(leader)
+}

@@ -1,0 +1,152 @@
+//! The OffsetForLeaderEpoch requests with which the controller inspects the logs of leaderless partitions.
+//!
+//! Each broker has at most one request in flight, for all of its partitions. See
+//! [`offset_for_leader_epoch`](crate::query::offset_for_leader_epoch) for the broker's side.
+
+use alloc::collections::BTreeMap;
+use alloc::string::ToString as _;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
+use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
+use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
+
+use super::choice::{LogEnd, ReplicaLog};
+use crate::peer::{CallId, Link};
+use crate::query::DEBUGGING_REPLICA_ID;
+use crate::time::Mono;
+
+/// The first backoff, in ms. A broker usually fails a query because its metadata is a moment behind.
+const MIN_BACKOFF_MS: i64 = 10;
+const MAX_BACKOFF_MS: i64 = 1000;
+
+/// Requests the end of one replica's log, up to a leader epoch.
+#[derive(Debug, Clone)]
+pub(super) struct Query {
+    pub(super) log: LogId,
+    pub(super) topic: Arc<str>,
+    /// The epoch in which the partition has no leader. A broker that knows this epoch has stopped appending.
+    pub(super) current_epoch: LeaderEpoch,
+    pub(super) up_to_epoch: LeaderEpoch,
+}
+
+/// A request that the node has to send to a broker.
+#[derive(Debug)]
+pub(crate) struct LogRequest {
+    pub(crate) id: CallId,
+    pub(crate) broker: NodeId,
+    pub(crate) body: OffsetForLeaderEpochRequest,
+}
+
+/// The queries that succeeded in one response.
+#[derive(Debug)]
+pub(super) struct Results {
+    pub(super) broker: NodeId,
+    /// The broker's epoch when the request was sent.
+    pub(super) broker_epoch: BrokerEpoch,
+    pub(super) logs: Vec<(Query, ReplicaLog)>,
+}
+
+#[derive(Debug, Default)]
+struct Channel {
+    in_flight: Option<(CallId, BrokerEpoch, Vec<Query>)>,
+    backoff_ms: i64,
+    retry_at: Mono,
+}
+
+/// The requests to all brokers.
+#[derive(Debug)]
+pub(super) struct Queries {
+    channels: BTreeMap<NodeId, Channel>,
+    outgoing: Vec<LogRequest>,
+    last_call: u64,
+}
+
+impl Queries {
+    /// Call ids start from the quorum's epoch, so that a late response to an earlier controller matches none of them.
+    pub(super) fn new(quorum_epoch: i32) -> Self {
+        let last_call = u64::from(quorum_epoch.unsigned_abs()) << 32;
+        Self { channels: BTreeMap::new(), outgoing: Vec::new(), last_call }
+    }
+
+    /// Queues a request, unless one is in flight or the broker is in backoff. Returns when that backoff ends.
+    pub(super) fn send(&mut self, broker: NodeId, epoch: BrokerEpoch, queries: Vec<Query>, now: Mono) -> Option<Mono> {
+        let channel = self.channels.entry(broker).or_default();
+        if channel.in_flight.is_some() {
+            return None;
+        }
+        if now < channel.retry_at {
+            return Some(channel.retry_at);
+        }
+        self.last_call += 1;
+        let id = CallId { link: Link::Recovery, number: self.last_call };
+        self.outgoing.push(LogRequest { id, broker, body: request(&queries) });
+        channel.in_flight = Some((id, epoch, queries));
+        None
+    }
+
+    pub(super) fn take_outgoing(&mut self) -> Vec<LogRequest> {
+        core::mem::take(&mut self.outgoing)
+    }
+
+    /// Handles a response, or the failure of a request (`None`). Returns `None` if the request is not in flight.
+    pub(super) fn complete(
+        &mut self,
+        id: CallId,
+        response: Option<&OffsetForLeaderEpochResponse>,
+        now: Mono,
+    ) -> Option<Results> {
+        let (broker, channel, (_, broker_epoch, queries)) =
+            self.channels.iter_mut().find_map(|(broker, channel)| {
+                let request = channel.in_flight.take_if(|(sent, ..)| *sent == id)?;
+                Some((*broker, channel, request))
+            })?;
+        let mut entries = BTreeMap::new();
+        for topic in response.iter().flat_map(|response| &response.topics) {
+            entries.extend(topic.partitions.iter().map(|entry| ((topic.topic.as_str(), entry.partition), entry)));
+        }
+        let count = queries.len();
+        let result = |query: Query| {
+            let log = replica_log(entries.get(&(&*query.topic, query.log.partition.get()))?)?;
+            Some((query, log))
+        };
+        let logs: Vec<_> = queries.into_iter().filter_map(result).collect();
+        let doubled_ms = (channel.backoff_ms * 2).clamp(MIN_BACKOFF_MS, MAX_BACKOFF_MS);
+        channel.backoff_ms = if logs.len() == count { 0 } else { doubled_ms };
+        channel.retry_at = now.plus_ms(channel.backoff_ms);
+        Some(Results { broker, broker_epoch, logs })
+    }
+}
+
+fn request(queries: &[Query]) -> OffsetForLeaderEpochRequest {
+    let partition = |query: &Query| OffsetForLeaderPartition {
+        partition: query.log.partition.get(),
+        current_leader_epoch: query.current_epoch.get(),
+        leader_epoch: query.up_to_epoch.get(),
+        ..Default::default()
+    };
+    let topic = |queries: &[Query]| OffsetForLeaderTopic {
+        topic: queries[0].topic.to_string(),
+        partitions: queries.iter().map(partition).collect(),
+        ..Default::default()
+    };
+    let topics = queries.chunk_by(|a, b| a.log.topic_id == b.log.topic_id).map(topic).collect();
+    OffsetForLeaderEpochRequest { replica_id: DEBUGGING_REPLICA_ID, topics, ..Default::default() }
+}
+
+/// `None` if the query has to be retried.
+fn replica_log(entry: &EpochEndOffset) -> Option<ReplicaLog> {
+    match ErrorCode::from_code(entry.error_code) {
+        Some(ErrorCode::None) => {
+            let (epoch, offset) = (LeaderEpoch::from_wire(entry.leader_epoch), Offset::from_wire(entry.end_offset)?);
+            Some(ReplicaLog::Online { end: LogEnd { epoch, offset }, prefix: None })
+        }
+        Some(ErrorCode::LogDirNotFound) => Some(ReplicaLog::Lost),
+        Some(ErrorCode::NotLeaderOrFollower) => Some(ReplicaLog::Unreported),
+        _ => None,
+    }
+}

@@ -1,0 +1,238 @@
+//! Unclean recovery: which log the controller elects, and how long it waits for missing replicas.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
+use ottla_protocol::messages::{
+    BrokerRegistrationRequest, ElectLeadersRequest, OffsetForLeaderEpochResponse, RequestBody,
+};
+
+use super::cluster::{Cluster, folder, listener};
+use crate::input::Input;
+use crate::metadata::MetadataEventKind;
+use crate::peer::Link;
+
+const ORDERS: [[i32; 3]; 6] = [[2, 3, 4], [2, 4, 3], [3, 2, 4], [3, 4, 2], [4, 2, 3], [4, 3, 2]];
+const TIMEOUT_MS: u64 = 30_000;
+
+/// The end offset of a broker's log, or the error with which it responds.
+type Log = Result<i64, ErrorCode>;
+
+/// Brokers 2, 3 and 4 replicate one partition. They have crashed together with the controller, which is back.
+struct Outage {
+    cluster: Cluster,
+    running: BTreeMap<i32, Log>,
+    last_run: u128,
+}
+
+impl Outage {
+    fn new(min_insync_replicas: &str) -> Self {
+        let mut cluster = Cluster::with(&[], &[("min.insync.replicas", min_insync_replicas)]);
+        cluster.has_listeners = true;
+        ORDERS[0].into_iter().for_each(|broker| cluster.start(broker));
+        cluster.create("orders", &[&[2, 3, 4]]);
+        cluster.node.crash(false);
+        cluster.node.pass_on_time(3000);
+        Self { cluster, running: BTreeMap::new(), last_run: 1000 }
+    }
+
+    /// One outage for each `min.insync.replicas`, and for brokers that return before and after their sessions expire.
+    fn variants() -> impl Iterator<Item = Self> {
+        [("1", 0), ("1", 10_000), ("2", 0), ("2", 10_000)].into_iter().map(|(min_insync_replicas, delay_ms)| {
+            let mut outage = Self::new(min_insync_replicas);
+            outage.pass(delay_ms);
+            outage
+        })
+    }
+
+    fn register(&mut self, id: i32, log: Log) {
+        self.last_run += 1;
+        let listeners = vec![listener(id)];
+        let log_dirs = vec![folder(if log == Err(ErrorCode::LogDirNotFound) { id + 100 } else { id })];
+        let request = BrokerRegistrationRequest { listeners, log_dirs, ..Cluster::registration(id, self.last_run) };
+        while self.cluster.register(request.clone()).error_code != 0 {
+            self.pass(500);
+        }
+    }
+
+    fn restart(&mut self, id: i32, log: Log) {
+        self.running.remove(&id);
+        self.register(id, log);
+        self.running.insert(id, log);
+        self.pass(500);
+    }
+
+    /// Lets time pass while the running brokers send heartbeats and respond to the controller.
+    fn pass(&mut self, ms: u64) {
+        for _ in 0..ms / 100 {
+            for id in self.running.keys() {
+                self.cluster.beat(*id);
+            }
+            self.cluster.node.pass_on_time(100);
+            self.cluster.respond_to_log_requests(|broker, _| self.running.get(&broker).copied());
+        }
+    }
+
+    fn leader(&self) -> Option<i32> {
+        self.cluster.partition("orders", 0).leader.map(NodeId::get)
+    }
+
+    fn warnings(&self) -> usize {
+        let events = self.cluster.node.events.iter();
+        events.filter(|event| matches!(event.kind, MetadataEventKind::RecoveryWaiting { .. })).count()
+    }
+}
+
+impl Cluster {
+    /// Responds to the controller's queries about partition 0. `log` gives the log for a broker and a topic, or `None` if
+    /// the broker is down. All records are of leader epoch 0.
+    pub(super) fn respond_to_log_requests(&mut self, log: impl Fn(i32, &str) -> Option<Log>) {
+        let calls: Vec<_> = self.node.calls.extract_if(.., |call| call.id.link == Link::Recovery).collect();
+        for call in calls {
+            let RequestBody::OffsetForLeaderEpoch(request) = call.body else { panic!("{call:?}") };
+            let topics = request.topics.into_iter().map(|topic| {
+                let entry = match log(call.to.port.into(), &topic.topic)? {
+                    Ok(end_offset) => {
+                        EpochEndOffset { leader_epoch: -i32::from(end_offset == 0), end_offset, ..Default::default() }
+                    }
+                    Err(code) => EpochEndOffset { error_code: code.code(), ..Default::default() },
+                };
+                Some(OffsetForLeaderTopicResult { topic: topic.topic, partitions: vec![entry], ..Default::default() })
+            });
+            let response = |topics| Box::new(OffsetForLeaderEpochResponse { topics, ..Default::default() }.into());
+            self.node.step(Input::Answered(call.id, topics.collect::<Option<_>>().map(response)));
+        }
+    }
+}
+
+#[test]
+fn an_intact_log_is_elected_in_every_restart_order() {
+    for (order, damaged) in ORDERS.into_iter().flat_map(|order| [2, 3, 4].map(|damaged| (order, damaged))) {
+        for damage in [Ok(0), Ok(99), Err(ErrorCode::LogDirNotFound)] {
+            for mut outage in Outage::variants() {
+                for id in order {
+                    outage.restart(id, if id == damaged { damage } else { Ok(100) });
+                }
+                let first_intact = if damaged == 2 { 3 } else { 2 };
+                assert_eq!(outage.leader(), Some(first_intact), "{order:?}, broker {damaged} has {damage:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn two_replicas_recover_after_the_timeout_when_the_third_is_gone() {
+    for [first, second, _] in ORDERS {
+        for damaged in [first, second] {
+            for mut outage in Outage::variants() {
+                for id in [first, second] {
+                    outage.restart(id, Ok(if id == damaged { 0 } else { 100 }));
+                }
+                outage.pass(TIMEOUT_MS - 2000);
+                assert_eq!(outage.leader(), None);
+                assert_ne!(outage.warnings(), 0);
+                outage.pass(10_000);
+                assert_eq!(outage.leader(), Some(first + second - damaged), "{first}, {second} returned");
+            }
+        }
+    }
+}
+
+#[test]
+fn one_of_three_replicas_is_elected_only_on_request() {
+    let mut outage = Outage::new("2");
+    outage.pass(10_000);
+    outage.restart(4, Ok(50));
+    outage.pass(3 * TIMEOUT_MS);
+    assert_eq!((outage.leader(), outage.warnings()), (None, 1));
+    outage.restart(3, Ok(40));
+    outage.cluster.ask(ElectLeadersRequest { election_type: 1, topic_partitions: None, ..Default::default() });
+    assert_eq!(outage.leader(), Some(4), "the best log, not the first replica");
+}
+
+#[test]
+fn replicas_that_were_out_of_sync_wait_for_the_one_that_was_not() {
+    let mut outage = Outage::new("1");
+    outage.running.insert(2, Ok(100));
+    outage.pass(10_000);
+    assert_eq!(outage.cluster.state("orders", 0), (Some(2), vec![2], vec![]));
+    outage.running.clear();
+    outage.restart(3, Ok(50));
+    outage.restart(4, Ok(50));
+    outage.pass(3 * TIMEOUT_MS);
+    assert_eq!(outage.leader(), None);
+    outage.restart(2, Ok(100));
+    assert_eq!(outage.leader(), Some(2));
+}
+
+#[test]
+fn a_broker_that_is_loading_its_logs_is_awaited_beyond_the_timeout() {
+    let mut outage = Outage::new("2");
+    outage.restart(2, Ok(50));
+    outage.restart(3, Ok(50));
+    outage.register(4, Ok(100));
+    for _ in 0..2 * TIMEOUT_MS / 1000 {
+        outage.cluster.heartbeat(4, |request| request.want_fence = true);
+        outage.pass(1000);
+    }
+    assert_eq!(outage.leader(), None);
+    outage.running.insert(4, Ok(100));
+    outage.pass(500);
+    assert_eq!(outage.leader(), Some(4));
+}
+
+#[test]
+fn a_report_does_not_survive_a_restart_of_its_broker_or_of_the_controller() {
+    for restarts_controller in [false, true] {
+        let mut outage = Outage::new("2");
+        outage.restart(2, Ok(100));
+        outage.restart(3, Ok(90));
+        if restarts_controller {
+            outage.cluster.node.crash(false);
+        }
+        outage.restart(2, Ok(10));
+        outage.restart(4, Ok(80));
+        assert_eq!(outage.leader(), Some(3));
+    }
+}
+
+#[test]
+fn a_failed_query_is_retried() {
+    let mut outage = Outage::new("2");
+    outage.restart(2, Ok(50));
+    outage.restart(3, Err(ErrorCode::UnknownLeaderEpoch));
+    outage.restart(4, Ok(50));
+    assert_eq!(outage.leader(), None);
+    outage.running.insert(3, Ok(100));
+    outage.pass(2000);
+    assert_eq!(outage.leader(), Some(3));
+}
+
+#[test]
+fn the_last_member_of_an_isr_that_did_not_crash_is_elected_at_its_first_heartbeat() {
+    let mut outage = Outage::new("1");
+    outage.restart(2, Ok(0));
+    outage.restart(3, Ok(0));
+    assert_eq!(outage.cluster.state("orders", 0), (None, vec![], vec![4]));
+    outage.cluster.beat(4);
+    assert_eq!(outage.cluster.state("orders", 0), (Some(4), vec![4], vec![]));
+    assert_eq!(outage.cluster.partition("orders", 0).leader_recovery_state, 0);
+}
+
+#[test]
+fn an_apache_kafka_broker_is_elected_if_it_was_the_last_leader() {
+    for (kafka, elected) in [(3, 3), (2, 3), (4, 2)] {
+        let mut outage = Outage::new("2");
+        outage.pass(10_000);
+        assert_eq!(outage.cluster.partition("orders", 0).last_known_elr, [NodeId::new(3)]);
+        for id in [2, 3, 4] {
+            outage.restart(id, if id == kafka { Err(ErrorCode::NotLeaderOrFollower) } else { Ok(100) });
+        }
+        assert_eq!(outage.leader(), Some(elected));
+    }
+}

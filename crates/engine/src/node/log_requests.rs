@@ -1,0 +1,40 @@
+//! Delivers the controller's log queries for unclean recovery: directly to this node's broker, over the network to others.
+
+use ottla_protocol::messages::ResponseBody;
+
+use super::{Io, Node};
+use crate::controller::LogRequest;
+use crate::effect::Effect;
+use crate::peer::{Call, CallId};
+
+/// How long a broker may take to respond, in ms. It responds from memory.
+const TIMEOUT_MS: i64 = 5000;
+
+impl Node {
+    pub(super) fn send_log_requests(&mut self, io: &mut Io<'_>) {
+        let Some(controller) = &mut self.controller else { return };
+        let image = self.metadata.image();
+        for LogRequest { id, broker, body } in controller.take_log_requests() {
+            if broker == self.config.node_id {
+                controller.on_log_response(id, Some(&self.broker.offset_for_leader_epoch(body, image)), io.now.mono);
+                continue;
+            }
+            let listener = &self.config.replication.listener;
+            match image.brokers.get(&broker).and_then(|it| it.endpoint_for_brokers(listener)) {
+                Some(to) => {
+                    io.effects.push(Effect::Call(Call { id, to, timeout_ms: TIMEOUT_MS, body: body.into() }.into()))
+                }
+                None => controller.on_log_response(id, None, io.now.mono),
+            }
+        }
+    }
+
+    /// Handles a broker's response, or the request's failure (`None`).
+    pub(super) fn on_log_response(&mut self, id: CallId, body: Option<&ResponseBody>, io: &Io<'_>) {
+        let response =
+            if let Some(ResponseBody::OffsetForLeaderEpoch(response)) = body { Some(response) } else { None };
+        if let Some(controller) = &mut self.controller {
+            controller.on_log_response(id, response, io.now.mono);
+        }
+    }
+}
