@@ -1,9 +1,9 @@
 //! What goes wrong, and when it is over.
 
-use ottla_storage::Operation;
+use ottla_storage::{CrashKind, Operation};
 
 use super::plan::Apartness;
-use super::{CLOSED_WITHIN_US, SPACE_SEEN_WITHIN_US, ScheduledEvent, World};
+use super::{CLOSED_WITHIN_US, Machine, SPACE_SEEN_WITHIN_US, ScheduledEvent, World};
 use crate::client::ClientEvent;
 use crate::history::{Trouble, TroubleKind};
 
@@ -23,7 +23,7 @@ impl World {
             return;
         }
         let at = self.any_machine();
-        if !self.set_apart(at) {
+        if !self.set_apart(at) && !self.cut_power(at) {
             self.harm(at);
         }
         let end = self.now + self.plan.work_us;
@@ -41,6 +41,26 @@ impl World {
             1 if cuts => self.disturb_network(at, true),
             2 if slows => self.disturb_network(at, false),
             _ => return false,
+        }
+        true
+    }
+
+    /// Sometimes cuts a machine's power, so that it loses what it has not flushed. In most of these cases all other nodes
+    /// crash with it, and they return in any order. Returns whether that is the fault.
+    fn cut_power(&mut self, at: usize) -> bool {
+        // Nothing is promised for a record that only this machine has.
+        let is_replicated = self.decisions.partitions().all(|(.., partition)| partition.isr.len() > 1);
+        let is_possible = self.plan.loses_unflushed && is_replicated && self.machines.iter().all(Machine::is_serving);
+        if !is_possible || !self.faults.chance(1, 3) {
+            return false;
+        }
+        let is_whole_cluster = self.faults.chance(2, 3);
+        for machine in (0..self.machines.len()).filter(|machine| *machine == at || is_whole_cluster) {
+            let kind = if machine == at { CrashKind::Power { reorders_names: false } } else { CrashKind::Process };
+            self.machines[machine].note_fault(self.now, format_args!("crash: {kind:?}"));
+            self.crash_as(machine, kind);
+            let pause = self.faults.between(CLOSED_WITHIN_US, 2_500_000);
+            self.queue.push(self.now + pause, ScheduledEvent::Boot { machine });
         }
         true
     }
@@ -67,8 +87,13 @@ impl World {
 
     /// Ends a machine's node at once.
     pub(super) fn crash(&mut self, at: usize) {
+        self.crash_as(at, self.plan.crash);
+    }
+
+    /// Crashes a machine in another way than the plan's.
+    pub(super) fn crash_as(&mut self, at: usize, kind: CrashKind) {
         let Some(machine) = self.machines.get_mut(at) else { return };
-        machine.crash();
+        machine.crash(kind);
         self.begin_trouble(at, TroubleKind::Down);
         self.close_all(at);
         self.resume(at);

@@ -7,7 +7,7 @@
 //! | I14 | no replica gives up what it knows to be committed |
 //! | I16 | acks=all is answered only if `min.insync.replicas` are in sync |
 //!
-//! An unclean election may cost what was committed, and is no reason to complain then.
+//! Unclean recovery is no excuse: it must preserve committed records unless a disk has lied about a flush.
 
 use std::collections::BTreeMap;
 
@@ -63,7 +63,7 @@ impl World {
         let Some(leader) = self.machines.get(at) else { return };
         let Some(term) = led(leader, served) else { return };
         self.anomalies.extend(self.leaders.answered(term.log, term.epoch, at));
-        if !self.history.is_replicated || self.decisions.was_unclean(term.log) {
+        if !self.history.is_replicated || (self.decisions.was_unclean(term.log) && self.has_scar(term.log)) {
             return;
         }
         let committed = leader.high_watermark(term.log);
@@ -98,14 +98,17 @@ impl World {
 
     /// Logs were cut below what their replicas knew to be committed.
     pub(super) fn check_cuts(&mut self, at: usize, cuts: &[(LogId, Offset, Offset)]) {
-        // A leader that lost records to a lie of its disk has fewer than its followers.
-        let is_lost = |log| self.machines.iter().any(|machine| machine.has_scar(log));
         for (log, to, committed) in cuts {
-            if !self.decisions.was_unclean(*log) && !is_lost(*log) {
+            if !self.has_scar(*log) {
                 let detail = format!("{} cuts {log} to {to}, and all below {committed} is committed", host(at));
                 self.anomalies.push(Anomaly { code: "I14", name: "committed-records-cut", detail });
             }
         }
+    }
+
+    /// Whether a disk lied about a flush of this log. The leader may then have fewer records than were committed.
+    fn has_scar(&self, log: LogId) -> bool {
+        self.machines.iter().any(|machine| machine.has_scar(log))
     }
 
     fn min_insync_replicas(&self, topic: TopicId) -> usize {

@@ -161,6 +161,9 @@ pub struct Plan {
     pub topics: Vec<PlannedTopic>,
     /// What a crash destroys.
     pub crash: CrashKind,
+    /// Whether a single machine sometimes loses power although the topics are not flushed, alone or while all others crash.
+    /// Only replication protects acknowledged records then.
+    pub loses_unflushed: bool,
     /// Whether there are crashes and stops at all.
     pub has_faults: bool,
     /// The mean time between them, about, in µs.
@@ -236,6 +239,7 @@ impl Plan {
             voters: 1,
             topics,
             crash: if is_power { CrashKind::Power { reorders_names: random.chance(1, 2) } } else { CrashKind::Process },
+            loses_unflushed: false,
             apartness: Apartness::default(),
             has_faults: !random.chance(1, 10),
             fault_every_us: random.between(500_000, 6_000_000),
@@ -263,6 +267,9 @@ impl Plan {
     pub fn of_cluster(seed: u64, replication_factor: i16) -> Self {
         let mut plan = Self { machines: 3, apartness: Apartness::of(seed), ..Self::of(seed) };
         plan.voters = *Random::stream(seed, "voters").pick(&[1, 3]);
+        plan.loses_unflushed = replication_factor > 1
+            && plan.crash == CrashKind::Process
+            && Random::stream(seed, "unflushed").chance(2, 3);
         // There are more machines that something can happen to.
         plan.fault_every_us /= 2;
         let mut random = Random::stream(seed, "replication");

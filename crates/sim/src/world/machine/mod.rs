@@ -238,16 +238,16 @@ impl Machine {
     }
 
     /// The machine is gone at once; the disk keeps what it keeps.
-    pub(crate) fn crash(&mut self) {
+    pub(crate) fn crash(&mut self, kind: CrashKind) {
         self.crashes += 1;
-        self.fall();
+        self.fall(kind);
     }
 
-    fn fall(&mut self) {
-        self.remember(self.plan.crash == CrashKind::Process);
+    fn fall(&mut self, kind: CrashKind) {
+        self.remember(kind == CrashKind::Process);
         self.life = None;
         self.number += 1;
-        self.disk = self.disk.crash(self.plan.crash);
+        self.disk = self.disk.crash(kind);
         self.look_for_lies();
     }
 
@@ -470,7 +470,7 @@ impl Machine {
                 self.events.push(serde_json::json!({ "fatal": why }).to_string());
                 self.observe([Observation::Failed(self.at, why)]);
                 // Whoever repairs the disk turns the machine off.
-                self.fall();
+                self.fall(self.plan.crash);
                 self.became_stopped = true;
             }
             Effect::IdTaken => unreachable!("every node of a world has its id from the start"),

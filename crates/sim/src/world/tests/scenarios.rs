@@ -121,6 +121,14 @@ impl World {
         self.ask(2, ElectLeadersRequest { topic_partitions: None, timeout_ms: 10_000, ..Default::default() }.into());
     }
 
+    /// Crashes all nodes at once. One of them loses power, and with it what it has not flushed.
+    fn crash_all(&mut self, powerless: usize) {
+        for at in 0..self.machines.len() {
+            let power_loss = CrashKind::Power { reorders_names: false };
+            self.crash_as(at, if at == powerless { power_loss } else { CrashKind::Process });
+        }
+    }
+
     fn reassign(&mut self, to: [i32; 3]) {
         let partition = ReassignablePartition { replicas: Some(to.to_vec()), ..Default::default() };
         let name = self.topics[0].name.to_string();
@@ -172,6 +180,33 @@ fn all_replicas_crash_and_return_in_every_order() {
             }
             world.ends_well();
         });
+    }
+}
+
+#[test]
+fn all_replicas_crash_and_the_one_that_lost_power_returns_at_any_position() {
+    for position in 0..MACHINES {
+        for damaged in 0..MACHINES {
+            let mut world = World::working(u64::try_from(position * MACHINES + damaged).unwrap(), MACHINES, MACHINES);
+            world.crash_all(damaged);
+            for (place, seconds) in (0..MACHINES).zip(1..) {
+                world.boot_in((damaged + MACHINES + place - position) % MACHINES, seconds * SECOND_US);
+            }
+            world.ends_well();
+        }
+    }
+}
+
+#[test]
+fn all_replicas_crash_and_two_of_them_continue_without_the_third() {
+    for absent in 0..MACHINES {
+        let mut world = World::working(u64::try_from(absent).unwrap(), MACHINES, MACHINES);
+        world.crash_all((absent + 1) % MACHINES);
+        (1..MACHINES).for_each(|step| world.boot_in((absent + step) % MACHINES, SECOND_US));
+        world.pass(30 * SECOND_US);
+        world.goes_on();
+        world.boot_in(absent, 1);
+        world.ends_well();
     }
 }
 
