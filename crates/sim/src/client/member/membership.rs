@@ -1,14 +1,16 @@
 //! Writes down what a member's coordinator told it, and when the member had which partition.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client_core::{Consumer, TopicPartition};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_protocol::messages::{
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, RequestBody, ResponseBody,
+};
 
-use super::setup::{MemberSetup, SESSION_MS};
+use super::setup::{MemberSetup, REBALANCE_MS, SESSION_MS};
 use crate::client::ClientIo;
 use crate::client::link::Sent;
 use crate::history::{Operation, Outcome, Server, Tp, What};
@@ -25,11 +27,24 @@ pub(super) struct Membership {
     alive_at: u64,
     /// Which node was its coordinator then, if that matters.
     alive_for: Option<Server>,
+    /// The last assignment received under the consumer protocol.
+    assigned: BTreeSet<(TopicId, i32)>,
+    /// The earliest time at which the coordinator may have started to wait for a revocation that is still unacknowledged.
+    revoking_since: Option<u64>,
 }
 
 impl Membership {
     pub(super) const fn new(process: u32, setup: MemberSetup) -> Self {
-        Self { process, setup, owned: BTreeMap::new(), epoch: None, alive_at: 0, alive_for: None }
+        Self {
+            process,
+            setup,
+            owned: BTreeMap::new(),
+            epoch: None,
+            alive_at: 0,
+            alive_for: None,
+            assigned: BTreeSet::new(),
+            revoking_since: None,
+        }
     }
 
     pub(super) fn answered(&mut self, sent: &Sent, answer: &ResponseBody, io: &mut ClientIo<'_>) {
@@ -42,6 +57,7 @@ impl Membership {
             (RequestBody::ConsumerGroupHeartbeat(asked), ResponseBody::ConsumerGroupHeartbeat(told))
                 if asked.member_epoch >= 0 =>
             {
+                self.track_revocation(asked, told);
                 (&asked.member_id, told.error_code, Some(told.member_epoch))
             }
             _ => return,
@@ -61,6 +77,21 @@ impl Membership {
         }
     }
 
+    fn track_revocation(&mut self, request: &ConsumerGroupHeartbeatRequest, response: &ConsumerGroupHeartbeatResponse) {
+        if response.error_code != 0 {
+            return;
+        }
+        if let Some(assignment) = &response.assignment {
+            let topics = assignment.topic_partitions.iter();
+            self.assigned = topics.flat_map(|it| it.partitions.iter().map(|index| (it.topic_id, *index))).collect();
+        }
+        let topics = request.topic_partitions.iter().flatten();
+        let mut owned = topics.flat_map(|it| it.partitions.iter().map(|index| (it.topic_id, *index)));
+        let is_revoking = owned.any(|partition| !self.assigned.contains(&partition));
+        // The response that first carried this assignment may have been lost.
+        self.revoking_since = is_revoking.then(|| self.revoking_since.unwrap_or(self.alive_at));
+    }
+
     pub(super) fn acquire(&mut self, partitions: Vec<TopicPartition>, consumer: &Consumer, io: &ClientIo<'_>) {
         for partition in partitions {
             let id = consumer.topic_id(&partition).filter(|_| !self.setup.owns_names);
@@ -70,7 +101,10 @@ impl Membership {
 
     /// Writes down that it had partitions up to now, or as long as it may have been thought alive.
     pub(super) fn release(&mut self, partitions: &[TopicPartition], io: &mut ClientIo<'_>) {
-        let until = io.now.min(self.session_end());
+        // Apache Kafka also fences a member that does not revoke within its rebalance timeout, whatever it is still
+        // doing with its partitions (KIP-848).
+        let fenced_at = self.revoking_since.map_or(u64::MAX, |since| since + u64::from(REBALANCE_MS) * 1000);
+        let until = io.now.min(self.session_end()).min(fenced_at);
         for partition in partitions {
             let Some((id, since)) = self.owned.remove(partition) else { continue };
             let tp = Tp { topic: Arc::clone(&partition.topic), partition: partition.partition.get(), id };

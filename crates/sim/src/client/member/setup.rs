@@ -11,7 +11,7 @@ use crate::client::link::draw_config;
 /// How long a member may be silent.
 pub(crate) const SESSION_MS: u32 = 1_500;
 /// Its rebalance timeout. It is longer than the session timeout, so that a silent member loses its partitions by the latter.
-const REBALANCE_MS: u32 = 3_000;
+pub(super) const REBALANCE_MS: u32 = 3_000;
 
 /// The oldest versions that any member can do with. Fetch brings every codec from 10 on, and JoinGroup has a rebalance timeout from 1 on.
 const OLDEST: &[(ApiKey, i16)] = &[
