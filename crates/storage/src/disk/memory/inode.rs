@@ -60,9 +60,7 @@ impl Inode {
         let start = usize::try_from(position).unwrap_or(usize::MAX);
         let Some(rest) = self.written.get(start..) else { return 0 };
         let count = rest.len().min(buffer.len());
-        for (to, from) in buffer.iter_mut().zip(rest) {
-            *to = *from;
-        }
+        buffer.split_at_mut(count).0.copy_from_slice(rest.split_at(count).0);
         count
     }
 
