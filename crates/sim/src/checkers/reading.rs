@@ -41,8 +41,9 @@ pub(super) fn readings(history: &History) -> Vec<Reading<'_>> {
             // Before v13, Fetch names a topic without its id (KIP-516). While a re-created topic and its predecessor may
             // both be served, Apache Kafka's consumer also advances its position by records of either one.
             if !answer.records.is_empty() {
-                let affected = open.extract_if(.., |(process, other), _| *process == op.process && other.may_be(tp));
-                done.extend(affected.map(|(_, (_, reading))| reading));
+                let is_affected = |(process, other): &(u32, &Tp)| *process == op.process && other.may_be(tp);
+                let affected: Vec<_> = open.keys().copied().filter(is_affected).collect();
+                done.extend(affected.iter().filter_map(|key| open.remove(key)).map(|(_, reading)| reading));
             }
             continue;
         }
