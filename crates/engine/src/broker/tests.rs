@@ -1,5 +1,6 @@
 //! Node 1 among other brokers, which the test plays.
 
+mod coordinator_loading;
 mod early_followers;
 mod isr_proposals;
 mod log_start;

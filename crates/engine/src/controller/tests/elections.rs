@@ -12,11 +12,11 @@ use ottla_protocol::messages::{
 use super::alter_partition::{proposal, propose};
 use super::cluster::Cluster;
 
-const PREFERRED: i8 = 0;
+pub(crate) const PREFERRED: i8 = 0;
 const UNCLEAN: i8 = 1;
 
 /// Asks for an election in partition 0 of a topic. Returns the error code.
-fn elect(cluster: &mut Cluster, topic: &str, election_type: i8) -> i16 {
+pub(crate) fn elect(cluster: &mut Cluster, topic: &str, election_type: i8) -> i16 {
     let topics = vec![TopicPartitions { topic: topic.into(), partitions: vec![0], ..Default::default() }];
     let request = ElectLeadersRequest { election_type, topic_partitions: Some(topics), ..Default::default() };
     let ResponseBody::ElectLeaders(answer) = cluster.node.ask(2, request) else { panic!() };

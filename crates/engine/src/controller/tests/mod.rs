@@ -4,7 +4,7 @@
 mod alter_partition;
 pub(crate) mod cluster;
 mod connections;
-mod elections;
+pub(crate) mod elections;
 mod features;
 mod growth;
 mod heartbeats;

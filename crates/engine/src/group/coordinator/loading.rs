@@ -1,5 +1,6 @@
 //! Loads the groups of a shard from its log, part by part.
 
+use alloc::collections::btree_map::Entry;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -18,13 +19,33 @@ use crate::replica::{Replica, Replicas};
 /// How many bytes one step replays. All other requests wait meanwhile.
 const PART_BYTES: u32 = 1024 * 1024;
 
+/// A read of a shard's log that is in flight. Its report names only the log, so each log has at most one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum PendingRead {
+    /// The shard's loader issued it.
+    Current,
+    /// An earlier loader issued it. Replaying it would skip everything between the two loaders' positions.
+    Stale,
+}
+
 impl Coordinator {
+    /// Starts the loader that a shard was just given.
+    pub(super) fn start_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        if let Some(read) = self.reads.get_mut(&log) {
+            *read = PendingRead::Stale;
+        }
+        self.load_next(log, replicas, cx);
+    }
+
     /// Reads the next part of a shard's log. Once the whole log is read and committed, the shard becomes active.
     pub(super) fn load_next(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
         let Some(shard) = self.shards.get_mut(&log) else { return };
         let State::Loading(loader) = &mut shard.state else { return };
         if let Some(from) = loader.next_offset() {
-            cx.effects.push(Effect::Disk(DiskJob::LoadRecords { log, from, max_bytes: PART_BYTES }));
+            if let Entry::Vacant(read) = self.reads.entry(log) {
+                read.insert(PendingRead::Current);
+                cx.effects.push(Effect::Disk(DiskJob::LoadRecords { log, from, max_bytes: PART_BYTES }));
+            }
             return;
         }
         // What found no disk space is not waited for.
@@ -58,6 +79,9 @@ impl Coordinator {
         replicas: &Replicas,
         cx: &mut Context<'_>,
     ) {
+        if self.reads.remove(&log) != Some(PendingRead::Current) {
+            return self.load_next(log, replicas, cx);
+        }
         let Some(shard) = self.shards.get_mut(&log) else { return };
         let State::Loading(loader) = &mut shard.state else { return };
         let result = match result {

@@ -48,6 +48,7 @@ use crate::replica::Replicas;
 use crate::time::Mono;
 
 use admin::Deletion;
+use loading::PendingRead;
 use measure::Measure;
 use members::{Members, settings, view};
 use memory::MemoryBudget;
@@ -57,6 +58,8 @@ use shard::{Shard, State};
 #[derive(Debug)]
 pub(crate) struct Coordinator {
     shards: BTreeMap<LogId, Shard>,
+    /// The pending read of each log that is being loaded. Not part of the shard, since a read can outlive its shard.
+    reads: BTreeMap<LogId, PendingRead>,
     /// Shards with queued records since the last [`Coordinator::write_all`].
     unwritten: BTreeSet<LogId>,
     /// Where member ids come from.
@@ -80,6 +83,7 @@ impl Coordinator {
     pub(crate) fn new(seed: u128) -> Self {
         Self {
             shards: BTreeMap::new(),
+            reads: BTreeMap::new(),
             unwritten: BTreeSet::new(),
             ids: Random::stream(seed, "group member ids"),
             parked: BTreeMap::new(),

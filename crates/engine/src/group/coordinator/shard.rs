@@ -60,7 +60,7 @@ impl Coordinator {
                 if self.expiry_due.is_none() && !self.is_stopping {
                     self.expiry_due = Some(cx.now.mono.plus_ms(cx.config.groups.offsets_retention_check_interval_ms));
                 }
-                self.load_next(log, replicas, cx);
+                self.start_loading(log, replicas, cx);
             }
             (None, true) => {
                 self.unload_groups(log, cx);
@@ -84,7 +84,7 @@ impl Coordinator {
         shard.is_ahead = false;
         shard.leader_epoch = replica.leader_epoch();
         shard.state = State::Loading(load(replica, cx));
-        self.load_next(log, replicas, cx);
+        self.start_loading(log, replicas, cx);
     }
 
     /// More of a partition is committed: a shard that has read its log may have waited for it.

@@ -192,6 +192,10 @@ impl Node {
                 self.held.push(up_to);
                 None
             }
+            Effect::Disk(job @ DiskJob::LoadRecords { log, .. }) if self.holds_logs && log != LogId::METADATA => {
+                self.jobs.push(job);
+                None
+            }
             Effect::Disk(job) => {
                 let is_opened = matches!(&job, DiskJob::Open(open) if open.log != LogId::METADATA);
                 let report = Input::Disk(self.do_job(job)?);

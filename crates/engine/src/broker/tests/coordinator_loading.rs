@@ -1,0 +1,102 @@
+//! Leadership of a `__consumer_offsets` partition changes while its log is being read.
+
+use alloc::format;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bytes::{Bytes, BytesMut};
+use ottla_protocol::group::GroupRecord;
+use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState};
+use ottla_protocol::messages::{ListGroupsRequest, OffsetCommitKey, OffsetCommitValue, ResponseBody};
+use ottla_protocol::records::{BatchBuilder, NewRecord, patch};
+
+use crate::controller::tests::cluster::{Cluster, creation};
+use crate::controller::tests::elections::{PREFERRED, elect};
+use crate::input::Input;
+use crate::metadata::OFFSETS_TOPIC;
+use crate::metadata::tests::driver::Disk;
+
+/// The log holds one batch per group, and each read returns one batch.
+const GROUPS: i64 = 3;
+
+/// Node 1 leads the partition and has begun to load it.
+struct Loading {
+    cluster: Cluster,
+    log: LogId,
+}
+
+impl Loading {
+    fn new() -> Self {
+        let mut cluster = Cluster::new(&[2, 3]);
+        cluster.node.holds_logs = true;
+        cluster.node.send(7, creation(OFFSETS_TOPIC, &[&[1, 2, 3]]));
+        let topic_id = cluster.node.image().topics.by_name(OFFSETS_TOPIC).unwrap().id;
+        let log = LogId { topic_id, partition: PartitionId::new(0) };
+        let end = Offset::new(GROUPS);
+        let state = LogState { log_end_offset: end, high_watermark: end, ..Disk::default().state() };
+        cluster.node.step(Input::Disk(DiskReport::Opened(log, Ok(state))));
+        Self { cluster, log }
+    }
+
+    /// Completes the oldest pending read. Returns whether there was one.
+    fn complete_read(&mut self) -> bool {
+        let jobs = &mut self.cluster.node.jobs;
+        let is_read = |job: &DiskJob| matches!(job, DiskJob::LoadRecords { log, .. } if *log == self.log);
+        let Some(DiskJob::LoadRecords { log, from, .. }) = jobs.iter().position(is_read).map(|at| jobs.remove(at))
+        else {
+            return false;
+        };
+        self.cluster.node.step(Input::Disk(DiskReport::RecordsLoaded(log, Ok(commit_at(from)))));
+        true
+    }
+
+    fn finish_and_count_groups(mut self) -> i64 {
+        while self.complete_read() {}
+        let ResponseBody::ListGroups(list) = self.cluster.node.ask(5, ListGroupsRequest::default()) else { panic!() };
+        assert_eq!(list.error_code, 0);
+        list.groups.len().try_into().unwrap()
+    }
+}
+
+fn commit_at(offset: Offset) -> Bytes {
+    let key = OffsetCommitKey { group: format!("group-{offset}"), topic: "orders".into(), ..Default::default() };
+    let (key, value) = GroupRecord::OffsetCommit(key, Some(OffsetCommitValue::default())).to_key_value().unwrap();
+    let mut batch = BatchBuilder::new();
+    batch.push(&NewRecord { timestamp: Timestamp::new(1), key: Some(&key), value: value.as_deref(), headers: &[] });
+    let mut bytes = BytesMut::from(&batch.build()[..]);
+    patch(&mut bytes, offset, LeaderEpoch::new(0)).unwrap();
+    bytes.freeze()
+}
+
+#[test]
+fn a_read_of_an_earlier_leader_epoch_is_not_replayed() {
+    let new_epoch: Vec<Vec<i32>> = vec![vec![1, 2]];
+    let two_new_epochs = vec![vec![1, 2], vec![1]];
+    for reassignments in [new_epoch, two_new_epochs] {
+        for completed_reads in 0..GROUPS {
+            let mut loading = Loading::new();
+            (0..completed_reads).for_each(|_| assert!(loading.complete_read()));
+            for replicas in &reassignments {
+                let before = loading.cluster.partition(OFFSETS_TOPIC, 0).leader_epoch;
+                assert_eq!(loading.cluster.reassign(OFFSETS_TOPIC, Some(replicas.clone())), 0);
+                assert!(loading.cluster.partition(OFFSETS_TOPIC, 0).leader_epoch > before);
+            }
+            assert_eq!(loading.finish_and_count_groups(), GROUPS, "{reassignments:?} after {completed_reads} reads");
+        }
+    }
+}
+
+#[test]
+fn a_read_of_a_shard_that_was_unloaded_is_not_replayed() {
+    for completed_reads in 0..GROUPS {
+        let mut loading = Loading::new();
+        (0..completed_reads).for_each(|_| assert!(loading.complete_read()));
+        assert_eq!(loading.cluster.reassign(OFFSETS_TOPIC, Some(vec![2, 1, 3])), 0);
+        assert_eq!(elect(&mut loading.cluster, OFFSETS_TOPIC, PREFERRED), 0);
+        assert_eq!(loading.cluster.state(OFFSETS_TOPIC, 0).0, Some(2));
+        loading.cluster.heartbeat(2, |request| request.want_fence = true);
+        assert_eq!(loading.cluster.state(OFFSETS_TOPIC, 0).0, Some(1));
+        assert_eq!(loading.finish_and_count_groups(), GROUPS, "after {completed_reads} reads");
+    }
+}
