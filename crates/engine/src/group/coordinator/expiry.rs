@@ -39,6 +39,21 @@ impl Coordinator {
         }
     }
 
+    /// Removes the offsets of topics that were deleted while no coordinator served the shard. To call when it is loaded.
+    ///
+    /// The image has every topic that an earlier coordinator knew: it includes the record that ended that leadership.
+    pub(super) fn remove_orphaned_offsets(&mut self, log: LogId, cx: &Context<'_>) {
+        let Some(shard) = self.shards.get(&log) else { return };
+        let exists = |topic_id| cx.image.topics.by_id(topic_id).is_some();
+        let tombstones =
+            shard.groups.iter().map(|(id, group)| (id.clone(), group.offsets.orphan_tombstones(id, exists)));
+        let tombstones: Vec<_> = tombstones.filter(|(_, records)| !records.is_empty()).collect();
+        for (id, records) in tombstones {
+            self.write_offsets(log, &id, Write { records, then: Then::Nothing }, cx);
+        }
+        self.schedule_write(log);
+    }
+
     fn active(&self) -> Vec<LogId> {
         let active = self.shards.iter().filter(|(_, shard)| matches!(shard.state, ShardState::Active));
         active.map(|(log, _)| *log).collect()

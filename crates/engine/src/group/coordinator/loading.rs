@@ -66,6 +66,7 @@ impl Coordinator {
             }
             self.apply_outcome(log, id, out, Cause::Node, cx);
         }
+        self.remove_orphaned_offsets(log, cx);
         self.check_memory();
         let took_us = cx.now.mono.since_us(began);
         cx.events.report(Cause::Node, || EventKind::GroupsLoaded { partition: log.partition, groups, took_us });

@@ -55,6 +55,13 @@ impl Offsets {
         its.map(|(partition, _)| tombstone(group, topic, partition.get())).collect()
     }
 
+    /// The tombstones of the offsets whose topic no longer exists. Offsets without a topic id are kept.
+    pub fn orphan_tombstones(&self, group: &str, exists: impl Fn(TopicId) -> bool) -> Vec<GroupRecord> {
+        let all = self.iter().flat_map(|(topic, partitions)| partitions.iter().map(move |entry| (topic, entry)));
+        let orphans = all.filter(|(_, (_, committed))| !committed.topic_id.is_zero() && !exists(committed.topic_id));
+        orphans.map(|(topic, (partition, _))| tombstone(group, topic, partition.get())).collect()
+    }
+
     /// The tombstones of all offsets.
     #[must_use]
     pub fn tombstones(&self, group: &str) -> Vec<GroupRecord> {
