@@ -6,6 +6,7 @@ pub mod descriptors;
 pub mod driver;
 pub mod http;
 pub mod join;
+pub mod lag;
 mod listen;
 mod listeners;
 pub mod net;

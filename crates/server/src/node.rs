@@ -21,11 +21,12 @@ use crate::descriptors::{Descriptors, RetryingDisk, Shares};
 use crate::driver::{Clock, Driver, NodeState};
 use crate::http::{self, AllowedHosts, NodeView, Pages};
 use crate::join::{JoinError, find_cluster, folder_owner};
+use crate::lag::LagMonitor;
 use crate::listen::{self, ListenError};
 use crate::listeners::{self, Bound, Sockets};
 use crate::net::{Limits, Net};
 use crate::observe::{Counters, EventObserver};
-use crate::peers::Peers;
+use crate::peers::{Endpoints, Peers};
 use crate::random;
 use crate::ready::Addresses;
 
@@ -165,9 +166,11 @@ impl Prepared {
         let net = Net::new(Arc::clone(&driver), clock, limits);
         if let Some(bound) = http {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
-            let more = routes(NodeView { config, addresses: addresses.clone(), driver: Arc::clone(&driver) });
-            let pages = Pages::new(Arc::clone(&driver), Arc::clone(&net), counters, descriptors);
-            http::serve(bound.sockets, pages, more, allowed_hosts);
+            let endpoints = Endpoints::new(&config, &addresses);
+            let lag = LagMonitor::start(Arc::clone(&driver), endpoints.clone(), config.groups.lag_interval_ms);
+            let view = NodeView { config, addresses: addresses.clone(), endpoints, lag, driver: Arc::clone(&driver) };
+            let pages = Pages::new(&view, Arc::clone(&net), counters, descriptors);
+            http::serve(bound.sockets, pages, routes(view), allowed_hosts);
         }
         tokio::spawn(serve_when_ready(Arc::clone(&net), state.clone(), brokers));
         driver.step([Input::Start(found)]);

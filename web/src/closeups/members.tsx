@@ -84,7 +84,7 @@ function lay({ state, t_us, ink, passed, hide, width }: MembersProps & { width: 
   const rows = state.groups.reduce((sum, { members }) => sum + members.length, 0);
   const pitch = isSmall ? 56 : clamp(Math.floor((wantedHeight - state.groups.length * (head + foot)) / Math.max(1, rows)), 28, 56);
   const height = pitch - (pitch > 44 ? 8 : 4);
-  const worst = Math.max(FULL_LAG, ...state.groups.flatMap(({ offsets }) => offsets.map(({ lag }) => lag)));
+  const worst = Math.max(FULL_LAG, ...state.groups.flatMap(({ offsets }) => offsets.map(({ lag }) => lag ?? 0)));
   const left = isSmall ? (state.groups.length > 1 ? 84 : 76) : clamp(Math.floor(width / 4), 220, 260);
   let bottom = 0;
   return state.groups.map((group) => {

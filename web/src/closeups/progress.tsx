@@ -41,7 +41,7 @@ export function Progress(props: ProgressProps) {
   const { x, y, right, partition, offsets, isInk, isTall, others = [] } = props;
   const { start, hw, leo } = partition;
   // Without a commit, lag counts from where the group began. Without a reader, the last one's position still tells what was read.
-  const [base, reached] = [offsets.committed ?? leo - offsets.lag, offsets.position ?? offsets.delivered_to];
+  const [base, reached] = [offsets.committed ?? leo - (offsets.lag ?? 0), offsets.position ?? offsets.delivered_to];
   const [room, least] = [right - x - 56, right < 560 ? (isTall ? 36 : 24) : isTall ? 54 : 46];
   const slots = Math.max(4, Math.floor(room / least));
   const marks = [base, reached, ...(isTall && start > 0 ? [start] : []), ...others.flatMap(({ position }) => position ?? [])];
@@ -55,7 +55,7 @@ export function Progress(props: ProgressProps) {
   const pointer = (offset: number | null, fallback: number) => ({ offset, x: axis.x(offset ?? fallback) - 1, from: 0, to: right });
   return (
     <>
-      <LagBracket from={axis.x(base) - 1} to={endX} y={y + 19} lag={offsets.lag} />
+      {offsets.lag !== null && <LagBracket from={axis.x(base) - 1} to={endX} y={y + 19} lag={offsets.lag} />}
       {isTall && <OffsetNumbers axis={axis} y={y + 44} keyed={props.showsKeys ? leaderOf(partition)?.tail : []} />}
       {isTall && <SegmentEdges {...lane} partition={partition} />}
       {isTall && <Unwritten {...lane} from={endX + 64} to={right} isEmpty={leo === 0} />}

@@ -84,8 +84,8 @@ function overview(state: State, invitation: string): Say {
   if (state.topics.length === 0) return ["No topics yet.", "Add one, and the brokers have something to keep."];
   if (state.producers.length === 0) return ["No producers yet.", "Add one, and records begin to flow."];
   if (empty) return ["No consumers yet.", `Add one to ${empty.id}.`];
-  const late = state.groups.find(({ lag }) => lag >= NOTABLE_LAG);
-  if (late)
+  const late = state.groups.find(({ lag }) => lag !== null && lag >= NOTABLE_LAG);
+  if (late?.lag)
     return [
       `${capital(late.id)} is ${count(late.lag, "record")} behind.`,
       "Lag grows while records come faster than the group commits them.",

@@ -61,9 +61,10 @@ export const brokerTrouble = ({ faults, is_running, is_fenced }: Broker, t_us?: 
   faultCaption(faults, t_us) ?? (!is_running ? "stopped" : is_fenced ? "fenced" : null);
 
 export function lagCaption({ lag, commit, offsets }: Group): string {
-  if (lag > 0) return `${number(lag)} behind`;
+  if (lag) return `${number(lag)} behind`;
   // Of a live group, whose commit mode is unknown, only its commits tell how far it has read.
-  return commit === null && offsets.every(({ committed }) => committed === null) ? "no commits" : "up to date";
+  if (commit === null && offsets.every(({ committed }) => committed === null)) return "no commits";
+  return lag === null ? "lag unknown" : "up to date";
 }
 
 export function memberCaption({ state, assigned, faults }: Member): string {

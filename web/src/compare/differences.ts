@@ -64,8 +64,8 @@ function claims(state: State): Claim[] {
     ...ofLogs("isr", ({ name, isr }) => `${name} has ${count(isr.length, "replica")} in sync`),
     ...ofGroups(
       "lag",
-      ({ id, lag }) => `${id} is ${lag > 0 ? `${records(lag)} behind` : "up to date"}`,
-      ({ lag }) => lag,
+      ({ id, lag }) => `${id} is ${lag ? `${records(lag)} behind` : "up to date"}`,
+      ({ lag }) => lag ?? 0,
     ),
     ...of(producers)(
       "acked",

@@ -177,8 +177,8 @@ export interface Group {
   offsets: GroupOffset[];
   /** Its last 12 commits in `__consumer_offsets`, oldest first. None in the live cluster. */
   commits: CommitRecord[];
-  /** The sum over the partitions. */
-  lag: number;
+  /** The sum over the partitions. `null` if it is unknown, which only happens in the live cluster. */
+  lag: number | null;
   /** The lag of every second so far, added up, without records that were processed and only waited for their commit. */
   lag_area: number;
   /** How many members have no partition. */
@@ -240,8 +240,8 @@ export interface GroupOffset {
   last_processed: number | null;
   /** Everything below was delivered at least once. */
   delivered_to: number;
-  /** Log end minus committed; without a commit, minus where the group began to read. */
-  lag: number;
+  /** Log end minus committed; without a commit, minus where the group began to read. In the live cluster, the lag of `api/v1/groups`, or `null` if that is unknown. */
+  lag: number | null;
 }
 
 /** What producers were told, in records. */

@@ -140,15 +140,16 @@ function ofGroup(group: Group, state: State): Description {
     offsets.map(({ id, owner, lag }) => ({
       name: `${entries.length > 1 ? `${topic} ` : ""}P${id}`,
       note: owner ?? "no reader",
-      value: lag,
+      value: lag ?? "unknown",
     })),
   );
+  const total = entries.reduce<number | null>((sum, { lag }) => (sum === null || lag === null ? null : sum + lag), 0);
   return {
     title: `Group ${group.id}`,
     what: "Consumers that share the work: each partition has one reader among them.",
     facts: [
       ...lags,
-      { name: "Lag", value: lags.reduce((sum, { value }) => sum + value, 0), look: "sum" },
+      { name: "Lag", value: total ?? "unknown", look: "sum" },
       { name: "State", value: group.state },
       group.gen >= 0 && { name: "Generation", value: group.gen },
       group.duplicates > 0 && { name: "Delivered again", value: group.duplicates },

@@ -32,7 +32,7 @@ export function LagOfGroups({
   const samples = ofKind(recalled, "lag.sampled");
   const series = state.groups.map(({ id, lag }) => ({
     name: id,
-    now: lag,
+    now: lag ?? undefined,
     samples: samples.filter(({ d }) => d.group === id),
     isInk: state.story?.ink === `group:${id}`,
   }));

@@ -20,7 +20,10 @@ const SHORT_SESSION: [&str; 4] =
 
 /// The node that founds a cluster, which others can join.
 pub(crate) fn found(folder: &Folder) -> Node {
-    Node::start_on(&folder.join("1"), &[&["--controller-port", "0"], &SHORT_SESSION[..]].concat())
+    Node::start_on(
+        &folder.join("1"),
+        &[&["--controller-port", "0", "--set", "ottla.group.lag.interval.ms=1000"], &SHORT_SESSION[..]].concat(),
+    )
 }
 
 /// Another node, which joins by the address that the first one tells its operator.

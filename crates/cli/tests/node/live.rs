@@ -12,12 +12,17 @@ use super::cluster::{create_topic, found, join, wait_for_isr};
 use super::members::{CONSUMER_HEARTBEAT_VERSION, Loner, consumer_heartbeat, find_coordinator};
 use super::process::{Folder, Node, PATIENCE};
 
-/// Waits until the node's answer has all that `expected` has.
 #[track_caller]
 fn wait_for(node: &Node, expected: &Value) -> Value {
+    wait_for_page(node, "/api/v1/state", expected)
+}
+
+/// Waits until the JSON at `path` has all that `expected` has.
+#[track_caller]
+pub(crate) fn wait_for_page(node: &Node, path: &str, expected: &Value) -> Value {
     let began = Instant::now();
     loop {
-        let found = serde_json::from_str(&node.page("/api/v1/state").1).unwrap();
+        let found = serde_json::from_str(&node.page(path).1).unwrap();
         if includes(&found, expected) {
             return found;
         }
@@ -105,7 +110,7 @@ fn a_node_tells_of_what_others_lead_and_does_not_hang_on_a_frozen_one() {
     first.kill();
     let headless = json!({
         "controller": { "active": null, "voters": [{ "id": 1 }] },
-        "groups": [{ "state": "Unknown", "lag": 2 }],
+        "groups": [{ "state": "Unknown", "lag": null }],
     });
     wait_for(&second, &json!({ "state": headless }));
 }

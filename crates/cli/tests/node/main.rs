@@ -8,6 +8,7 @@ mod crash;
 mod explorer;
 mod groups;
 mod hostile;
+mod lag;
 mod life;
 mod listeners;
 mod live;

@@ -1,181 +1,92 @@
-//! Consumer groups, asked of their coordinators as Kafka's own tool does.
+//! The lag monitor's groups, in the shape of the contract.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
-use ottla_protocol::ids::TopicId;
-use ottla_protocol::messages::describe_groups_response::DescribedGroupMember;
-use ottla_protocol::messages::list_groups_response::ListedGroup;
-use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
-use ottla_protocol::messages::{
-    ConsumerGroupDescribeRequest, ConsumerProtocolAssignment, ConsumerProtocolSubscription, DescribeGroupsRequest,
-    ListGroupsRequest, OffsetFetchRequest, ResponseBody, consumer_group_describe_response,
-};
-use ottla_protocol::wire::{Message, Reader};
-use ottla_server::peers::{Connection, PeerError};
+use ottla_engine::group::lag::{self, GroupLag, PartitionLag};
+use ottla_explorer::contract::{Group, GroupOffset, Member, MemberState};
+use ottla_protocol::ids::{NodeId, Offset, TopicId};
 
-use super::metadata::Metadata;
-use super::offsets::PerPartition;
+use super::metadata::ShownTopic;
+use super::survey::Survey;
 
 /// The first so many groups by id are shown.
-pub(super) const MAX_GROUPS: usize = 100;
+const MAX_GROUPS: usize = 100;
+/// So many offsets and members are shown, over all groups.
+const MAX_GROUP_ROWS: usize = 20_000;
 
-/// The groups of one coordinator, or of all.
-#[derive(Debug, Default)]
-pub(super) struct Groups {
-    pub(super) by_id: BTreeMap<String, Group>,
-    pub(super) omitted: usize,
+/// Each group once for each of its topics, and how many groups are left out.
+pub(super) fn groups(survey: &Survey) -> (Vec<Group>, usize) {
+    let all = survey.lag.as_ref().map_or(&[][..], |measurement| &measurement.groups);
+    let (mut shown, mut omitted, mut rows_left) = (Vec::new(), all.len().saturating_sub(MAX_GROUPS), MAX_GROUP_ROWS);
+    for lag in all.iter().take(MAX_GROUPS) {
+        let subscribed = lag.group.members.iter().flat_map(|member| member.subscribed.iter().copied());
+        let consumed: BTreeSet<_> =
+            lag.partitions.iter().map(|it| it.partition.log.topic_id).chain(subscribed).collect();
+        let topics: Vec<_> = survey.metadata.topics.iter().filter(|shown| consumed.contains(&shown.topic.id)).collect();
+        let rows: usize = topics.iter().map(|shown| shown.partitions().count() + lag.group.members.len()).sum();
+        if (1..=rows_left).contains(&rows) {
+            rows_left -= rows;
+            shown.extend(topics.into_iter().map(|topic| group(lag, topic, survey)));
+        } else {
+            // Without rows it consumes nothing, or only topics that are left out.
+            omitted += usize::from(rows > 0 || survey.metadata.omitted_topics > 0);
+        }
+    }
+    (shown, omitted)
 }
 
-/// A group, as far as it concerns the topics that are shown.
-#[derive(Debug)]
-pub(super) struct Group {
-    pub(super) state: String,
-    /// The epoch of a group of KIP-848. No request tells a classic group's generation.
-    pub(super) epoch: Option<i32>,
-    pub(super) assignor: String,
-    pub(super) members: Vec<Member>,
-    pub(super) committed: PerPartition<i64>,
+fn group(lag: &GroupLag, topic: &ShownTopic, survey: &Survey) -> Group {
+    let group = &lag.group;
+    let members: Vec<_> = group.members.iter().filter_map(|it| member(it, &group.state, topic.topic.id)).collect();
+    let of_topic = lag.partitions.iter().filter(|lag| lag.partition.log.topic_id == topic.topic.id);
+    let lags: BTreeMap<_, _> = of_topic.map(|lag| (lag.partition.log.partition, lag)).collect();
+    let coordinator = survey.metadata.coordinator(&group.id);
+    let assignor_key = if group.epoch.is_some() { "group.remote.assignor" } else { "partition.assignment.strategy" };
+    let settings = [("group.protocol", group.group_type()), (assignor_key, &group.assignor)];
+    let known = settings.into_iter().filter(|(_, value)| !value.is_empty());
+    Group {
+        id: group.id.clone(),
+        topic: topic.topic.name.clone(),
+        state: lag.state().to_owned(),
+        generation: group.epoch.unwrap_or(-1),
+        is_static: group.members.iter().any(|member| member.is_static),
+        config: known.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
+        coordinator: coordinator.and_then(|(_, broker)| broker).map(NodeId::get),
+        offsets_partition: coordinator.map_or(-1, |(partition, _)| partition.get()),
+        lag: PartitionLag::total(lags.values().copied()).map(signed),
+        idle: members.iter().filter(|member| member.state == MemberState::Idle).count(),
+        members,
+        offsets: topic.partitions().map(|(id, _)| offset(id.get(), lags.get(&id).copied())).collect(),
+        ..Group::default()
+    }
 }
 
-#[derive(Debug)]
-pub(super) struct Member {
-    pub(super) id: String,
-    pub(super) is_static: bool,
-    /// The topics that it subscribes to, each with the partitions that it is assigned.
-    pub(super) topics: BTreeMap<TopicId, Vec<i32>>,
-}
-
-/// The groups of one coordinator; `None` while it loads them.
-pub(super) async fn ask(connection: &mut Connection, metadata: &Metadata) -> Result<Option<Groups>, PeerError> {
-    let ResponseBody::ListGroups(mut listed) = connection.ask(&ListGroupsRequest::default().into()).await? else {
-        return Err(PeerError::Misplaced);
+/// `None` if the member consumes only other topics. During a classic rebalance no member's topics are known.
+fn member(member: &lag::Member, group_state: &str, topic: TopicId) -> Option<Member> {
+    let of_topic = member.assigned.iter().filter(|partition| partition.log.topic_id == topic);
+    let assigned: Vec<_> = of_topic.map(|partition| partition.log.partition.get()).collect();
+    let has_topics = !member.subscribed.is_empty() || !member.assigned.is_empty();
+    let state = match group_state {
+        _ if !assigned.is_empty() => MemberState::Active,
+        _ if has_topics && !member.subscribed.contains(&topic) => return None,
+        "Stable" => MemberState::Idle,
+        _ => MemberState::Joining,
     };
-    if listed.error_code != 0 {
-        return Ok(None);
-    }
-    // A group that only stores offsets has no protocol type.
-    listed.groups.retain(|group| matches!(&*group.protocol_type, "consumer" | ""));
-    listed.groups.sort_unstable_by(|a, b| a.group_id.cmp(&b.group_id));
-    let mut groups = Groups { omitted: listed.groups.len().saturating_sub(MAX_GROUPS), ..Groups::default() };
-    let shown = listed.groups.into_iter().take(MAX_GROUPS);
-    let (consumer, classic): (Vec<_>, Vec<_>) =
-        shown.partition(|group| group.group_type.eq_ignore_ascii_case("consumer"));
-    let ids = |groups: Vec<ListedGroup>| groups.into_iter().map(|group| group.group_id).collect();
-    if !classic.is_empty() {
-        groups.describe_classic(ids(classic), connection, metadata).await?;
-    }
-    if !consumer.is_empty() {
-        groups.describe_consumer(ids(consumer), connection, metadata).await?;
-    }
-    if !groups.by_id.is_empty() {
-        groups.fetch_offsets(connection, metadata).await?;
-    }
-    Ok(Some(groups))
+    Some(Member { id: member.id.as_str().into(), state, assigned, ..Member::default() })
 }
 
-impl Groups {
-    async fn describe_classic(
-        &mut self,
-        groups: Vec<String>,
-        connection: &mut Connection,
-        metadata: &Metadata,
-    ) -> Result<(), PeerError> {
-        let request = DescribeGroupsRequest { groups, ..Default::default() };
-        let ResponseBody::DescribeGroups(answer) = connection.ask(&request.into()).await? else {
-            return Err(PeerError::Misplaced);
-        };
-        for told in answer.groups.into_iter().filter(|group| group.error_code == 0) {
-            let group = Group {
-                state: told.group_state,
-                epoch: None,
-                assignor: told.protocol_data,
-                members: told.members.into_iter().map(|member| Member::classic(member, metadata)).collect(),
-                committed: PerPartition::new(),
-            };
-            self.by_id.insert(told.group_id, group);
-        }
-        Ok(())
-    }
-
-    async fn describe_consumer(
-        &mut self,
-        group_ids: Vec<String>,
-        connection: &mut Connection,
-        metadata: &Metadata,
-    ) -> Result<(), PeerError> {
-        let request = ConsumerGroupDescribeRequest { group_ids, ..Default::default() };
-        let ResponseBody::ConsumerGroupDescribe(answer) = connection.ask(&request.into()).await? else {
-            return Err(PeerError::Misplaced);
-        };
-        for told in answer.groups.into_iter().filter(|group| group.error_code == 0) {
-            let group = Group {
-                state: told.group_state,
-                epoch: Some(told.group_epoch),
-                assignor: told.assignor_name,
-                members: told.members.into_iter().map(|member| Member::consumer(member, metadata)).collect(),
-                committed: PerPartition::new(),
-            };
-            self.by_id.insert(told.group_id, group);
-        }
-        Ok(())
-    }
-
-    async fn fetch_offsets(&mut self, connection: &mut Connection, metadata: &Metadata) -> Result<(), PeerError> {
-        let all_of = |id: &String| OffsetFetchRequestGroup { group_id: id.clone(), topics: None, ..Default::default() };
-        let request = OffsetFetchRequest { groups: self.by_id.keys().map(all_of).collect(), ..Default::default() };
-        let ResponseBody::OffsetFetch(answer) = connection.ask(&request.into()).await? else {
-            return Err(PeerError::Misplaced);
-        };
-        for told in answer.groups {
-            let Some(group) = self.by_id.get_mut(&told.group_id) else { continue };
-            for topic in told.topics {
-                // Since version 10 a topic comes with its id instead of its name.
-                let id = metadata.topic_id(&topic.name).unwrap_or(topic.topic_id);
-                let known = topic.partitions.iter().filter(|partition| partition.committed_offset >= 0);
-                group.committed.extend(known.map(|it| ((id, it.partition_index), it.committed_offset)));
-            }
-        }
-        Ok(())
+fn offset(id: i32, lag: Option<&PartitionLag>) -> GroupOffset {
+    let committed = lag.and_then(|lag| lag.committed).map(Offset::get);
+    GroupOffset {
+        id,
+        owner: lag.and_then(|lag| lag.owner.as_ref()).map(|owner| owner.id.as_str().into()),
+        committed,
+        delivered_to: committed.unwrap_or(0),
+        lag: lag.and_then(|lag| lag.records).map(signed),
+        ..GroupOffset::default()
     }
 }
 
-impl Group {
-    /// Whether the group subscribes to a topic, or has committed on it.
-    pub(super) fn reads(&self, topic: TopicId) -> bool {
-        self.committed.range((topic, 0)..=(topic, i32::MAX)).next().is_some()
-            || self.members.iter().any(|member| member.topics.contains_key(&topic))
-    }
-}
-
-impl Member {
-    fn classic(told: DescribedGroupMember, metadata: &Metadata) -> Self {
-        let subscription: ConsumerProtocolSubscription = embedded(told.member_metadata).unwrap_or_default();
-        let assignment: ConsumerProtocolAssignment = embedded(told.member_assignment).unwrap_or_default();
-        let assigned = assignment.assigned_partitions.into_iter().map(|topic| (topic.topic, topic.partitions));
-        let topics = topics(subscription.topics, assigned, metadata);
-        Self { id: told.member_id, is_static: told.group_instance_id.is_some(), topics }
-    }
-
-    fn consumer(told: consumer_group_describe_response::Member, metadata: &Metadata) -> Self {
-        let assigned = told.assignment.topic_partitions.into_iter().map(|topic| (topic.topic_name, topic.partitions));
-        let topics = topics(told.subscribed_topic_names, assigned, metadata);
-        Self { id: told.member_id, is_static: told.instance_id.is_some(), topics }
-    }
-}
-
-fn topics(
-    subscribed: Vec<String>,
-    assigned: impl Iterator<Item = (String, Vec<i32>)>,
-    metadata: &Metadata,
-) -> BTreeMap<TopicId, Vec<i32>> {
-    let all = subscribed.into_iter().map(|name| (name, Vec::new())).chain(assigned);
-    all.filter_map(|(name, partitions)| Some((metadata.topic_id(&name)?, partitions))).collect()
-}
-
-/// What a classic member has written; `None` during a rebalance, or if it is garbage. Every version begins as version 0, which is enough.
-fn embedded<M: Message>(bytes: Bytes) -> Option<M> {
-    let mut reader = Reader::new(bytes);
-    let _version = reader.i16().ok()?;
-    M::decode(&mut reader, 0).ok()
+fn signed(records: u64) -> i64 {
+    i64::try_from(records).unwrap_or(i64::MAX)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_engine::config::{ConfigMap, Layers, NodeConfig};
-use ottla_engine::metadata::{Broker, ConfigResource, Image, Partition, Topic};
+use ottla_engine::metadata::{Broker, ConfigResource, Image, OFFSETS_TOPIC, Partition, Topic};
 use ottla_protocol::group::coordinator_partition;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
 use ottla_server::http::NodeView;
@@ -13,7 +13,6 @@ const MAX_TOPICS: usize = 200;
 const MAX_PARTITIONS: usize = 2_000;
 /// The node is locked for so many topics at a time.
 const TOPICS_AT_ONCE: usize = 100;
-const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, "__transaction_state", "__share_group_state"];
 
 #[derive(Debug, Default)]

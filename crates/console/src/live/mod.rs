@@ -1,7 +1,8 @@
 //! `api/v1/state`: the real cluster, in the shape of a world's state.
 //!
-//! Brokers, topics and leaders come from the node's own image. Offsets, groups and the quorum are asked for with ordinary Kafka requests, of
-//! this node as of any other, so one node and many take the same path.
+//! Brokers, topics and leaders come from the node's own image. Offsets and the quorum come from ordinary Kafka
+//! requests, to this node as to any other, so one node and many take the same path. Groups and their lag come from the
+//! node's lag monitor, as in the API and the metrics.
 
 mod groups;
 mod metadata;

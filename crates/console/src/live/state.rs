@@ -1,26 +1,19 @@
 //! A survey in the words of the contract.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ottla_engine::config::{NodeConfig, host_with_port};
 use ottla_engine::metadata as image;
-use ottla_explorer::contract::{
-    Broker, Controller, Group, GroupOffset, Member, MemberState, Metric, Partition, Replica, Source, State, Topic,
-    VERSION, Voter,
-};
-use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
+use ottla_explorer::contract::{Broker, Controller, Metric, Partition, Replica, Source, State, Topic, VERSION, Voter};
+use ottla_protocol::ids::{NodeId, PartitionId};
 use ottla_server::http::NodeView;
 use ottla_server::{Addresses, local_address};
 use serde::Serialize;
 
-use super::groups;
+use super::groups::groups;
 use super::metadata::ShownTopic;
 use super::offsets::Offsets;
 use super::survey::Survey;
-
-/// So many offsets and members are shown, over all groups.
-const MAX_GROUP_ROWS: usize = 20_000;
 
 /// The body of `api/v1/state`: `Live` in `web/src/contract`.
 #[derive(Debug, Serialize)]
@@ -134,86 +127,6 @@ fn partition(id: PartitionId, known: &image::Partition, offsets: Option<&Offsets
         rate: offsets.and_then(|offsets| offsets.rate),
         ..Partition::default()
     }
-}
-
-/// Each group once for each of its topics, and how many groups are left out.
-fn groups(survey: &Survey) -> (Vec<Group>, usize) {
-    let (mut shown, mut omitted, mut room) = (Vec::new(), survey.groups.omitted, MAX_GROUP_ROWS);
-    for (id, told) in &survey.groups.by_id {
-        let topics: Vec<_> = survey.metadata.topics.iter().filter(|shown| told.reads(shown.topic.id)).collect();
-        let rows: usize = topics.iter().map(|shown| shown.partitions().count() + told.members.len()).sum();
-        if (1..=room).contains(&rows) {
-            room -= rows;
-            shown.extend(topics.into_iter().map(|topic| group(id, told, topic, survey)));
-        } else {
-            // Without rows it reads nothing, or only topics that are left out.
-            omitted += usize::from(rows > 0 || survey.metadata.omitted_topics > 0);
-        }
-    }
-    (shown, omitted)
-}
-
-fn group(id: &str, told: &groups::Group, topic: &ShownTopic, survey: &Survey) -> Group {
-    let members = members(told, topic.topic.id);
-    let offsets = group_offsets(told, &members, topic, survey);
-    let coordinator = survey.metadata.coordinator(id);
-    let settings = match told.epoch {
-        Some(_) => [("group.protocol", "consumer"), ("group.remote.assignor", &told.assignor)],
-        None => [("group.protocol", "classic"), ("partition.assignment.strategy", &told.assignor)],
-    };
-    let known = settings.into_iter().filter(|(_, value)| !value.is_empty());
-    Group {
-        id: id.into(),
-        topic: topic.topic.name.clone(),
-        state: told.state.clone(),
-        generation: told.epoch.unwrap_or(-1),
-        is_static: told.members.iter().any(|member| member.is_static),
-        config: known.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
-        coordinator: coordinator.and_then(|(_, broker)| broker).map(NodeId::get),
-        offsets_partition: coordinator.map_or(-1, |(partition, _)| partition.get()),
-        lag: offsets.iter().map(|offset| offset.lag).fold(0, i64::saturating_add),
-        idle: members.iter().filter(|member| member.state == MemberState::Idle).count(),
-        members,
-        offsets,
-        ..Group::default()
-    }
-}
-
-/// Those that read this topic. During a classic rebalance nobody's topics are told, so everybody may.
-fn members(group: &groups::Group, topic: TopicId) -> Vec<Member> {
-    let readers = group.members.iter().filter(|member| member.topics.is_empty() || member.topics.contains_key(&topic));
-    let members = readers.map(|member| {
-        let assigned = member.topics.get(&topic).cloned().unwrap_or_default();
-        let state = match &*group.state {
-            _ if !assigned.is_empty() => MemberState::Active,
-            "Stable" | "Unknown" => MemberState::Idle,
-            _ => MemberState::Joining,
-        };
-        Member { id: member.id.as_str().into(), state, assigned, ..Member::default() }
-    });
-    members.collect()
-}
-
-fn group_offsets(group: &groups::Group, members: &[Member], topic: &ShownTopic, survey: &Survey) -> Vec<GroupOffset> {
-    let owners: BTreeMap<_, _> =
-        members.iter().flat_map(|member| member.assigned.iter().map(move |id| (*id, member))).collect();
-    let offsets = topic.partitions().map(|(id, _)| {
-        let key = (topic.topic.id, id.get());
-        let committed = group.committed.get(&key).copied();
-        // The commit may be newer than the log end offset.
-        let lag =
-            survey.offsets.get(&key).zip(committed).map_or(0, |(log, committed)| (log.log_end - committed).max(0));
-        let owner = owners.get(&id.get()).map(|member| member.id.clone());
-        GroupOffset {
-            id: id.get(),
-            owner,
-            committed,
-            delivered_to: committed.unwrap_or(0),
-            lag,
-            ..GroupOffset::default()
-        }
-    });
-    offsets.collect()
 }
 
 /// Not [`State::gauges`], which would miss the partitions that are not shown.

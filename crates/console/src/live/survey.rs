@@ -7,12 +7,11 @@ use std::time::Duration;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::NodeId;
 use ottla_server::http::NodeView;
-use ottla_server::local_address;
+use ottla_server::lag::Measurement;
 use ottla_server::peers::{Connection, PeerError};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::groups::{self, Groups, MAX_GROUPS};
 use super::metadata::Metadata;
 use super::offsets::{self, Offsets, PerPartition};
 
@@ -28,7 +27,8 @@ pub(super) struct Survey {
     /// The brokers that have answered.
     pub(super) reachable: BTreeSet<NodeId>,
     pub(super) offsets: PerPartition<Offsets>,
-    pub(super) groups: Groups,
+    /// `None` before the first survey.
+    pub(super) lag: Option<Arc<Measurement>>,
 }
 
 #[derive(Debug, Default)]
@@ -43,33 +43,26 @@ pub(super) struct Quorum {
 struct Answers {
     is_reachable: bool,
     offsets: PerPartition<Offsets>,
-    groups: Option<Groups>,
 }
 
 impl Survey {
-    /// Asks the cluster. Where a leader or a coordinator is silent, what `earlier` knows stays, and is marked as old.
+    /// Asks the cluster. Where a leader is silent, what `earlier` knows stays, and is marked as old.
     pub(super) async fn take(node: &NodeView, earlier: Self) -> Self {
         let metadata = Arc::new(Metadata::read(node).await);
-        let endpoints = metadata.brokers.keys().filter_map(|&id| Some((id, endpoint_of(id, node, &metadata)?)));
+        let endpoints = metadata.brokers.iter().filter_map(|(&id, broker)| Some((id, node.endpoints.of(id, broker)?)));
         let brokers: JoinSet<_> = endpoints.map(|(id, at)| ask_broker(id, at, Arc::clone(&metadata))).collect();
-        let quorum = ask_quorum(node).await.unwrap_or_else(|| {
+        let (quorum, lag) = tokio::join!(ask_quorum(node), node.lag.measure());
+        let quorum = quorum.unwrap_or_else(|| {
             let configured = node.config.quorum.voters.iter().map(|(id, _)| id.get());
             let known = earlier.quorum.voters;
             Quorum { leader: None, voters: if known.is_empty() { configured.collect() } else { known } }
         });
-        let mut survey = Self { metadata, quorum, ..Self::default() };
-        let mut coordinators = BTreeSet::new();
+        let mut survey = Self { metadata, quorum, lag: Some(lag), ..Self::default() };
         for (broker, answers) in brokers.join_all().await {
             survey.reachable.extend(answers.is_reachable.then_some(broker));
             survey.offsets.extend(answers.offsets);
-            if let Some(groups) = answers.groups {
-                coordinators.insert(broker);
-                survey.groups.by_id.extend(groups.by_id);
-                survey.groups.omitted += groups.omitted;
-            }
         }
         survey.merge_offsets(&earlier.offsets);
-        survey.merge_groups(earlier.groups, &coordinators);
         survey
     }
 
@@ -79,38 +72,6 @@ impl Survey {
         let merged = |key| Some((key, Offsets::merge(self.offsets.get(&key).copied(), earlier.get(&key).copied())?));
         self.offsets = partitions.filter_map(merged).collect();
     }
-
-    fn merge_groups(&mut self, earlier: Groups, answered: &BTreeSet<NodeId>) {
-        for (id, mut group) in earlier.by_id {
-            let coordinator = self.metadata.coordinator(&id).and_then(|(_, broker)| broker);
-            if coordinator.is_none_or(|broker| !answered.contains(&broker)) {
-                "Unknown".clone_into(&mut group.state);
-                self.groups.by_id.entry(id).or_insert(group);
-            }
-        }
-        while self.groups.by_id.len() > MAX_GROUPS {
-            self.groups.by_id.pop_last();
-            self.groups.omitted += 1;
-        }
-    }
-}
-
-/// Other brokers are reached as followers reach them.
-fn endpoint_of(broker: NodeId, node: &NodeView, metadata: &Metadata) -> Option<Endpoint> {
-    if broker == node.config.node_id {
-        return own_endpoint(node);
-    }
-    let endpoints = &metadata.brokers.get(&broker)?.endpoints;
-    // A node that is only a controller need not know the name of the listener between brokers.
-    let endpoint = endpoints.get(&node.config.replication.listener).or_else(|| endpoints.values().next())?;
-    Some(Endpoint { host: endpoint.host.clone(), port: endpoint.port })
-}
-
-/// Not the advertised address: in a container, that often works only from outside.
-fn own_endpoint(node: &NodeView) -> Option<Endpoint> {
-    let listener = node.addresses.for_clients().chain(node.addresses.for_controllers()).next()?;
-    let address = local_address(*listener.addresses.first()?);
-    Some(Endpoint { host: address.ip().to_string(), port: address.port() })
 }
 
 async fn ask_broker(broker: NodeId, at: Endpoint, metadata: Arc<Metadata>) -> (NodeId, Answers) {
@@ -119,7 +80,6 @@ async fn ask_broker(broker: NodeId, at: Endpoint, metadata: Arc<Metadata>) -> (N
         let mut connection = Connection::open(&at, CLIENT_ID.into()).await?;
         answers.is_reachable = true;
         answers.offsets = offsets::ask(&mut connection, broker, &metadata).await?;
-        answers.groups = groups::ask(&mut connection, &metadata).await?;
         Ok(())
     };
     in_time(&at, Box::pin(questions)).await;
@@ -129,7 +89,7 @@ async fn ask_broker(broker: NodeId, at: Endpoint, metadata: Arc<Metadata>) -> (N
 /// A broker forwards the question to the active controller. A controller that is not active does not, so then all of them are asked.
 async fn ask_quorum(node: &NodeView) -> Option<Quorum> {
     let others = node.config.quorum.endpoints().filter(|_| !node.config.is_broker).cloned();
-    let mut asked: JoinSet<_> = own_endpoint(node).into_iter().chain(others).map(describe_quorum).collect();
+    let mut asked: JoinSet<_> = node.endpoints.own().into_iter().chain(others).map(describe_quorum).collect();
     loop {
         if let Ok(Some(quorum)) = asked.join_next().await? {
             return Some(quorum);

@@ -262,6 +262,11 @@ impl Broker {
         }
     }
 
+    /// The start is complete, and no shutdown has begun.
+    pub(crate) fn is_serving(&self) -> bool {
+        self.life == Life::Serving
+    }
+
     /// No requests are taken any more.
     pub(crate) fn is_stopping(&self) -> bool {
         self.life == Life::Stopping

@@ -48,9 +48,11 @@ use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::fetch::Fetches;
+use crate::group::GroupReport;
 use crate::group::coordinator::Coordinator;
-use crate::group::lag::GroupReport;
+use crate::group::lag::{Fetching, Member, QUIET_MS};
 use crate::input::RequestId;
+use crate::metadata::Image;
 use crate::produce::Produces;
 use crate::query::Queries;
 use crate::replica::{Completion, LeaderReport, Replica, Replicas, ReplicationReport, Waiter};
@@ -169,8 +171,8 @@ impl Broker {
     }
 
     /// How the partitions of this broker are replicated.
-    pub(crate) fn replication(&self) -> ReplicationReport {
-        ReplicationReport { withdrawn: self.withdrawals.count(), ..self.replicas.report() }
+    pub(crate) fn replication(&self, image: &Image) -> ReplicationReport {
+        ReplicationReport { withdrawn: self.withdrawals.count(), ..self.replicas.report(image) }
     }
 
     /// A partition that this broker leads.
@@ -178,14 +180,27 @@ impl Broker {
         self.replicas.get(log)?.leader_report()
     }
 
-    /// Every group of consumers that this broker coordinates, as it was last looked at.
+    /// Every group of consumers that this broker coordinates.
     pub(crate) fn groups(&self) -> Vec<GroupReport> {
         self.groups.reports()
     }
 
-    /// One group of consumers as it is now; `None` if there is none with this id here.
-    pub(crate) fn group(&mut self, id: &str, cx: &mut Context<'_>) -> Option<GroupReport> {
-        self.groups.report(id, &self.fetches, &self.replicas, cx)
+    /// One group; `None` unless this broker coordinates it.
+    pub(crate) fn group(&self, id: &str, image: &Image) -> Option<GroupReport> {
+        self.groups.report(id, image)
+    }
+
+    /// Whether a member's client has recently received records of a partition.
+    pub(crate) fn fetching(&self, log: LogId, member: &Member, now: Mono) -> Fetching {
+        let last = self.fetches.last_fed(log, &member.client_id, &member.client_host);
+        // With follower fetching (KIP-392) even the leader does not see every consumer.
+        let sees_all =
+            !self.properties.replication.reads_from_nearest && self.replicas.get(log).is_some_and(Replica::is_leader);
+        match last {
+            Some(at) if now < at.plus_ms(QUIET_MS) => Fetching::Yes,
+            Some(_) | None if sees_all => Fetching::No,
+            Some(_) | None => Fetching::Unknown,
+        }
     }
 
     /// The log folders that failed since the last call.
@@ -210,7 +225,7 @@ impl Broker {
 
     /// Carries out what is due.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
-        self.groups.tick(&self.fetches, &mut self.replicas, cx);
+        self.groups.tick(cx);
         while let Some(timer) = cx.timers.take_due(cx.now.mono) {
             match timer {
                 Timer::Retention => self.apply_retention(cx),

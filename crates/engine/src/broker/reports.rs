@@ -38,11 +38,7 @@ impl Broker {
             DiskReport::Flushed(log, result) => self.flushed(log, result, cx),
             DiskReport::Read(ticket, results) => {
                 faults = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
-                if self.groups.asked_for(ticket) {
-                    self.groups.times_read(ticket, &results, cx.now.wall);
-                } else {
-                    self.fetches.read_done(ticket, results, &self.replicas, cx);
-                }
+                self.fetches.read_done(ticket, results, &self.replicas, cx);
             }
             DiskReport::OffsetFound(ticket, result) => {
                 faults.extend(result.as_ref().err().cloned());

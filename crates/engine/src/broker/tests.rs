@@ -2,6 +2,7 @@
 
 mod coordinator_loading;
 mod early_followers;
+mod health;
 mod isr_proposals;
 mod log_start;
 mod stalled_partitions;

@@ -123,7 +123,6 @@ impl EventKind {
             Self::FetchAnswered { .. } => "fetch.response",
             Self::Group { change, .. } => group::name(change),
             Self::OffsetCommitted { .. } => "commit.stored",
-            Self::LagJudged { .. } => "lag.judged",
             Self::GroupsFull { .. } => "groups.full",
             Self::GroupsOpen { .. } => "groups.open",
             Self::GroupsLoaded { .. } => "groups.loaded",
@@ -195,7 +194,6 @@ impl EventKind {
             | Self::LogCompacted { .. }
             | Self::PartitionOnline { .. }
             | Self::Group { .. }
-            | Self::LagJudged { .. }
             | Self::GroupsLoaded { .. }
             | Self::ProducerFailed { .. } => Level::Info,
         }
@@ -235,7 +233,7 @@ impl EventKind {
             | Self::FetchedRecordsRefused { part, .. }
             | Self::ReplicaMoveRejected { part, .. }
             | Self::FetchAnswered { part, .. } => format!("part:{part}"),
-            Self::Group { group, .. } | Self::OffsetCommitted { group, .. } | Self::LagJudged { group, .. } => {
+            Self::Group { group, .. } | Self::OffsetCommitted { group, .. } => {
                 format!("group:{group}")
             }
             Self::GroupsLoaded { partition, .. } => format!("part:__consumer_offsets/{partition}"),
@@ -348,12 +346,6 @@ impl EventKind {
                 visit("topic", Text(&part.topic));
                 visit("partition", Integer(part.partition.get().into()));
                 visit("offset", Integer(offset.get()));
-            }
-            Self::LagJudged { part, verdict, records, .. } => {
-                visit("topic", Text(&part.topic));
-                visit("partition", Integer(part.partition.get().into()));
-                visit("verdict", Text(verdict.name()));
-                visit("records", records.map_or(Null, unsigned));
             }
             Self::GroupsLoaded { groups, took_us, .. } => {
                 visit("groups", unsigned(*groups as u64));

@@ -8,7 +8,6 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, ProducerId, Uuid};
 use ottla_protocol::log::RemovalReason;
 
-use crate::group::lag::Verdict;
 use crate::group::{classic, consumer};
 use crate::metadata::MetadataEventKind;
 
@@ -334,17 +333,6 @@ pub enum EventKind {
         part: PartitionName,
         /// The next offset it will read.
         offset: Offset,
-    },
-    /// A group is behind for another reason than before, or not any more (`lag.judged`).
-    LagJudged {
-        /// The group's id.
-        group: Arc<str>,
-        /// What it reads.
-        part: PartitionName,
-        /// Why.
-        verdict: Verdict,
-        /// By how many records, if anything is committed.
-        records: Option<u64>,
     },
     /// The members of all groups use so much memory that new ones are refused (`groups.full`). Reported once, until memory is available again.
     GroupsFull {

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::log::LogId;
 
+use crate::group::lag;
 use crate::time::Mono;
 
 /// The readers of one log that are remembered: the latest.
@@ -28,6 +29,10 @@ pub(super) struct Readers {
 
 impl Readers {
     pub(super) fn note(&mut self, log: LogId, reader: &Reader, now: Mono) {
+        // Lag measurements of many nodes would otherwise evict the consumers.
+        if reader.client_id.as_deref() == Some(lag::CLIENT_ID) {
+            return;
+        }
         let known = self.by_log.entry(log).or_default();
         if let Some((_, at)) = known.iter_mut().find(|(it, _)| it == reader) {
             *at = now;

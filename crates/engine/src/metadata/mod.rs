@@ -30,6 +30,7 @@ pub(crate) use image::{LOST_DIRECTORY, NO_LEADER, wire};
 pub(crate) use large::{refuse_cursor, refuse_invalid, refuse_resource};
 pub(crate) use leader_hint::{LeaderHint, push_new};
 pub(crate) use locate::{TopicRef, group_log, locate};
-pub(crate) use names::{OFFSETS_TOPIC, is_internal};
+pub use names::OFFSETS_TOPIC;
+pub(crate) use names::is_internal;
 pub(crate) use publisher::Publisher;
 pub(crate) use refusal::{Refusal, fit_message};

@@ -11,7 +11,7 @@ use crate::raft;
 
 const MAX_NAME_BYTES: usize = 249;
 /// The topic that holds the records of groups.
-pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
+pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const INTERNAL: [&str; 3] = [OFFSETS_TOPIC, "__share_group_state", "__transaction_state"];
 
 /// Whether Kafka keeps this topic for itself.

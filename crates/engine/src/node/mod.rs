@@ -16,6 +16,7 @@
 
 mod broker_connections;
 mod cluster_listeners;
+mod health;
 mod leaderless;
 mod log_requests;
 mod membership;
@@ -39,7 +40,8 @@ use crate::context::{Context, Requests, Tickets, Timers};
 use crate::controller::Controller;
 use crate::effect::{Answer, Effect, Effects};
 use crate::event::{self, Events, Observer};
-use crate::group::lag::GroupReport;
+use crate::group::GroupReport;
+use crate::group::lag::{Fetching, Member};
 use crate::input::{Input, Request, RequestId};
 use crate::metadata::{Image, MetadataEventKind, Publisher};
 use crate::raft::{Fatal, Raft, RaftSetup};
@@ -50,6 +52,7 @@ use leaderless::Leaderless;
 use remote_controller::RemoteController;
 
 pub use crate::replica::{LeaderReport, ReplicationReport};
+pub use health::ClusterHealth;
 
 /// What a node is made of.
 #[derive(Debug, Clone)]
@@ -273,7 +276,7 @@ impl Node {
     /// How the partitions of this node are replicated.
     #[must_use]
     pub fn replication(&self) -> ReplicationReport {
-        self.broker.replication()
+        self.broker.replication(self.metadata.image())
     }
 
     /// A partition as its leader sees it; `None` unless this node leads it.
@@ -282,18 +285,22 @@ impl Node {
         self.broker.leader_report(log)
     }
 
-    /// Every group of consumers that this node coordinates, as it was last looked at (`ottla.group.lag.interval.ms`).
+    /// Every group of consumers that this node coordinates.
     #[must_use]
     pub fn groups(&self) -> Vec<GroupReport> {
         self.broker.groups()
     }
 
-    /// One group of consumers as it is now; `None` if there is none with this id here.
-    pub fn group(&mut self, id: &str, now: Now, observer: &mut dyn Observer) -> Option<GroupReport> {
-        let mut effects = Effects::new();
-        let mut io = Io { now, effects: &mut effects, observer, cause: event::Cause::Node };
-        let (broker, mut cx) = self.broker(&mut io);
-        broker.group(id, &mut cx)
+    /// One group; `None` unless this node coordinates it.
+    #[must_use]
+    pub fn group(&self, id: &str) -> Option<GroupReport> {
+        self.broker.group(id, self.metadata.image())
+    }
+
+    /// Whether a member's client has recently received records of a partition, as far as this node can see.
+    #[must_use]
+    pub fn fetching(&self, log: LogId, member: &Member, now: Mono) -> Fetching {
+        self.broker.fetching(log, member, now)
     }
 
     /// The broker, and what it works with.

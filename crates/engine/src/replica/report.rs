@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::{NodeId, Offset};
 
 use super::{Replica, Replicas};
+use crate::metadata::Image;
 use crate::time::Mono;
 
 /// One partition as its leader sees it.
@@ -43,12 +44,18 @@ pub struct ReplicationReport {
 
 impl Replicas {
     /// Counts them.
-    pub(crate) fn report(&self) -> ReplicationReport {
+    pub(crate) fn report(&self, image: &Image) -> ReplicationReport {
+        // As in Kafka, replicas that a reassignment is adding do not count as missing (KIP-352).
+        let is_under_replicated = |replica: &&Replica| {
+            let topic = image.topics.by_id(replica.log.topic_id);
+            let adding = topic.and_then(|topic| topic.partition(replica.log.partition)).map_or(0, |it| it.adding.len());
+            replica.is_leader() && replica.isr().len() + adding < replica.replica_count
+        };
         let count = |is: fn(&Replica) -> bool| self.iter().filter(|replica| is(replica)).count();
         ReplicationReport {
             partitions: self.iter().count(),
             led: count(Replica::is_leader),
-            under_replicated: count(|replica| replica.is_leader() && replica.isr().len() < replica.replica_count),
+            under_replicated: self.iter().filter(is_under_replicated).count(),
             under_min_isr: count(|replica| replica.is_leader() && !replica.has_enough_in_sync()),
             offline: count(|replica| !replica.is_online() && !replica.is_opening()),
             ..ReplicationReport::default()

@@ -229,8 +229,8 @@ pub struct Group {
     pub offsets: Vec<GroupOffset>,
     /// Its last records in `__consumer_offsets`, oldest first.
     pub commits: Vec<CommitRecord>,
-    /// The sum over the partitions.
-    pub lag: i64,
+    /// The sum over the partitions; `None` if it is unknown, which only happens in the live cluster.
+    pub lag: Option<i64>,
     /// The lag of every second so far, added up, without records that were processed and only waited for their commit.
     pub lag_area: i64,
     /// How many members have no partition.
@@ -334,8 +334,9 @@ pub struct GroupOffset {
     pub last_processed: Option<i64>,
     /// Everything below was delivered at least once.
     pub delivered_to: i64,
-    /// Log end minus committed; without a commit, minus `began_at`.
-    pub lag: i64,
+    /// Log end minus committed; without a commit, minus `began_at`. The live cluster has the lag of
+    /// `api/v1/groups` instead, and `None` if that is unknown.
+    pub lag: Option<i64>,
 }
 
 /// What producers were told, in records.

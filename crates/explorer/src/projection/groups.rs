@@ -188,7 +188,7 @@ fn stop_reading(at: &mut GroupOffset, t_us: u64) {
 /// The lag without the records that only wait for their commit.
 fn unprocessed(at: &GroupOffset) -> i64 {
     let uncommitted = at.last_processed.map_or(0, |last| last + 1 - at.committed.unwrap_or(at.began_at));
-    at.lag - uncommitted.clamp(0, at.lag)
+    at.lag.map_or(0, |lag| lag - uncommitted.clamp(0, lag))
 }
 
 fn measure_lag(state: &mut State) {
@@ -197,7 +197,7 @@ fn measure_lag(state: &mut State) {
         group.offsets.resize_with(topic.partitions.len(), GroupOffset::default);
         for (at, partition) in group.offsets.iter_mut().zip(&topic.partitions) {
             at.id = partition.id;
-            at.lag = (partition.leo - at.committed.unwrap_or(at.began_at.max(partition.start))).max(0);
+            at.lag = Some((partition.leo - at.committed.unwrap_or(at.began_at.max(partition.start))).max(0));
         }
         group.lag = group.offsets.iter().map(|at| at.lag).sum();
     }

@@ -44,7 +44,7 @@ pub(super) fn apply(state: &mut State, event: &Event) {
             change(&mut state.metrics, "LogStartOffset", t_us, |old| old.max(usize::try_from(*new_start).unwrap_or(0)));
         }
         LagSampled { .. } => {
-            let worst = state.groups.iter().map(|group| group.lag).max();
+            let worst = state.groups.iter().filter_map(|group| group.lag).max();
             let worst = usize::try_from(worst.unwrap_or(0)).unwrap_or(0);
             change(&mut state.metrics, LAG, t_us, |old| if old > 0 || worst >= LAG_NOTICED { worst } else { old });
         }

@@ -156,7 +156,9 @@ impl Simulation {
         if self.now().is_multiple_of(SAMPLE_US) {
             self.witness.ask_leaders(&self.world, self.began.unwrap_or(0), &mut self.recording);
             let groups = self.recording.state().groups.iter();
-            for (group, lag, processed) in groups.map(|it| (it.id.clone(), it.lag, it.processed)).collect::<Vec<_>>() {
+            for (group, lag, processed) in
+                groups.filter_map(|it| Some((it.id.clone(), it.lag?, it.processed))).collect::<Vec<_>>()
+            {
                 self.recording.record(Id::Group(group.clone()), Detail::LagSampled { group, lag, processed });
             }
         }

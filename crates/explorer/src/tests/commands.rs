@@ -60,7 +60,7 @@ fn a_consumer_by_hand_reads_again_what_it_has_not_committed() {
         player.pass(SECOND);
     }
     let at = &player.state().groups[0].offsets[1];
-    assert_eq!((at.last_processed, at.committed, at.position, at.lag), (Some(1), Some(3), Some(5), 2));
+    assert_eq!((at.last_processed, at.committed, at.position, at.lag), (Some(1), Some(3), Some(5), Some(2)));
     player.give(fault("crash", c1));
     assert_eq!(player.state().groups[0].members[0].state, MemberState::Dead);
     player.pass(15 * SECOND);

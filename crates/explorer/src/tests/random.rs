@@ -83,7 +83,11 @@ fn after_any_commands_the_cluster_heals_and_the_run_repeats() {
         assert!(group.members.iter().all(|it| matches!(it.state, MemberState::Active | MemberState::Idle)), "{run}");
         assert!(group.offsets.iter().all(|at| at.owner.is_some()), "{run}");
         assert!(group.rebalance.as_ref().is_none_or(|it| it.ended_us.is_some()), "{run}");
-        assert_eq!((group.state.as_str(), group.members.len(), group.lag, group.skipped), ("Stable", 4, 0, 0), "{run}");
+        assert_eq!(
+            (group.state.as_str(), group.members.len(), group.lag, group.skipped),
+            ("Stable", 4, Some(0), 0),
+            "{run}"
+        );
         assert!(group.delivered - group.duplicates >= ledger.acked, "{run}");
     }
 }

@@ -65,7 +65,7 @@ fn only_a_cooperative_consumer_reads_on_while_its_group_waits_for_a_member() {
         player.give(json!({ "type": "heal", "target": "cluster" }));
         player.pass(10 * SECOND);
         let group = &player.state().groups[0];
-        assert_eq!((group.processed, group.lag), (5, 0), "{strategy}");
+        assert_eq!((group.processed, group.lag), (5, Some(0)), "{strategy}");
     }
 }
 

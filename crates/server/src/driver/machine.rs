@@ -1,9 +1,11 @@
 //! The state machine that the driver steps.
 
-use ottla_engine::group::lag::GroupReport;
+use ottla_engine::group::GroupReport;
+use ottla_engine::group::lag::{Fetching, Member};
 use ottla_engine::metadata::Image;
-use ottla_engine::node::{Node, ReplicationReport};
+use ottla_engine::node::{ClusterHealth, Node, ReplicationReport};
 use ottla_engine::{Effects, Input, Mono, Now, Observer};
+use ottla_protocol::log::LogId;
 
 /// A state machine that turns inputs into effects: in production the engine's node, in tests a script.
 pub trait Machine: Send {
@@ -29,14 +31,29 @@ pub trait Machine: Send {
         ReplicationReport::default()
     }
 
-    /// Every consumer group, as last measured.
+    /// Whether the node is a broker that is starting, fenced or shutting down.
+    fn is_inactive_broker(&self) -> bool {
+        false
+    }
+
+    /// `None` unless the node is the active controller.
+    fn cluster_health(&self) -> Option<ClusterHealth> {
+        None
+    }
+
+    /// Every group that the node coordinates.
     fn groups(&self) -> Vec<GroupReport> {
         Vec::new()
     }
 
-    /// One consumer group, measured now.
-    fn group(&mut self, _id: &str, _now: Now, _observer: &mut dyn Observer) -> Option<GroupReport> {
+    /// One group; `None` unless the node coordinates it.
+    fn group(&self, _id: &str) -> Option<GroupReport> {
         None
+    }
+
+    /// Whether a member's client has recently received records of a partition.
+    fn fetching(&self, _log: LogId, _member: &Member, _now: Mono) -> Fetching {
+        Fetching::Unknown
     }
 }
 
@@ -63,11 +80,23 @@ impl Machine for Node {
         Self::replication(self)
     }
 
+    fn is_inactive_broker(&self) -> bool {
+        Self::is_inactive_broker(self)
+    }
+
+    fn cluster_health(&self) -> Option<ClusterHealth> {
+        Self::cluster_health(self)
+    }
+
     fn groups(&self) -> Vec<GroupReport> {
         Self::groups(self)
     }
 
-    fn group(&mut self, id: &str, now: Now, observer: &mut dyn Observer) -> Option<GroupReport> {
-        Self::group(self, id, now, observer)
+    fn group(&self, id: &str) -> Option<GroupReport> {
+        Self::group(self, id)
+    }
+
+    fn fetching(&self, log: LogId, member: &Member, now: Mono) -> Fetching {
+        Self::fetching(self, log, member, now)
     }
 }

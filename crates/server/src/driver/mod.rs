@@ -33,11 +33,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_engine::effect::Answer;
-use ottla_engine::group::lag::GroupReport;
+use ottla_engine::group::GroupReport;
+use ottla_engine::group::lag::{Fetching, Member};
 use ottla_engine::input::{ConnectionId, Request, RequestId};
 use ottla_engine::metadata::Image;
-use ottla_engine::node::ReplicationReport;
-use ottla_engine::{Effect, Effects, Input, Observer};
+use ottla_engine::node::{ClusterHealth, ReplicationReport};
+use ottla_engine::{Effect, Effects, Input, Now, Observer};
 use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 use ottla_storage::LogManager;
 use parking_lot::Mutex;
@@ -236,7 +237,18 @@ impl Driver {
         self.inspect(|core| core.machine.replication())
     }
 
-    /// Every consumer group that this node coordinates, as last measured, sorted by id.
+    /// Whether clients should be sent to the node: it has started, and is neither fenced nor shutting down.
+    pub(crate) fn is_ready(self: &Arc<Self>) -> bool {
+        let has_started = *self.state.borrow() == NodeState::Ready;
+        has_started && !self.inspect(|core| core.machine.is_inactive_broker())
+    }
+
+    /// `None` unless this node is the active controller.
+    pub(crate) fn cluster_health(self: &Arc<Self>) -> Option<ClusterHealth> {
+        self.inspect(|core| core.machine.cluster_health())
+    }
+
+    /// Every consumer group that this node coordinates, sorted by id.
     #[must_use]
     pub fn groups(self: &Arc<Self>) -> Vec<GroupReport> {
         let mut groups = self.inspect(|core| core.machine.groups());
@@ -244,10 +256,20 @@ impl Driver {
         groups
     }
 
-    /// One consumer group, measured now.
+    /// One group; `None` unless this node coordinates it.
     #[must_use]
     pub fn group(self: &Arc<Self>, id: &str) -> Option<GroupReport> {
-        self.inspect(|Core { machine, observer, .. }| machine.group(id, self.clock.now(), &mut **observer))
+        self.inspect(|core| core.machine.group(id))
+    }
+
+    /// Whether a member's client has recently received records of a partition, as far as this node can see.
+    pub(crate) fn fetching(self: &Arc<Self>, log: LogId, member: &Member) -> Fetching {
+        self.inspect(|core| core.machine.fetching(log, member, self.clock.mono()))
+    }
+
+    /// The time on the core's clocks.
+    pub(crate) fn now(&self) -> Now {
+        self.clock.now()
     }
 
     /// The storage behind the core.

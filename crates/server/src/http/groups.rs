@@ -1,71 +1,95 @@
-//! Consumer groups as JSON: who reads what, how far behind, and why.
+//! The cluster's consumer groups as JSON: who consumes what, how far behind, and why.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use ottla_engine::group::lag::{GroupReport, Lag, Rebalance, Verdict};
+use ottla_engine::group::lag::{GroupLag, PartitionLag, Trend, Verdict};
+use ottla_engine::group::{GroupReport, Rebalance};
+use ottla_protocol::ids::{NodeId, Offset};
 use serde_json::{Value, json};
 
 use super::Pages;
+use crate::lag::Measurement;
 
-/// `GET api/v1/groups`: every group that this node coordinates, as last looked at.
-pub(super) async fn list(State(pages): State<Pages>) -> Json<Value> {
-    let groups: Vec<_> = pages.driver.groups().iter().map(summary).collect();
-    Json(json!({ "groups": groups }))
+/// `GET api/v1/groups`: every group of the cluster.
+pub(super) async fn list(State(pages): State<Pages>) -> Response {
+    let Some(measurement) = measure(&pages, None).await else { return shutting_down() };
+    let reports = pages.driver.groups();
+    let reports: BTreeMap<_, _> = reports.iter().map(|report| (&report.id, report)).collect();
+    let groups = measurement.groups.iter().map(|lag| summary(lag, reports.get(&lag.group.id).copied(), &measurement));
+    Json(json!({ "complete": measurement.is_complete(), "groups": groups.collect::<Value>() })).into_response()
 }
 
-/// `GET api/v1/groups/{id}`: one group as it is now, partition by partition, with its last rebalances.
+/// `GET api/v1/groups/{id}`: one group, partition by partition.
 pub(super) async fn one(State(pages): State<Pages>, Path(id): Path<String>) -> Response {
-    match pages.driver.group(&id) {
-        Some(group) => Json(whole(&group)).into_response(),
-        None => {
-            let error = format!("no group '{id}' is coordinated by this node");
-            (StatusCode::NOT_FOUND, Json(json!({ "error": error }))).into_response()
-        }
-    }
+    let Some(measurement) = measure(&pages, Some(id.clone())).await else { return shutting_down() };
+    let Some(lag) = measurement.groups.first() else {
+        return if measurement.covers(&id) {
+            error(StatusCode::NOT_FOUND, &format!("group '{id}' does not exist"))
+        } else {
+            error(StatusCode::SERVICE_UNAVAILABLE, &format!("the coordinator of group '{id}' is unavailable; retry"))
+        };
+    };
+    let report = pages.driver.group(&id);
+    let mut value = summary(lag, report.as_ref(), &measurement);
+    value["partitions"] = lag.partitions.iter().map(|lag| partition(lag, &measurement)).collect();
+    value["rebalances"] = report.map_or(Value::Null, |report| report.rebalances.iter().map(rebalance).collect());
+    Json(value).into_response()
 }
 
-/// The group as a whole: the sum of the lags, and the age of the oldest unread record.
-fn summary(group: &GroupReport) -> Value {
-    let behind = group.partitions.iter().filter(|lag| lag.verdict != Verdict::CaughtUp);
-    // Without a committed offset the lag is unknown, and counts as the largest.
-    let worst = behind.max_by_key(|lag| lag.records.unwrap_or(u64::MAX)).map(|lag| lag.verdict.name());
-    let is_caught_up = worst.is_none() && !group.partitions.is_empty();
-    let known = group.partitions.iter().filter_map(|lag| lag.records);
+/// Runs in its own task: a client that could cancel measurements by disconnecting could start them at any rate.
+async fn measure(pages: &Pages, only: Option<String>) -> Option<Measurement> {
+    let monitor = Arc::clone(&pages.lag);
+    let filter = move |id: &str| only.as_deref().is_none_or(|only| only == id);
+    tokio::spawn(async move { monitor.measure_with_time_lag(filter).await }).await.ok()
+}
+
+fn shutting_down() -> Response {
+    error(StatusCode::SERVICE_UNAVAILABLE, "the node is shutting down; use another node")
+}
+
+fn error(status: StatusCode, message: &str) -> Response {
+    (status, Json(json!({ "error": message }))).into_response()
+}
+
+/// `report` is `None` unless this node is the coordinator.
+fn summary(lag: &GroupLag, report: Option<&GroupReport>, measurement: &Measurement) -> Value {
+    let group = &lag.group;
+    let known = lag.partitions.iter().filter_map(|lag| lag.records);
     json!({
         "id": &*group.id,
-        "type": group.kind,
-        "state": group.state,
-        "generation": group.generation,
-        "members": group.members,
-        "memory_bytes": group.held_bytes,
-        "partitions": group.partitions.len(),
-        "lag_records": known.reduce(|sum, records| sum + records),
-        "lag_ms": group.partitions.iter().filter_map(|lag| lag.age_ms).max(),
-        "verdict": worst.or(is_caught_up.then_some("caught_up")),
+        "type": group.group_type(),
+        "state": lag.state(),
+        "coordinator": measurement.coordinator(&group.id).map(NodeId::get),
+        "generation": group.epoch.or(report.map(|report| report.generation)),
+        "members": group.members.len(),
+        "memory_bytes": report.map(|report| report.held_bytes),
+        "partitions": lag.partitions.len(),
+        "lag_records": PartitionLag::total(&lag.partitions),
+        "lag_records_at_least": known.reduce(u64::saturating_add),
+        "lag_ms": lag.age_ms(),
+        "verdict": lag.verdict().map(Verdict::name),
     })
 }
 
-fn whole(group: &GroupReport) -> Value {
-    let mut value = summary(group);
-    value["partitions"] = group.partitions.iter().map(partition).collect();
-    value["rebalances"] = group.rebalances.iter().map(rebalance).collect();
-    value
-}
-
-fn partition(lag: &Lag) -> Value {
-    let owner = lag.owner.as_ref().map(
-        |owner| json!({ "member_id": owner.member_id, "client_id": owner.client_id, "client_host": owner.client_host }),
-    );
+fn partition(lag: &PartitionLag, measurement: &Measurement) -> Value {
+    let owner = lag
+        .owner
+        .as_ref()
+        .map(|owner| json!({ "member_id": owner.id, "client_id": owner.client_id, "client_host": owner.client_host }));
     json!({
-        "topic": &*lag.topic,
-        "partition": lag.partition.get(),
-        "committed_offset": lag.committed.map(|offset| offset.get()),
-        "high_watermark": lag.high_watermark.get(),
+        "topic": &*lag.partition.topic,
+        "partition": lag.partition.log.partition.get(),
+        "leader": measurement.leader(lag.partition.log).map(NodeId::get),
+        "committed_offset": lag.committed.map(Offset::get),
+        "high_watermark": lag.bounds.map(|bounds| bounds.high_watermark.get()),
         "lag_records": lag.records,
         "lag_ms": lag.age_ms,
-        "trend": lag.trend.name(),
+        "trend": lag.trend.map(Trend::name),
         "verdict": lag.verdict.name(),
         "owner": owner,
     })

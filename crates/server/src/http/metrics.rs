@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_engine::group::lag::{GroupReport, Lag};
+use ottla_engine::group::lag::{GroupLag, PartitionLag};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
@@ -15,7 +15,8 @@ use prometheus_client::registry::{Registry, Unit};
 
 use super::exposition::{Format, to_prometheus_text};
 use crate::descriptors::Descriptors;
-use crate::driver::{Driver, NodeState};
+use crate::driver::Driver;
+use crate::lag::LagMonitor;
 use crate::net::Net;
 use crate::observe::{Counters, DROPPED_LOG_LINES};
 
@@ -28,7 +29,13 @@ pub struct Metrics {
 impl Metrics {
     /// The metrics of one node.
     #[must_use]
-    pub fn new(counters: Arc<Counters>, net: Arc<Net>, driver: Arc<Driver>, descriptors: Arc<Descriptors>) -> Self {
+    pub fn new(
+        counters: Arc<Counters>,
+        net: Arc<Net>,
+        driver: Arc<Driver>,
+        descriptors: Arc<Descriptors>,
+        lag: Arc<LagMonitor>,
+    ) -> Self {
         let mut registry = Registry::with_prefix("ottla");
         registry.register(
             "log_lines_dropped",
@@ -41,7 +48,7 @@ impl Metrics {
             Unit::Seconds,
             counters.ack_seconds.clone(),
         );
-        registry.register_collector(Box::new(NodeCollector { counters, net, driver, descriptors }));
+        registry.register_collector(Box::new(NodeCollector { counters, net, driver, descriptors, lag }));
         Self { registry }
     }
 
@@ -66,6 +73,7 @@ struct NodeCollector {
     net: Arc<Net>,
     driver: Arc<Driver>,
     descriptors: Arc<Descriptors>,
+    lag: Arc<LagMonitor>,
 }
 
 impl Collector for NodeCollector {
@@ -76,6 +84,7 @@ impl Collector for NodeCollector {
         self.descriptors(&mut out)?;
         self.node(&mut out)?;
         self.replication(&mut out)?;
+        self.cluster(&mut out)?;
         self.groups(&mut out)
     }
 }
@@ -145,7 +154,7 @@ impl NodeCollector {
 
     fn node(&self, out: &mut Out<'_>) -> fmt::Result {
         let (jobs, flushing) = self.driver.backlog();
-        let is_ready = *self.driver.state().borrow() == NodeState::Ready;
+        let is_ready = self.driver.is_ready();
         out.gauge("ready", "1 while the node serves", u64::from(is_ready))?;
         out.gauge("requests_unanswered", "Requests that wait for their answer", self.driver.unanswered() as u64)?;
         out.gauge("jobs_waiting", "Disk jobs that wait for others of their log", jobs as u64)?;
@@ -173,13 +182,23 @@ impl NodeCollector {
         out.gauge("replicas_withdrawn", "Replicas withdrawn for a full disk or a corrupt log", found.withdrawn as u64)?;
         out.gauge("replicas_offline", "Replicas whose log folder has failed", found.offline as u64)
     }
+
+    /// As in Kafka, only the active controller counts, and all other nodes export 0.
+    fn cluster(&self, out: &mut Out<'_>) -> fmt::Result {
+        let health = self.driver.cluster_health();
+        out.gauge("controller_active", "1 on the active controller", u64::from(health.is_some()))?;
+        let health = health.unwrap_or_default();
+        let leaderless = health.leaderless_partitions as u64;
+        out.gauge("partitions_leaderless", "Partitions without a leader, on the active controller", leaderless)?;
+        out.gauge("brokers_fenced", "Fenced brokers, on the active controller", health.fenced_brokers as u64)
+    }
 }
 
 /// A group's partition, as labels.
 type Labels = [(&'static str, String); 3];
 
 impl NodeCollector {
-    /// Lag, partition by partition, as the core last looked at it.
+    /// Only a group's coordinator exports it, so that sums over the cluster count it once. Unknown lag has no sample.
     fn groups(&self, out: &mut Out<'_>) -> fmt::Result {
         let groups = self.driver.groups();
         out.gauge("groups", "Consumer groups that this node coordinates", groups.len() as u64)?;
@@ -187,17 +206,22 @@ impl NodeCollector {
         out.family("group_members", "Members of a consumer group", None, members)?;
         let held = groups.iter().map(|group| ([("group", group.id.to_string())], group.held_bytes as f64));
         out.family("group_memory_bytes", "Memory that the members of a consumer group take", None, held)?;
-        let labels = |group: &GroupReport, lag: &Lag| -> Labels {
-            let partition = lag.partition.get().to_string();
-            [("group", group.id.to_string()), ("topic", lag.topic.to_string()), ("partition", partition)]
+        // A group may have moved to another coordinator since it was measured.
+        let measured = self.lag.coordinated();
+        let measured = || measured.iter().filter(|lag| groups.binary_search_by(|it| it.id.cmp(&lag.group.id)).is_ok());
+        let unknown = measured().map(|group| {
+            let count = group.partitions.iter().filter(|lag| lag.records.is_none()).count();
+            ([("group", group.group.id.to_string())], count as f64)
+        });
+        out.family("group_lag_unknown_partitions", "Partitions of a consumer group with unknown lag", None, unknown)?;
+        let labels = |group: &GroupLag, lag: &PartitionLag| -> Labels {
+            let (topic, partition) = (lag.partition.topic.to_string(), lag.partition.log.partition.get().to_string());
+            [("group", group.group.id.to_string()), ("topic", topic), ("partition", partition)]
         };
-        let lags = || groups.iter().flat_map(|group| group.partitions.iter().map(move |lag| (group, lag)));
+        let lags = || measured().flat_map(|group| group.partitions.iter().map(move |lag| (group, lag)));
         let records = lags().filter_map(|(group, lag)| Some((labels(group, lag), lag.records? as f64)));
         out.family("group_lag_records", "Records that a consumer group has not read yet", None, records)?;
-        let ages = lags().filter_map(|(group, lag)| {
-            let ms = if lag.records == Some(0) { 0 } else { lag.age_ms? };
-            Some((labels(group, lag), ms as f64 / 1000.0))
-        });
+        let ages = lags().filter_map(|(group, lag)| Some((labels(group, lag), lag.age_ms? as f64 / 1000.0)));
         out.family("group_lag", "Age of the next record that a consumer group will read", Some(&Unit::Seconds), ages)
     }
 }

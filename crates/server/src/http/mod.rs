@@ -20,6 +20,7 @@ use tokio::sync::Semaphore;
 
 use crate::descriptors::Descriptors;
 use crate::driver::{Driver, NodeState};
+use crate::lag::LagMonitor;
 use crate::net::Net;
 use crate::observe::Counters;
 
@@ -34,6 +35,7 @@ pub use view::NodeView;
 #[derive(Debug, Clone)]
 pub struct Pages {
     driver: Arc<Driver>,
+    lag: Arc<LagMonitor>,
     metrics: Arc<Metrics>,
     max_connections: usize,
 }
@@ -41,10 +43,11 @@ pub struct Pages {
 impl Pages {
     /// The pages of one node.
     #[must_use]
-    pub fn new(driver: Arc<Driver>, net: Arc<Net>, counters: Arc<Counters>, descriptors: Arc<Descriptors>) -> Self {
+    pub fn new(node: &NodeView, net: Arc<Net>, counters: Arc<Counters>, descriptors: Arc<Descriptors>) -> Self {
         let max_connections = descriptors.shares.http_connections;
-        let metrics = Arc::new(Metrics::new(counters, net, Arc::clone(&driver), descriptors));
-        Self { driver, metrics, max_connections }
+        let (driver, lag) = (Arc::clone(&node.driver), Arc::clone(&node.lag));
+        let metrics = Arc::new(Metrics::new(counters, net, Arc::clone(&driver), descriptors, Arc::clone(&lag)));
+        Self { driver, lag, metrics, max_connections }
     }
 }
 
@@ -94,6 +97,9 @@ async fn healthz(State(pages): State<Pages>) -> Response {
 /// 200 while clients are served.
 async fn readyz(State(pages): State<Pages>) -> Response {
     let state = pages.driver.state().borrow().clone();
+    if state == NodeState::Ready && !pages.driver.is_ready() {
+        return (StatusCode::SERVICE_UNAVAILABLE, "fenced or shutting down\n").into_response();
+    }
     let status = if state == NodeState::Ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     (status, describe(&state) + "\n").into_response()
 }

@@ -7,6 +7,8 @@ use ottla_engine::metadata::Image;
 
 use crate::Addresses;
 use crate::driver::Driver;
+use crate::lag::LagMonitor;
+use crate::peers::Endpoints;
 
 /// A node, for reading only. It keeps the node's folders locked, so it must not outlive the node's runtime.
 #[derive(Debug)]
@@ -15,6 +17,10 @@ pub struct NodeView {
     pub config: NodeConfig,
     /// Where it listens.
     pub addresses: Addresses,
+    /// Where it reaches the brokers.
+    pub endpoints: Endpoints,
+    /// The lag of the cluster's groups.
+    pub lag: Arc<LagMonitor>,
     pub(crate) driver: Arc<Driver>,
 }
 

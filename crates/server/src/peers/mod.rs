@@ -17,6 +17,7 @@
 mod backoff;
 mod channel;
 mod connection;
+mod endpoints;
 mod queue;
 #[cfg(test)]
 mod tests;
@@ -36,6 +37,7 @@ use channel::Channel;
 use queue::Waiting;
 
 pub use connection::{Connection, PeerError};
+pub use endpoints::Endpoints;
 pub(crate) use queue::Queue;
 
 /// The channels to all other nodes.

@@ -92,7 +92,7 @@ function Concerns({ state, reveal }: { state: State; reveal(id: Id, place?: Id):
     look: "bad",
   }));
   const groups = state.groups
-    .toSorted((a, b) => b.lag - a.lag)
+    .toSorted((a, b) => (b.lag ?? Number.MAX_VALUE) - (a.lag ?? Number.MAX_VALUE))
     .map((group) => ({
       name: (
         <button onClick={() => reveal(`group:${group.id}`, `topic:${group.topic}`)}>

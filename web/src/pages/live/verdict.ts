@@ -84,10 +84,13 @@ function aboutPartitions(state: State, isWhole: boolean): Say | null {
 
 function aboutGroups({ groups }: State): { text: string; ink?: Id } {
   const unknown = groups.find(({ state }) => state === "Unknown");
-  if (unknown) return { text: `The lag of ${unknown.id} may be old: its coordinator does not answer.`, ink: `group:${unknown.id}` };
-  const behind = groups.filter(({ lag }) => lag > 0).sort((a, b) => b.lag - a.lag);
+  if (unknown) return { text: `The lag of ${unknown.id} is unknown: its coordinator does not respond.`, ink: `group:${unknown.id}` };
+  const behind = groups.flatMap(({ id, topic, lag }) => (lag ? [{ id, topic, lag }] : [])).sort((a, b) => b.lag - a.lag);
   const worst = behind[0];
+  const unmeasured = groups.find(({ lag }) => lag === null);
+  if (!worst && unmeasured)
+    return { text: `The lag of ${unmeasured.id} on ${unmeasured.topic} is unknown.`, ink: `group:${unmeasured.id}` };
   if (!worst) return { text: groups.length > 0 ? "No group’s commits are behind." : "No consumer group reads from it yet." };
-  const who = behind.length === 1 ? `Only ${worst.id} is behind` : `Furthest behind is ${worst.id}`;
+  const who = behind.length === 1 && !unmeasured ? `Only ${worst.id} is behind` : `Furthest behind is ${worst.id}`;
   return { text: `${who}, by ${count(worst.lag, "record")} on ${worst.topic}.`, ink: `group:${worst.id}` };
 }

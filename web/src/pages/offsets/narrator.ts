@@ -134,7 +134,7 @@ function ofStart({ d }: EventOf<"consumer.positioned">, { skipped }: Group, { de
 function ofEnd({ lag, commit, delivered, processed, duplicates, skipped, absorbed, applied_twice }: Group): Say | null {
   // After an early commit, lag is 0 while work is left.
   const isAtWork = processed - absorbed - applied_twice + skipped < delivered - duplicates;
-  if (lag > 0 || commit === "manual" || isAtWork) return null;
+  if (lag !== 0 || commit === "manual" || isAtWork) return null;
   const harm = absorbed > 0 && applied_twice + skipped === 0 ? "none took effect twice" : `skipped ${some(skipped, "record")}`;
   return ["C1 has caught up: lag is 0.", `It has read ${some(duplicates, "record")} twice, and ${harm}.`];
 }

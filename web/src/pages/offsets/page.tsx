@@ -102,7 +102,10 @@ function Account({ group, partition: { leo }, t_us, player }: { group: Group; pa
         <Facts
           rows={[
             { name: "Log end offset", value: leo },
-            { name: committed === null ? "Where billing began" : "Committed offset", value: `− ${number(committed ?? leo - group.lag)}` },
+            {
+              name: committed === null ? "Where billing began" : "Committed offset",
+              value: `− ${number(committed ?? leo - (group.lag ?? 0))}`,
+            },
             { name: "Lag", value: group.lag, look: "sum" },
           ]}
         />

@@ -59,7 +59,9 @@ pub(super) fn encode_assignment(partitions: &Partitions, topics: &Topics, versio
     Some(w.into_bytes())
 }
 
-fn decode<M: Message>(bytes: &Bytes) -> Option<(i16, M)> {
+/// Decodes a classic member's subscription or assignment, and returns it with its version. `None` if it is malformed.
+#[must_use]
+pub fn decode<M: Message>(bytes: &Bytes) -> Option<(i16, M)> {
     let mut reader = Reader::new(bytes.clone());
     let version = reader.i16().ok().filter(|version| *version >= 0)?;
     // A newer version only adds fields at the end.

@@ -116,9 +116,6 @@ impl Coordinator {
             Members::Consumer(_) | Members::Classic(_) => None,
         };
         let Outcome { replies, records, changes } = out;
-        if !records.is_empty() {
-            group.owners = None;
-        }
         group.record_consumer_history(&changes, cx.now);
         for change in changes {
             cx.events.report(cause, || EventKind::Group { group: id.clone(), change: GroupChange::Consumer(change) });
@@ -137,9 +134,10 @@ impl Coordinator {
             let mut out = ClassicOutcome::default();
             classic.loaded(&settings.classic, cx.now, &mut out);
             group.members = Members::Classic(Box::new(classic));
+            group.owners = group.members.owners();
             self.apply_outcome(log, id, out, cause, cx);
         }
-        self.reschedule(log, id, cx);
+        self.reschedule(log, id);
     }
 
     pub(super) fn describe_consumer_groups(

@@ -1,15 +1,11 @@
 //! A group, as the coordinator keeps it.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::string::ToString as _;
-use alloc::sync::Arc;
-
-use ottla_protocol::ids::PartitionId;
 
 use super::members::Members;
 use crate::group::classic::ClassicGroup;
-use crate::group::lag::{History, Owners, Watch};
+use crate::group::history::{History, Owners};
 use crate::group::offsets::Offsets;
 use crate::time::{Mono, Now};
 
@@ -20,10 +16,8 @@ pub(super) struct Group {
     pub(super) offsets: Offsets,
     /// How many records of its offsets are not committed yet.
     pub(super) pending_commits: u32,
-    /// The member that has each partition; `None` if the assignments are not read yet.
-    pub(super) owners: Option<Owners>,
-    /// The lag of each partition. Boxed, since the nodes of a map have unused capacity, and most groups read few partitions.
-    pub(super) watches: BTreeMap<Arc<str>, BTreeMap<PartitionId, Box<Watch>>>,
+    /// The owner of each partition after the last classic rebalance, to count the partitions that the next one moves.
+    pub(super) owners: Owners,
     pub(super) history: History,
     /// Its entry among the coordinator's deadlines.
     pub(super) scheduled_at: Option<Mono>,
@@ -38,11 +32,10 @@ impl Group {
 
     pub(super) fn of(members: Members, offsets: Offsets) -> Self {
         Self {
+            owners: members.owners(),
             members,
             offsets,
             pending_commits: 0,
-            owners: None,
-            watches: BTreeMap::new(),
             history: History::default(),
             scheduled_at: None,
             held_bytes: 0,

@@ -2,7 +2,7 @@
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
-use alloc::string::{String, ToString as _};
+use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use core::ops::RangeInclusive;
 
@@ -11,8 +11,7 @@ use ottla_protocol::ids::PartitionId;
 use crate::context::Context;
 use crate::group::classic::{self, ClassicGroup};
 use crate::group::consumer::{self, ConsumerGroup, Settings};
-use crate::group::lag::{Membership, Owners};
-use crate::metadata::Image;
+use crate::group::history::Owners;
 use crate::metadata::image::{ConfigResource, ResourceType};
 use crate::time::Mono;
 
@@ -73,7 +72,10 @@ impl Members {
 
     /// Whether there are no members, so that the group can be deleted.
     pub(super) fn is_empty(&self) -> bool {
-        self.progress() == Membership::Empty
+        match self {
+            Self::Classic(group) => matches!(group.state(), classic::State::Empty | classic::State::Dead),
+            Self::Consumer(group) => matches!(group.state(), consumer::State::Empty | consumer::State::Dead),
+        }
     }
 
     /// Whether the group has no record, and no client is about to join it.
@@ -83,21 +85,6 @@ impl Members {
                 group.state() == classic::State::Empty && group.generation() == 0 && group.next_deadline().is_none()
             }
             Self::Consumer(group) => group.is_gone(),
-        }
-    }
-
-    pub(super) fn progress(&self) -> Membership {
-        match self {
-            Self::Classic(group) => match group.state() {
-                classic::State::Empty | classic::State::Dead => Membership::Empty,
-                classic::State::PreparingRebalance | classic::State::CompletingRebalance => Membership::Rebalancing,
-                classic::State::Stable => Membership::Settled,
-            },
-            Self::Consumer(group) => match group.state() {
-                consumer::State::Empty | consumer::State::Dead => Membership::Empty,
-                consumer::State::Assigning | consumer::State::Reconciling => Membership::Rebalancing,
-                consumer::State::Stable => Membership::Settled,
-            },
         }
     }
 
@@ -122,42 +109,21 @@ impl Members {
         }
     }
 
-    /// The member that has each partition.
-    pub(super) fn owners(&self, image: &Image) -> Owners {
-        match self {
-            Self::Classic(group) => {
-                let mut owners = Owners::new();
-                for (member_id, topics) in group.assigned() {
-                    let member_id: Arc<str> = member_id.into();
-                    for topic in topics {
-                        let partitions =
-                            topic.partitions.into_iter().map(|id| (PartitionId::new(id), member_id.clone()));
-                        match owners.get_mut(topic.topic.as_str()) {
-                            Some(others) => others.extend(partitions),
-                            None => drop(owners.insert(topic.topic.as_str().into(), partitions.collect())),
-                        }
-                    }
+    /// The owner of each partition of a classic group. Empty for a consumer group, which counts moved partitions itself.
+    pub(super) fn owners(&self) -> Owners {
+        let mut owners = Owners::new();
+        let Self::Classic(group) = self else { return owners };
+        for (member_id, topics) in group.assigned() {
+            let member_id: Arc<str> = member_id.into();
+            for topic in topics {
+                let partitions = topic.partitions.into_iter().map(|id| (PartitionId::new(id), member_id.clone()));
+                match owners.get_mut(topic.topic.as_str()) {
+                    Some(others) => others.extend(partitions),
+                    None => drop(owners.insert(topic.topic.as_str().into(), partitions.collect())),
                 }
-                owners
-            }
-            Self::Consumer(group) => {
-                let mut owners = Owners::new();
-                for (topic_id, partition, member_id) in group.owners() {
-                    if let Some(topic) = image.topics.by_id(topic_id) {
-                        owners.entry(topic.name.clone()).or_default().insert(partition, member_id.clone());
-                    }
-                }
-                owners
             }
         }
-    }
-
-    /// A member's client: its id and its address.
-    pub(super) fn client_of(&self, member_id: &str) -> Option<(&String, &String)> {
-        match self {
-            Self::Classic(group) => group.client_of(member_id),
-            Self::Consumer(group) => group.client_of(member_id),
-        }
+        owners
     }
 }
 

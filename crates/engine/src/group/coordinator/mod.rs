@@ -20,11 +20,11 @@ mod expiry;
 mod group;
 mod loader;
 mod loading;
-mod measure;
 mod members;
 mod memory;
 mod offsets;
 mod outcome;
+pub(super) mod report;
 mod shard;
 mod writes;
 
@@ -40,16 +40,13 @@ use super::classic::Outcome;
 use super::consumer as consumer_group;
 use crate::context::Context;
 use crate::event::Cause;
-use crate::fetch::Fetches;
 use crate::input::{Request, RequestId};
 use crate::metadata::{Image, group_log};
 use crate::random::Random;
-use crate::replica::Replicas;
 use crate::time::Mono;
 
 use admin::Deletion;
 use loading::PendingRead;
-use measure::Measure;
 use members::{Members, settings, view};
 use memory::MemoryBudget;
 use shard::{Shard, State};
@@ -74,7 +71,6 @@ pub(crate) struct Coordinator {
     expiry_due: Option<Mono>,
     /// When the oldest waiting write may time out.
     writes_due: Option<Mono>,
-    measure: Measure,
     memory: MemoryBudget,
     is_stopping: bool,
 }
@@ -91,7 +87,6 @@ impl Coordinator {
             deadlines: BTreeSet::new(),
             expiry_due: None,
             writes_due: None,
-            measure: Measure::default(),
             memory: MemoryBudget::default(),
             is_stopping: false,
         }
@@ -143,17 +138,17 @@ impl Coordinator {
         if let Members::Classic(group) = &mut group.members {
             group.forget(request, cx.now);
         }
-        self.reschedule(log, &id, cx);
+        self.reschedule(log, &id);
     }
 
     /// When [`Self::tick`] is due.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let group = self.deadlines.first().map(|(at, ..)| *at);
-        [group, self.expiry_due, self.writes_due, self.measure.due()].into_iter().flatten().min()
+        [group, self.expiry_due, self.writes_due].into_iter().flatten().min()
     }
 
     /// Handles all timers that are due.
-    pub(crate) fn tick(&mut self, fetches: &Fetches, replicas: &mut Replicas, cx: &mut Context<'_>) {
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
         while self.deadlines.first().is_some_and(|(at, ..)| *at <= cx.now.mono) {
             let Some((_, log, id)) = self.deadlines.pop_first() else { return };
             let Some(group) = self.shards.get_mut(&log).and_then(|shard| shard.groups.get_mut(&id)) else { continue };
@@ -177,9 +172,6 @@ impl Coordinator {
         }
         if self.expiry_due.is_some_and(|at| at <= cx.now.mono) {
             self.expire_offsets(cx);
-        }
-        if self.measure.due().is_some_and(|at| at <= cx.now.mono) {
-            self.measure(fetches, replicas, cx);
         }
     }
 

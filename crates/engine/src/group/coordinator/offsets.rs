@@ -39,7 +39,7 @@ impl Coordinator {
         let offsets::Admission { response, records } =
             offsets::admit(body, request.version, cx.image, max_metadata, cx.now.wall);
         if records.is_empty() {
-            self.reschedule(log, &id, cx);
+            self.reschedule(log, &id);
             return cx.respond(request.id, response.into());
         }
         let write = Write { records, then: Then::Committed(request.id, Box::new(response)) };

@@ -19,7 +19,7 @@ use super::writes::{Then, Write};
 use crate::context::Context;
 use crate::event::{Cause, EventKind, GroupChange, PartitionName, epoch_trigger, trigger_name};
 use crate::group::classic::{Change, Outcome};
-use crate::group::lag::Owners;
+use crate::group::history::Owners;
 use crate::group::{consumer, offsets};
 use crate::time::Now;
 
@@ -49,12 +49,12 @@ impl Coordinator {
         for change in out.changes {
             cx.events.report(cause, || EventKind::Group { group: id.clone(), change: GroupChange::Classic(change) });
         }
-        self.reschedule(log, id, cx);
+        self.reschedule(log, id);
     }
 
     /// Updates a group's entry among the deadlines, or drops a group that is unused. To call after each step of a group. A later deadline is not
     /// entered: every heartbeat moves a deadline back, and a tick too early costs little.
-    pub(super) fn reschedule(&mut self, log: LogId, id: &Arc<str>, cx: &Context<'_>) {
+    pub(super) fn reschedule(&mut self, log: LogId, id: &Arc<str>) {
         let Some(shard) = self.shards.get_mut(&log) else { return };
         let Some(group) = shard.groups.get_mut(id) else { return };
         let is_unused = group.is_unused();
@@ -67,7 +67,6 @@ impl Coordinator {
             shard.groups.remove(id);
             return;
         }
-        self.measure.wake(cx.config.groups.lag_interval_ms, cx.now.mono);
         let Some(at) = group.members.next_deadline() else { return };
         if group.scheduled_at.is_none_or(|scheduled_at| at < scheduled_at) {
             if let Some(later) = group.scheduled_at.replace(at) {
@@ -92,10 +91,10 @@ impl Coordinator {
             Then::Committed(request, response) => cx.respond(request, ResponseBody::OffsetCommit(*response)),
             Then::OffsetsDeleted(request, response) => cx.respond(request, ResponseBody::OffsetDelete(*response)),
             Then::GroupDeleted(request, place, id) => {
-                self.tombstone_written(log, &id, cx);
+                self.tombstone_written(log, &id);
                 self.group_deleted(request, place, ErrorCode::None, cx);
             }
-            Then::GroupExpired(id) => self.tombstone_written(log, &id, cx),
+            Then::GroupExpired(id) => self.tombstone_written(log, &id),
             Then::Classic(id, token) => {
                 if let Some(Group { members: Members::Classic(group), .. }) = shard.groups.get_mut(&id) {
                     let mut out = Outcome::default();
@@ -105,7 +104,7 @@ impl Coordinator {
             }
         }
         if let Some(id) = touched {
-            self.reschedule(log, &id, cx);
+            self.reschedule(log, &id);
         }
     }
 
@@ -159,12 +158,12 @@ impl Coordinator {
     }
 
     /// To call when the tombstone of a group is written. The group stays if a member has joined meanwhile.
-    fn tombstone_written(&mut self, log: LogId, id: &Arc<str>, cx: &Context<'_>) {
+    fn tombstone_written(&mut self, log: LogId, id: &Arc<str>) {
         let Some(shard) = self.shards.get_mut(&log) else { return };
         if let Some(Group { members: Members::Classic(group), .. }) = shard.groups.get_mut(id) {
             group.record_deleted();
         }
-        self.reschedule(log, id, cx);
+        self.reschedule(log, id);
     }
 }
 
@@ -209,11 +208,10 @@ impl Group {
                 Change::RebalanceBegan { trigger } => self.history.begin(trigger_name(*trigger), member.take(), cx.now),
                 Change::GenerationFormed { .. } => {}
                 Change::Stable { generation } | Change::Emptied { generation } => {
-                    let after = self.members.owners(cx.image);
-                    let before = self.owners.take().unwrap_or_default();
-                    self.history.moved(moved(&before, &after));
+                    let after = self.members.owners();
+                    self.history.moved(moved(&self.owners, &after));
                     self.history.end(*generation, self.members.count(), cx.now);
-                    self.owners = Some(after);
+                    self.owners = after;
                 }
             }
         }

@@ -1,152 +1,96 @@
-//! Lag: how far a group is behind on a partition, in records and in time, whether it catches up, and why not.
+//! Consumer lag: how far a group is behind on a partition, whether it is catching up, and why not.
 //!
-//! It is measured every `ottla.group.lag.interval.ms`. The age is that of the next unread record, from the timestamp of its batch.
+//! A group's offsets are on its coordinator and the log ends are on the partition leaders, so no single broker has the
+//! inputs. A driver collects them with standard Kafka requests, as [`GroupDescription`]s and [`PartitionStatus`]es, and
+//! the [`Tracker`] computes each [`GroupLag`]. Every number that could not be measured is `None`, never 0.
 
-mod history;
+mod description;
+#[cfg(test)]
+mod tests;
+mod tracker;
 mod verdict;
+mod watch;
 
-use alloc::collections::VecDeque;
-use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::{Offset, PartitionId, Timestamp};
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::LogId;
 
-use crate::time::Mono;
+pub use description::{GroupDescription, LogBounds, Member, PartitionStatus, TopicPartition};
+pub use tracker::{Cluster, Tracker};
+pub(crate) use verdict::QUIET_MS;
+pub use verdict::{Fetching, Verdict};
+pub use watch::Trend;
 
-pub use history::Rebalance;
-pub(crate) use history::{History, Owners};
-pub use verdict::Verdict;
-pub(crate) use verdict::{Facts, Membership, QUIET_MS, judge};
-
-/// How many earlier measurements a trend is computed from.
-const SAMPLES: usize = 6;
-/// The least time between two of them.
-const SAMPLE_INTERVAL_US: u64 = 900_000;
-
-/// Whether a group catches up.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Trend {
-    /// It is behind no more than before.
-    Steady,
-    /// The lag becomes smaller.
-    Draining,
-    /// The lag becomes larger.
-    Growing,
-    /// There is something to read, and the commits do not move.
-    Stuck,
-}
-
-impl Trend {
-    /// Its name in events, metrics and over HTTP.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Steady => "steady",
-            Self::Draining => "draining",
-            Self::Growing => "growing",
-            Self::Stuck => "stuck",
-        }
-    }
-}
-
-/// The lag of a group on a partition, as last measured.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Lag {
-    /// The topic.
-    pub topic: Arc<str>,
-    /// The partition.
-    pub partition: PartitionId,
-    /// The next offset to be read, if one is committed.
-    pub committed: Option<Offset>,
-    /// The end of what can be read, exclusive.
-    pub high_watermark: Offset,
-    /// How many unread offsets there are, without deleted ones. `None` if nothing is committed.
-    pub records: Option<u64>,
-    /// The age of the next record to be read, in ms, if there is one and its time is known.
-    pub age_ms: Option<i64>,
-    /// Whether the lag shrinks or grows.
-    pub trend: Trend,
-    /// Why.
-    pub verdict: Verdict,
-    /// The member that has the partition.
-    pub owner: Option<Arc<Owner>>,
-}
-
-/// A member that has a partition.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Owner {
-    /// Its id.
-    pub member_id: String,
-    /// Its client's id.
-    pub client_id: String,
-    /// Its client's address.
-    pub client_host: String,
-}
+/// The client id of the requests that measure lag. Its fetches do not count as a consumer's.
+pub const CLIENT_ID: &str = "ottla-lag";
 
 /// A group and its lag.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct GroupReport {
-    /// Its id.
-    pub id: Arc<str>,
-    /// `classic` or `consumer`.
-    pub kind: &'static str,
-    /// Its state, in Kafka's words.
-    pub state: &'static str,
-    /// Its generation or epoch.
-    pub generation: i32,
-    /// How many members it has.
-    pub members: usize,
-    /// The memory that its members use, roughly, in bytes.
-    pub held_bytes: usize,
-    /// Every partition that is committed or assigned.
-    pub partitions: Vec<Lag>,
-    /// The last rebalances, the newest last.
-    pub rebalances: Vec<Rebalance>,
+pub struct GroupLag {
+    /// The group, as its coordinator last described it.
+    pub group: Arc<GroupDescription>,
+    /// False if the coordinator did not respond: the description is old, and the lag is unknown.
+    pub is_current: bool,
+    /// Every partition that is committed or assigned, in order.
+    pub partitions: Vec<PartitionLag>,
 }
 
-/// The lag of a group on a partition, with the history that the next measurement needs.
-#[derive(Debug, Default)]
-pub(crate) struct Watch {
-    pub(crate) last: Option<Lag>,
-    /// The last measured lags in records, the newest last, and when the newest was measured.
-    seen: VecDeque<u64>,
-    seen_at: Option<Mono>,
-    committed: Option<Offset>,
-    /// When the committed offset last changed, and how many rebalances there had been.
-    moved: Option<(Mono, u64)>,
-    /// The timestamp of the record at this offset.
-    pub(crate) next_time: Option<(Offset, Timestamp)>,
+/// The lag of a group on one partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PartitionLag {
+    /// The partition.
+    pub partition: TopicPartition,
+    /// The committed offset, if there is one.
+    pub committed: Option<Offset>,
+    /// The leader's offsets; `None` if there is no leader, or it did not respond.
+    pub bounds: Option<LogBounds>,
+    /// The offsets from the committed one to the high watermark, without deleted ones. `None` if unknown, which
+    /// includes a partition with records and no commit: the start then depends on the client's `auto.offset.reset`.
+    pub records: Option<u64>,
+    /// The age of the next record to consume, in ms: 0 if there is none, `None` if unknown. The tracker leaves it
+    /// `None` where it takes the timestamp of [`Self::next_record`].
+    pub age_ms: Option<i64>,
+    /// Whether the lag shrinks or grows; `None` if the offsets are unknown.
+    pub trend: Option<Trend>,
+    /// The reason for the lag.
+    pub verdict: Verdict,
+    /// The member to which the partition is assigned.
+    pub owner: Option<Arc<Member>>,
 }
 
-impl Watch {
-    /// Notes the committed offset. Returns how long ago it last changed, in ms, and the number of rebalances since.
-    pub(crate) fn note(&mut self, committed: Option<Offset>, rebalances: u64, now: Mono) -> (i64, u32) {
-        let (since, before) = match self.moved {
-            Some(moved) if self.committed == committed => moved,
-            Some(_) | None => *self.moved.insert((now, rebalances)),
-        };
-        self.committed = committed;
-        let ms = i64::try_from(now.since_us(since) / 1000).unwrap_or(i64::MAX);
-        (ms, u32::try_from(rebalances.saturating_sub(before)).unwrap_or(u32::MAX))
+impl GroupLag {
+    /// The group state as Kafka names it; `Unknown` if the coordinator did not respond.
+    #[must_use]
+    pub fn state(&self) -> &str {
+        if self.is_current { &self.group.state } else { "Unknown" }
     }
 
-    /// Compares the lag with the oldest measured one.
-    pub(crate) fn trend(&mut self, records: u64, is_quiet: bool, now: Mono) -> Trend {
-        let before = self.seen.front().copied().unwrap_or(records);
-        // Frequent measurements must not shorten the time that a trend is computed from.
-        if self.seen_at.is_none_or(|at| now.since_us(at) >= SAMPLE_INTERVAL_US) {
-            self.seen_at = Some(now);
-            self.seen.push_back(records);
-            if self.seen.len() > SAMPLES {
-                self.seen.pop_front();
-            }
-        }
-        match records.cmp(&before) {
-            _ if records > 0 && is_quiet => Trend::Stuck,
-            core::cmp::Ordering::Greater => Trend::Growing,
-            core::cmp::Ordering::Less => Trend::Draining,
-            core::cmp::Ordering::Equal => Trend::Steady,
-        }
+    /// The largest time lag in ms; `None` without partitions, or if that of any is unknown.
+    #[must_use]
+    pub fn age_ms(&self) -> Option<i64> {
+        self.partitions.iter().map(|lag| lag.age_ms).reduce(|a, b| Some(a?.max(b?)))?
+    }
+
+    /// The verdict of the partition with the largest lag, where unknown counts as largest; `None` without partitions.
+    #[must_use]
+    pub fn verdict(&self) -> Option<Verdict> {
+        let severity = |lag: &&PartitionLag| (lag.verdict != Verdict::CaughtUp, lag.records.unwrap_or(u64::MAX));
+        self.partitions.iter().max_by_key(severity).map(|lag| lag.verdict)
+    }
+}
+
+impl PartitionLag {
+    /// The sum of the lags in records; `None` without partitions, or if that of any is unknown.
+    pub fn total<'a>(partitions: impl IntoIterator<Item = &'a Self>) -> Option<u64> {
+        partitions.into_iter().map(|lag| lag.records).reduce(|a, b| Some(a?.saturating_add(b?)))?
+    }
+
+    /// The record whose timestamp gives the time lag; `None` unless the group is known to be behind.
+    #[must_use]
+    pub fn next_record(&self) -> Option<(LogId, Offset)> {
+        self.records.filter(|records| *records > 0)?;
+        Some((self.partition.log, self.committed?.max(self.bounds?.log_start_offset)))
     }
 }

@@ -4,6 +4,7 @@
 //!
 //! | verdict | what is seen |
 //! |---|---|
+//! | `unknown` | the coordinator or the partition's leader did not respond |
 //! | `partition_offline` | the partition cannot be read: its leader is gone |
 //! | `offset_beyond_end` | what is committed lies beyond the log's end: the topic was made anew, or somebody set the offset so |
 //! | `caught_up` | there is nothing to read beyond what is committed |
@@ -15,6 +16,7 @@
 //! | `not_fetching` | the owner has not been given records for a while |
 //! | `stuck_at_offset` | the owner reads and does not commit, and the group has rebalanced since the last commit: one record may fail again and again |
 //! | `not_committing` | the owner reads and does not commit |
+//! | `stalled` | the owner does not commit, and only the partition's leader can see whether it fetches |
 //! | `slower_than_producers` | the owner commits, and falls behind |
 //! | `catching_up` | the owner commits, and does not fall behind |
 
@@ -26,6 +28,8 @@ pub(crate) const QUIET_MS: i64 = 30_000;
 /// Why a group is behind, or that it is not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
+    /// The lag could not be measured.
+    Unknown,
     /// The partition cannot be read.
     PartitionOffline,
     /// What is committed does not exist.
@@ -48,6 +52,8 @@ pub enum Verdict {
     StuckAtOffset,
     /// The owner reads and does not commit.
     NotCommitting,
+    /// The owner does not commit, and this node cannot see whether it fetches.
+    Stalled,
     /// The owner commits, and falls behind.
     SlowerThanProducers,
     /// The owner commits, and does not fall behind.
@@ -59,6 +65,7 @@ impl Verdict {
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
+            Self::Unknown => "unknown",
             Self::PartitionOffline => "partition_offline",
             Self::OffsetBeyondEnd => "offset_beyond_end",
             Self::CaughtUp => "caught_up",
@@ -70,10 +77,22 @@ impl Verdict {
             Self::NotFetching => "not_fetching",
             Self::StuckAtOffset => "stuck_at_offset",
             Self::NotCommitting => "not_committing",
+            Self::Stalled => "stalled",
             Self::SlowerThanProducers => "slower_than_producers",
             Self::CatchingUp => "catching_up",
         }
     }
+}
+
+/// Whether a consumer has received records of a partition in the last 30 s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fetching {
+    /// It has.
+    Yes,
+    /// It has not.
+    No,
+    /// It may fetch from another broker. No Kafka request returns another broker's readers.
+    Unknown,
 }
 
 /// How far a group's membership is.
@@ -89,14 +108,12 @@ pub(crate) enum Membership {
 pub(crate) struct Facts {
     pub(crate) membership: Membership,
     pub(crate) has_owner: bool,
-    pub(crate) is_online: bool,
     /// The next offset to be read, if one is committed.
     pub(crate) committed: Option<Offset>,
     pub(crate) log_start: Offset,
     pub(crate) last_stable: Offset,
     pub(crate) high_watermark: Offset,
-    /// How long ago the owner was given records, in ms; `None`: not that one knows.
-    pub(crate) fed_ms_ago: Option<i64>,
+    pub(crate) fetching: Fetching,
     /// How long ago the commits moved, or began to be watched, in ms.
     pub(crate) moved_ms_ago: i64,
     /// Rebalances since then.
@@ -108,9 +125,6 @@ pub(crate) struct Facts {
 pub(crate) fn judge(facts: &Facts) -> Verdict {
     // Without a commit the group begins where its clients say; all there is may be before it.
     let committed = facts.committed.unwrap_or(facts.log_start);
-    if !facts.is_online {
-        return Verdict::PartitionOffline;
-    }
     if committed > facts.high_watermark {
         return Verdict::OffsetBeyondEnd;
     }
@@ -128,12 +142,14 @@ pub(crate) fn judge(facts: &Facts) -> Verdict {
         Verdict::RecordsDeleted
     } else if committed >= facts.last_stable {
         Verdict::OpenTransaction
-    } else if is_quiet && facts.fed_ms_ago.is_none_or(|ms| ms >= QUIET_MS) {
+    } else if is_quiet && facts.fetching == Fetching::No {
         Verdict::NotFetching
     } else if is_quiet && facts.rebalances_since >= 2 {
         Verdict::StuckAtOffset
-    } else if is_quiet {
+    } else if is_quiet && facts.fetching == Fetching::Yes {
         Verdict::NotCommitting
+    } else if is_quiet {
+        Verdict::Stalled
     } else if facts.is_growing {
         Verdict::SlowerThanProducers
     } else {
@@ -148,12 +164,11 @@ mod tests {
     const READING: Facts = Facts {
         membership: Membership::Settled,
         has_owner: true,
-        is_online: true,
         committed: Some(Offset::new(5)),
         log_start: Offset::ZERO,
         last_stable: Offset::new(9),
         high_watermark: Offset::new(9),
-        fed_ms_ago: Some(100),
+        fetching: Fetching::Yes,
         moved_ms_ago: 100,
         rebalances_since: 0,
         is_growing: false,
@@ -167,8 +182,8 @@ mod tests {
             (Facts { is_growing: true, ..READING }, Verdict::SlowerThanProducers),
             (Facts { moved_ms_ago: long, ..READING }, Verdict::NotCommitting),
             (Facts { moved_ms_ago: long, rebalances_since: 2, ..READING }, Verdict::StuckAtOffset),
-            (Facts { moved_ms_ago: long, fed_ms_ago: Some(long), ..READING }, Verdict::NotFetching),
-            (Facts { moved_ms_ago: long, fed_ms_ago: None, ..READING }, Verdict::NotFetching),
+            (Facts { moved_ms_ago: long, fetching: Fetching::No, ..READING }, Verdict::NotFetching),
+            (Facts { moved_ms_ago: long, fetching: Fetching::Unknown, ..READING }, Verdict::Stalled),
             (Facts { last_stable: Offset::new(5), ..READING }, Verdict::OpenTransaction),
             (Facts { log_start: Offset::new(6), ..READING }, Verdict::RecordsDeleted),
             (Facts { has_owner: false, ..READING }, Verdict::NoOwner),
@@ -177,7 +192,6 @@ mod tests {
             (Facts { committed: Some(Offset::new(9)), has_owner: false, ..READING }, Verdict::CaughtUp),
             (Facts { committed: Some(Offset::new(10)), ..READING }, Verdict::OffsetBeyondEnd),
             (Facts { committed: None, ..READING }, Verdict::CatchingUp),
-            (Facts { is_online: false, ..READING }, Verdict::PartitionOffline),
         ];
         for (facts, verdict) in cases {
             assert_eq!(judge(&facts), verdict, "{facts:?}");

@@ -58,7 +58,8 @@ impl Broker {
     }
 
     /// Where other brokers reach it: at the listener of this name (`inter.broker.listener.name`).
-    pub(crate) fn endpoint_for_brokers(&self, listener: &str) -> Option<peer::Endpoint> {
+    #[must_use]
+    pub fn endpoint_for_brokers(&self, listener: &str) -> Option<peer::Endpoint> {
         // Another implementation, or another configuration, may name its listeners otherwise.
         let plain = || self.endpoints.values().find(|endpoint| endpoint.security_protocol == 0);
         self.endpoint_at(listener).or_else(|| plain().map(Endpoint::to_peer))

@@ -29,7 +29,7 @@ use crate::time::{Mono, Now};
 
 /// One node. The logs of its topics take what is appended, and have nothing to read.
 pub(crate) struct Node {
-    node: crate::node::Node,
+    pub(crate) node: crate::node::Node,
     pub(crate) disk: Disk,
     config: NodeConfig,
     pub(crate) folders: Vec<(Uuid, bool)>,

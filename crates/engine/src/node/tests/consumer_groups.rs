@@ -124,7 +124,7 @@ fn members_share_the_partitions_and_keep_them_through_a_restart() {
     let ResponseBody::ConsumerGroupDescribe(described) = body else { panic!("{body:?}") };
     assert_eq!((described.groups[0].error_code, described.groups[0].members.len()), (0, 2));
     let report = m.node.groups().remove(0);
-    assert_eq!((report.kind, report.members), ("consumer", 2));
+    assert_eq!(report.members, 2);
 }
 
 #[test]

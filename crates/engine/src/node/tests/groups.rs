@@ -25,8 +25,7 @@ use ottla_protocol::wire::{Message, Writer};
 use super::driver::{Machine, batch};
 use super::{fetch, produce};
 use crate::effect::Effect;
-use crate::event::Unobserved;
-use crate::group::lag::{Trend, Verdict};
+use crate::group::lag::{Fetching, Member};
 use crate::input::{Input, RequestId};
 
 const PROPERTIES: [(&str, &str); 2] =
@@ -352,54 +351,43 @@ fn before_its_topic_exists_there_is_no_coordinator() {
     assert_eq!(code(joined(join).error_code), ErrorCode::NotCoordinator);
 }
 
-/// The lag of orders/0: records, age in ms, trend, verdict.
-fn lag(m: &mut Machine) -> (Option<u64>, Option<i64>, Trend, Verdict) {
-    let groups = m.node.groups();
-    let lag = &groups.iter().find(|group| &*group.id == "readers").unwrap().partitions[0];
-    (lag.records, lag.age_ms, lag.trend, lag.verdict)
+#[test]
+fn a_leader_knows_which_clients_fetched_recently() {
+    let mut m = machine();
+    m.ask(9, produce(1, "orders", vec![(0, batch(&["a", "b"], None))]));
+    let log = m.log_id("orders", 0);
+    let member = Member { client_id: "test".into(), client_host: "127.0.0.1".into(), ..Member::default() };
+    let fetching = |m: &Machine, log| m.node.fetching(log, &member, m.now().mono);
+    assert_eq!(fetching(&m, log), Fetching::No);
+    m.ask(12, fetch(0, 1, "orders", &[(0, 1)]));
+    assert_eq!(fetching(&m, log), Fetching::Yes);
+    m.pass(30_000);
+    assert_eq!(fetching(&m, log), Fetching::No);
+    let led_elsewhere = m.log_id("orders", 9);
+    assert_eq!(fetching(&m, led_elsewhere), Fetching::Unknown);
 }
 
 #[test]
-fn a_group_is_told_how_far_behind_it_is_and_why() {
+fn a_coordinator_reports_rebalances() {
     let mut m = machine();
-    m.ask(9, produce(1, "orders", vec![(0, batch(&["a", "b"], None))]));
-    m.pass(60_000);
-    m.ask(9, produce(1, "orders", vec![(0, batch(&["c"], None))]));
-    commit(&mut m, "readers", 1);
-    m.pass(10_001);
-    let age = |m: &Machine| Some(m.now().wall.get() - 1_700_000_000_000);
-    assert_eq!(lag(&mut m).0, Some(2));
-    assert!(lag(&mut m).1 >= Some(70_000) && lag(&mut m).1 <= age(&m), "{:?}", lag(&mut m));
-    assert_eq!(lag(&mut m).3, Verdict::NoMembers);
-
-    let (member_id, generation) = settle_one(&mut m);
-    let beat = |m: &mut Machine, read: bool| {
-        for _ in 0..4 {
-            m.pass(9_000);
-            assert_eq!(heartbeat(m, &member_id, generation), ErrorCode::None);
-            if read {
-                m.ask(12, fetch(0, 1, "orders", &[(0, 1)]));
-            }
-        }
-    };
-    beat(&mut m, false);
-    assert_eq!((lag(&mut m).2, lag(&mut m).3), (Trend::Stuck, Verdict::NotFetching));
-    beat(&mut m, true);
-    assert_eq!(lag(&mut m).3, Verdict::NotCommitting);
-    let member = OffsetCommitRequest {
-        member_id: member_id.clone(),
-        generation_id_or_member_epoch: generation,
-        ..commit_of("readers", 3)
-    };
-    assert_eq!(code_of(&m.ask(8, member)), ErrorCode::None);
-    let now = m.now();
-    let report = m.node.group("readers", now, &mut Unobserved).unwrap();
-    let first = &report.partitions[0];
-    assert_eq!((first.records, first.age_ms, first.verdict), (Some(0), None, Verdict::CaughtUp));
-    assert_eq!(first.owner.as_ref().map(|owner| owner.client_id.as_str()), Some("test"));
+    let (member_id, _) = settle_one(&mut m);
+    let report = m.node.group("readers").unwrap();
     let [rebalance] = &report.rebalances[..] else { panic!("{:?}", report.rebalances) };
     assert_eq!((rebalance.trigger, rebalance.moved, rebalance.members), ("member_joined", 2, 1));
     assert_eq!(rebalance.member_id, Some(member_id));
+}
+
+#[test]
+fn offsets_of_a_topic_that_was_deleted_during_loading_are_removed() {
+    let mut m = machine();
+    commit(&mut m, "readers", 5);
+    m.restart_holding(
+        |effect| matches!(effect, Effect::Disk(DiskJob::LoadRecords { log, .. }) if *log != LogId::METADATA),
+    );
+    let names = vec![DeleteTopicState { name: Some("orders".into()), ..Default::default() }];
+    m.ask(6, DeleteTopicsRequest { topics: names, timeout_ms: 1000, ..Default::default() });
+    m.release();
+    assert_eq!(groups(&mut m), []);
 }
 
 #[test]

@@ -224,7 +224,7 @@ fn partitions_that_lack_replicas_are_counted() {
     let count = |isr: &[i32], min_insync_replicas| {
         let mut replicas = Replicas::default();
         replicas.insert(leader(isr, min_insync_replicas).replica);
-        let found = replicas.report();
+        let found = replicas.report(&crate::metadata::Image::default());
         assert_eq!((found.partitions, found.led, found.offline), (1, 1, 0));
         (found.under_replicated, found.under_min_isr)
     };

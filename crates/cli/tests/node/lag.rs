@@ -1,0 +1,105 @@
+//! Consumer lag in a cluster: the API of every node, and the metrics.
+
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::Timestamp;
+use ottla_protocol::records::{BatchBuilder, NewRecord};
+use serde_json::{Value, json};
+
+use super::client::Client;
+use super::cluster::{create_topic, found, join, wait_for_isr};
+use super::live::wait_for_page;
+use super::members::{commit, commit_as, find_coordinator};
+use super::process::{Folder, Node, PATIENCE};
+
+const HOUR_MS: i64 = 3_600_000;
+
+/// Appends one batch of two records that are so many hours old. Its size exceeds a fetch's limit per partition.
+fn produce(node: &Node, topic: &str, hours: i64) {
+    let now = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();
+    let (mut builder, timestamp) = (BatchBuilder::new(), Timestamp::new(now - hours * HOUR_MS));
+    for _ in 0..2 {
+        builder.push(&NewRecord { timestamp, key: None, value: Some(&[0; 20_000]), headers: &[] });
+    }
+    let (mut client, batch) = (Client::connect(node.kafka), builder.build());
+    wait_for_isr(&mut client, topic, 1);
+    while client.produce(topic, batch.clone()).unwrap().is_err() {}
+}
+
+fn commit_offset(client: &mut Client, group: &str, topic: &str, offset: i64) {
+    let mut request = commit(group, "", -1, offset);
+    topic.clone_into(&mut request.topics[0].name);
+    assert_eq!(commit_as(client, request), ErrorCode::None);
+}
+
+/// The node's samples of a group metric.
+fn samples(node: &Node, name: &str) -> Vec<String> {
+    let prefix = format!("ottla_group_{name}{{");
+    node.page("/metrics").1.lines().filter_map(|line| line.strip_prefix(&prefix)).map(str::to_owned).collect()
+}
+
+fn whole_hours(lag: &Value) -> Option<i64> {
+    Some(lag["lag_ms"].as_i64()? / HOUR_MS)
+}
+
+#[test]
+fn every_node_reports_every_group_and_unknown_lag_is_null() {
+    let folder = Folder::new("lag");
+    let first = found(&folder);
+    let mut client = Client::connect(first.kafka);
+    // While it is alone, so that it coordinates all groups.
+    ["audit", "billing"].iter().for_each(|group| find_coordinator(&mut client, group));
+    let second = join(&first, &folder, "2");
+    for (topic, id, leader) in [("local", 1, &first), ("remote", 2, &second), ("remote-2", 2, &second)] {
+        create_topic(&mut client, topic, &[id]);
+        [3, 2, 1].into_iter().for_each(|hours| produce(leader, topic, hours));
+    }
+    commit_offset(&mut client, "audit", "remote", 4);
+    for (topic, offset) in [("local", 6), ("remote", 2), ("remote-2", 1)] {
+        commit_offset(&mut client, "billing", topic, offset);
+    }
+    let groups = json!([
+        { "id": "audit", "coordinator": 1, "lag_records": 2, "verdict": "no_members" },
+        { "id": "billing", "coordinator": 1, "lag_records": 9, "verdict": "no_members" },
+    ]);
+    for node in [&first, &second] {
+        wait_for_page(node, "/api/v1/groups", &json!({ "complete": true, "groups": groups }));
+        wait_until(|| {
+            let page: Value = serde_json::from_str(&node.page("/api/v1/groups").1).unwrap();
+            page["groups"].as_array().unwrap().iter().map(whole_hours).eq([Some(1), Some(3)])
+        });
+        let partitions = json!([{ "leader": 1, "lag_ms": 0 }, { "leader": 2, "lag_records": 4 }, { "lag_records": 5 }]);
+        let billing = wait_for_page(node, "/api/v1/groups/billing", &json!({ "partitions": partitions }));
+        assert_eq!(whole_hours(&billing["partitions"][1]), Some(2));
+        wait_for_page(node, "/api/v1/groups/other", &json!({ "error": "group 'other' does not exist" }));
+    }
+    wait_until(|| samples(&first, "lag_seconds").len() == 4);
+    assert!(
+        samples(&first, "lag_records").contains(&r#"group="billing",topic="remote",partition="0"} 4.0"#.to_owned())
+    );
+    assert!(!second.page("/metrics").1.contains("billing"), "only the coordinator exports a group");
+
+    second.kill();
+    let offline = json!({ "lag_records": null, "lag_ms": null, "verdict": "partition_offline" });
+    wait_for_page(&first, "/api/v1/groups", &json!({ "groups": [offline, offline] }));
+    wait_until(|| samples(&first, "lag_records").len() == 1);
+    assert_eq!(samples(&first, "lag_unknown_partitions"), [r#"group="audit"} 1.0"#, r#"group="billing"} 2.0"#]);
+    assert!(first.metrics()["ottla_partitions_leaderless"] >= 2.0);
+
+    let second = join(&first, &folder, "2");
+    wait_for_page(&second, "/api/v1/groups", &json!({ "groups": groups }));
+    first.kill();
+    let unknown = json!({ "state": "Unknown", "lag_records": null, "lag_ms": null, "verdict": "unknown" });
+    wait_for_page(&second, "/api/v1/groups", &json!({ "complete": false, "groups": [unknown, unknown] }));
+    assert!(second.page("/api/v1/groups/other").0.contains("503"));
+}
+
+#[track_caller]
+fn wait_until(is_done: impl Fn() -> bool) {
+    let began = Instant::now();
+    while !is_done() {
+        assert!(began.elapsed() < PATIENCE);
+        std::thread::sleep(Duration::from_millis(100));
+    }
+}

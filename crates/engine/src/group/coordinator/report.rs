@@ -1,0 +1,47 @@
+//! What only its coordinator knows about a group.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::Coordinator;
+use super::group::Group;
+use crate::group::history::Rebalance;
+use crate::metadata::{Image, group_log};
+
+/// The details of a group that no Kafka request returns.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GroupReport {
+    /// The group id.
+    pub id: Arc<str>,
+    /// The generation of a classic group, or the group epoch (KIP-848).
+    pub generation: i32,
+    /// The number of members.
+    pub members: usize,
+    /// The approximate memory that the members use, in bytes.
+    pub held_bytes: usize,
+    /// The most recent rebalances, oldest first.
+    pub rebalances: Vec<Rebalance>,
+}
+
+impl Coordinator {
+    /// Every group that this node coordinates.
+    pub(crate) fn reports(&self) -> Vec<GroupReport> {
+        self.shards.values().flat_map(|shard| &shard.groups).map(|(id, group)| report(id, group)).collect()
+    }
+
+    /// One group; `None` unless this node coordinates it.
+    pub(crate) fn report(&self, id: &str, image: &Image) -> Option<GroupReport> {
+        let (id, group) = self.shards.get(&group_log(image, id)?)?.groups.get_key_value(id)?;
+        Some(report(id, group))
+    }
+}
+
+fn report(id: &Arc<str>, group: &Group) -> GroupReport {
+    GroupReport {
+        id: id.clone(),
+        generation: group.members.generation(),
+        members: group.members.count(),
+        held_bytes: group.memory_bytes(id),
+        rebalances: group.history.to_vec(),
+    }
+}

@@ -1,0 +1,107 @@
+//! The inputs of a lag measurement: what coordinators and partition leaders return to standard requests.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{Offset, TopicId};
+use ottla_protocol::log::LogId;
+
+use super::verdict::Membership;
+
+/// A partition of an existing topic. Ordered by topic name, then by partition.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TopicPartition {
+    /// The topic's name.
+    pub topic: Arc<str>,
+    /// The topic's id and the partition.
+    pub log: LogId,
+}
+
+/// A group, from DescribeGroups or ConsumerGroupDescribe, and OffsetFetch.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct GroupDescription {
+    /// The group id.
+    pub id: Arc<str>,
+    /// The group epoch (KIP-848); `None` for a classic group, whose generation no request returns.
+    pub epoch: Option<i32>,
+    /// The state as Kafka names it, such as `Stable`.
+    pub state: String,
+    /// The name of the assignor; empty if none is selected.
+    pub assignor: String,
+    /// The members, sorted by id.
+    pub members: Vec<Arc<Member>>,
+    /// The committed offsets.
+    pub committed: BTreeMap<TopicPartition, Offset>,
+}
+
+/// A member of a group.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Member {
+    /// The member id.
+    pub id: String,
+    /// Its `client.id`.
+    pub client_id: String,
+    /// Its IP address.
+    pub client_host: String,
+    /// Whether it has a `group.instance.id` (KIP-345).
+    pub is_static: bool,
+    /// The topics that it subscribes to. Empty during a classic rebalance.
+    pub subscribed: Vec<TopicId>,
+    /// Its partitions. Empty during a classic rebalance.
+    pub assigned: Vec<TopicPartition>,
+}
+
+/// What is known about a partition's log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PartitionStatus {
+    /// Its leader returned these offsets.
+    Online(LogBounds),
+    /// It has no leader, or the leader's log directory has failed.
+    Offline,
+    /// Its leader did not return offsets.
+    Unknown,
+}
+
+/// The offsets of a partition's leader, from ListOffsets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogBounds {
+    /// The first offset that is not deleted.
+    pub log_start_offset: Offset,
+    /// The end for `read_committed` consumers, exclusive.
+    pub last_stable_offset: Offset,
+    /// The end for all other consumers, exclusive.
+    pub high_watermark: Offset,
+}
+
+impl GroupDescription {
+    /// The group type as ListGroups names it: `classic` or `consumer`.
+    #[must_use]
+    pub const fn group_type(&self) -> &'static str {
+        if self.epoch.is_some() { "consumer" } else { "classic" }
+    }
+
+    /// Every partition that is committed or assigned, with its owner.
+    #[must_use]
+    pub fn partitions(&self) -> BTreeMap<&TopicPartition, Option<&Arc<Member>>> {
+        let mut partitions: BTreeMap<_, _> = self.committed.keys().map(|partition| (partition, None)).collect();
+        for member in &self.members {
+            partitions.extend(member.assigned.iter().map(|partition| (partition, Some(member))));
+        }
+        partitions
+    }
+
+    pub(super) fn membership(&self) -> Membership {
+        match &*self.state {
+            "Empty" | "Dead" => Membership::Empty,
+            "Stable" => Membership::Settled,
+            _ => Membership::Rebalancing,
+        }
+    }
+
+    /// Whether the group must have rebalanced since an earlier description.
+    pub(super) fn has_rebalanced_since(&self, earlier: &Self) -> bool {
+        self.epoch != earlier.epoch || !self.members.iter().map(|it| &it.id).eq(earlier.members.iter().map(|it| &it.id))
+    }
+}

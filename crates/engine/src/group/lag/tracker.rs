@@ -1,0 +1,136 @@
+//! Computes the lag of all groups from successive measurements.
+
+use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::log::LogId;
+
+use super::verdict::{Facts, QUIET_MS, judge};
+use super::watch::Watch;
+use super::{
+    Fetching, GroupDescription, GroupLag, Member, PartitionLag, PartitionStatus, TopicPartition, Trend, Verdict,
+};
+use crate::time::Mono;
+
+/// The rest of one measurement, besides the groups' descriptions.
+pub trait Cluster {
+    /// Whether a group's coordinator has confirmed that the group does not exist.
+    fn is_deleted(&self, group_id: &str) -> bool;
+
+    /// A partition's offsets. They must be read after the committed offsets, or a commit could seem to be beyond the
+    /// end of the log.
+    fn status(&self, log: LogId) -> PartitionStatus;
+
+    /// Whether a member fetches from a partition. Called only where commits have stalled.
+    fn fetching(&self, log: LogId, member: &Member) -> Fetching;
+
+    /// Receives each change of a verdict.
+    fn verdict_changed(&self, _group_id: &str, _lag: &PartitionLag) {}
+}
+
+/// The lag history of every group of a cluster.
+#[derive(Debug)]
+pub struct Tracker {
+    sample_spacing_ms: i64,
+    groups: BTreeMap<Arc<str>, Tracked>,
+}
+
+#[derive(Debug)]
+struct Tracked {
+    group: Arc<GroupDescription>,
+    is_current: bool,
+    /// How many measurements found that the group had rebalanced.
+    rebalances: u32,
+    watches: BTreeMap<LogId, Watch>,
+}
+
+impl Tracker {
+    /// A tracker that is updated at least every `interval_ms`.
+    #[must_use]
+    pub const fn new(interval_ms: i64) -> Self {
+        // A periodic measurement that comes a little early is still a sample.
+        Self { sample_spacing_ms: interval_ms - interval_ms / 10, groups: BTreeMap::new() }
+    }
+
+    /// Takes one measurement in, and returns every group, sorted by id. A known group that is neither described nor
+    /// deleted stays, with an unknown lag.
+    pub fn update(&mut self, described: Vec<GroupDescription>, cluster: &dyn Cluster, now: Mono) -> Vec<GroupLag> {
+        self.groups.values_mut().for_each(|tracked| tracked.is_current = false);
+        for group in described.into_iter().map(Arc::new) {
+            let new = || Tracked { group: group.clone(), is_current: true, rebalances: 0, watches: BTreeMap::new() };
+            let tracked = self.groups.entry(group.id.clone()).or_insert_with(new);
+            tracked.rebalances = tracked.rebalances.wrapping_add(group.has_rebalanced_since(&tracked.group).into());
+            (tracked.group, tracked.is_current) = (group, true);
+        }
+        self.groups.retain(|id, tracked| tracked.is_current || !cluster.is_deleted(id));
+        self.groups.values_mut().map(|tracked| tracked.measure(cluster, self.sample_spacing_ms, now)).collect()
+    }
+}
+
+impl Tracked {
+    fn measure(&mut self, cluster: &dyn Cluster, sample_spacing_ms: i64, now: Mono) -> GroupLag {
+        let mut earlier = core::mem::take(&mut self.watches);
+        let mut partitions = Vec::new();
+        for (partition, owner) in self.group.partitions() {
+            let mut watch = earlier.remove(&partition.log).unwrap_or_default();
+            let lag = self.measure_partition(partition, owner, &mut watch, cluster, sample_spacing_ms, now);
+            if watch.verdict.replace(lag.verdict).unwrap_or(Verdict::CaughtUp) != lag.verdict {
+                cluster.verdict_changed(&self.group.id, &lag);
+            }
+            self.watches.insert(partition.log, watch);
+            partitions.push(lag);
+        }
+        GroupLag { group: self.group.clone(), is_current: self.is_current, partitions }
+    }
+
+    fn measure_partition(
+        &self,
+        partition: &TopicPartition,
+        owner: Option<&Arc<Member>>,
+        watch: &mut Watch,
+        cluster: &dyn Cluster,
+        sample_spacing_ms: i64,
+        now: Mono,
+    ) -> PartitionLag {
+        let committed = self.group.committed.get(partition).copied();
+        let unknown = PartitionLag {
+            partition: partition.clone(),
+            committed,
+            bounds: None,
+            records: None,
+            age_ms: None,
+            trend: None,
+            verdict: Verdict::Unknown,
+            owner: owner.cloned(),
+        };
+        let bounds = match self.is_current.then(|| cluster.status(partition.log)) {
+            Some(PartitionStatus::Online(bounds)) => bounds,
+            Some(PartitionStatus::Offline) => return PartitionLag { verdict: Verdict::PartitionOffline, ..unknown },
+            Some(PartitionStatus::Unknown) | None => return unknown,
+        };
+        let (start, end) = (bounds.log_start_offset, bounds.high_watermark);
+        let next = committed.unwrap_or(start).max(start);
+        let behind = if next < end { end.distance_from(next) } else { 0 };
+        let (moved_ms_ago, rebalances_since) = watch.note(committed, behind, self.rebalances, now);
+        let is_quiet = moved_ms_ago >= QUIET_MS;
+        let trend = watch.trend(behind, is_quiet, sample_spacing_ms, now);
+        let stalled_owner = owner.filter(|_| is_quiet);
+        let verdict = judge(&Facts {
+            membership: self.group.membership(),
+            has_owner: owner.is_some(),
+            committed,
+            log_start: start,
+            last_stable: bounds.last_stable_offset,
+            high_watermark: end,
+            fetching: stalled_owner.map_or(Fetching::Unknown, |owner| cluster.fetching(partition.log, owner)),
+            moved_ms_ago,
+            rebalances_since,
+            is_growing: trend == Trend::Growing,
+        });
+        // Without a usable commit, the position depends on the client's `auto.offset.reset`.
+        let records = (committed.is_some_and(|offset| offset <= end) || start >= end).then_some(behind);
+        let age_ms = (records == Some(0)).then_some(0);
+        PartitionLag { bounds: Some(bounds), records, age_ms, trend: Some(trend), verdict, ..unknown }
+    }
+}

@@ -1,0 +1,34 @@
+//! The health of a node and of its cluster, for probes and metrics.
+
+use super::Node;
+use crate::metadata::Broker;
+
+/// The problems that no partition leader can report, counted by the active controller.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct ClusterHealth {
+    /// Partitions without a leader (Kafka's `OfflinePartitionsCount`).
+    pub leaderless_partitions: usize,
+    /// Registered brokers that are fenced (`FencedBrokerCount`).
+    pub fenced_brokers: usize,
+}
+
+impl Node {
+    /// Whether this node is a broker that clients are not sent to: it is starting, fenced or shutting down.
+    #[must_use]
+    pub fn is_inactive_broker(&self) -> bool {
+        let is_active = self.image().brokers.get(&self.config.node_id).is_some_and(Broker::is_active);
+        self.properties.is_broker && !(is_active && self.broker.is_serving())
+    }
+
+    /// `None` unless this node is the active controller, so that sums over all nodes count everything once.
+    #[must_use]
+    pub fn cluster_health(&self) -> Option<ClusterHealth> {
+        self.controller.as_ref()?;
+        let image = self.image();
+        let partitions = image.topics.iter().flat_map(|topic| &topic.partitions);
+        Some(ClusterHealth {
+            leaderless_partitions: partitions.filter(|partition| partition.leader.is_none()).count(),
+            fenced_brokers: image.brokers.values().filter(|broker| broker.is_fenced).count(),
+        })
+    }
+}

@@ -1,0 +1,71 @@
+//! The connections of one measurement.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::{JoinAll, join_all};
+use ottla_engine::group::lag::CLIENT_ID;
+use ottla_engine::peer::Endpoint;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::{RequestBody, ResponseBody};
+use tokio::time::timeout;
+
+use super::metadata::Metadata;
+use crate::peers::{Connection, Endpoints, PeerError};
+
+/// An HTTP request waits this long for a broker that hangs.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// One session per registered broker.
+pub(super) struct Brokers {
+    sessions: BTreeMap<NodeId, Session>,
+}
+
+/// The requests to one broker. After a failure it sends no more, so a broker costs at most one timeout.
+pub(super) struct Session {
+    /// `None` after a failure.
+    endpoint: Option<Endpoint>,
+    connection: Option<Connection>,
+}
+
+impl Brokers {
+    /// Opens no connection yet.
+    pub(super) fn new(metadata: &Metadata, endpoints: &Endpoints) -> Self {
+        let session = |id, broker| Session { endpoint: endpoints.of(id, broker), connection: None };
+        Self { sessions: metadata.brokers.iter().map(|(id, broker)| (*id, session(*id, broker))).collect() }
+    }
+
+    /// Runs `task` with each broker's share of the work, concurrently. Unregistered brokers are skipped.
+    pub(super) fn run<'a, W, F: Future>(
+        &'a mut self,
+        mut work: BTreeMap<NodeId, W>,
+        task: impl Fn(&'a mut Session, W) -> F,
+    ) -> JoinAll<F> {
+        join_all(self.sessions.iter_mut().filter_map(|(id, session)| Some(task(session, work.remove(id)?))))
+    }
+}
+
+impl Session {
+    /// The response; `None` if there is none in time.
+    pub(super) async fn send(&mut self, request: RequestBody) -> Option<ResponseBody> {
+        let (endpoint, connection) = (self.endpoint.take()?, self.connection.take());
+        let exchange = async {
+            let mut connection = match connection {
+                Some(connection) => connection,
+                None => Connection::open(&endpoint, CLIENT_ID.into()).await?,
+            };
+            Ok((connection.ask(&request).await?, connection))
+        };
+        match timeout(REQUEST_TIMEOUT, Box::pin(exchange)).await.unwrap_or(Err(PeerError::TimedOut)) {
+            Ok((response, connection)) => {
+                (self.endpoint, self.connection) = (Some(endpoint), Some(connection));
+                Some(response)
+            }
+            Err(error) => {
+                let api = request.api_key().name();
+                tracing::debug!(node = %endpoint, api, %error, "a request to measure consumer lag failed");
+                None
+            }
+        }
+    }
+}

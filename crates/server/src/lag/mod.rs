@@ -1,0 +1,195 @@
+//! Measures the lag of every consumer group of the cluster, for the HTTP API, the metrics and the live page.
+//!
+//! The monitor is a Kafka client of all brokers, including its own node. One node, many nodes and Apache Kafka brokers
+//! therefore take the same path. One measurement has these steps, each on all brokers concurrently:
+//!
+//! | step | brokers | requests |
+//! |---|---|---|
+//! | [`groups`] | coordinators | ListGroups, DescribeGroups, ConsumerGroupDescribe, OffsetFetch |
+//! | [`offsets`] | leaders of the groups' partitions | ListOffsets |
+//! | [`timestamps`], only for the groups whose time lag is needed | the same leaders | Fetch |
+//!
+//! The engine's [`Tracker`] computes lag, trend and verdict from the responses.
+
+mod brokers;
+mod groups;
+mod metadata;
+mod offsets;
+mod timestamps;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use ottla_engine::group::lag::{Cluster, Fetching, GroupLag, Member, PartitionLag, PartitionStatus, Tracker};
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::log::LogId;
+use tokio::time::MissedTickBehavior;
+use tracing::Instrument as _;
+
+use crate::driver::{Driver, NodeState};
+use crate::peers::Endpoints;
+
+use brokers::Brokers;
+use groups::Listing;
+use metadata::Metadata;
+use timestamps::Timestamps;
+
+/// How long a measurement is reused. Just under the live page's interval of a second.
+const MAX_AGE: Duration = Duration::from_millis(900);
+
+/// The lag monitor of one node.
+#[derive(Debug)]
+pub struct LagMonitor {
+    driver: Arc<Driver>,
+    endpoints: Endpoints,
+    state: tokio::sync::Mutex<State>,
+    /// The groups that this node coordinated at the last periodic measurement.
+    coordinated: parking_lot::Mutex<Arc<Vec<GroupLag>>>,
+}
+
+#[derive(Debug)]
+struct State {
+    tracker: Tracker,
+    timestamps: Timestamps,
+    /// The last measurement, and until when it is reused.
+    last: Option<(Arc<Measurement>, Instant)>,
+}
+
+/// The lag of a cluster's groups at one time.
+#[derive(Debug)]
+pub struct Measurement {
+    /// The groups, sorted by id.
+    pub groups: Vec<GroupLag>,
+    /// The brokers that listed their groups.
+    listed: BTreeSet<NodeId>,
+    metadata: Arc<Metadata>,
+}
+
+impl LagMonitor {
+    /// Starts measuring every `interval_ms`, until the node stops. Every node does, since verdicts need a history.
+    pub(crate) fn start(driver: Arc<Driver>, endpoints: Endpoints, interval_ms: i64) -> Arc<Self> {
+        let state = State { tracker: Tracker::new(interval_ms), timestamps: Timestamps::default(), last: None };
+        let monitor = Arc::new(Self { driver, endpoints, state: state.into(), coordinated: Default::default() });
+        let interval = Duration::from_millis(interval_ms.unsigned_abs());
+        tokio::spawn(Arc::clone(&monitor).run(interval).in_current_span());
+        monitor
+    }
+
+    /// Every group, without the time lag of partitions that are behind. Concurrent callers share one measurement.
+    pub async fn measure(&self) -> Arc<Measurement> {
+        let arrived = Instant::now();
+        let mut state = self.state.lock().await;
+        if let Some((last, _)) = state.last.as_ref().filter(|(_, until)| arrived <= *until) {
+            return Arc::clone(last);
+        }
+        let began = Instant::now();
+        let measurement = Arc::new(Box::pin(self.collect(&mut state.tracker)).await);
+        state.timestamps.retain_needed(&measurement.groups);
+        // However often it is called, the monitor spends at most half of the time measuring.
+        state.last = Some((Arc::clone(&measurement), began + MAX_AGE.max(began.elapsed() * 2)));
+        measurement
+    }
+
+    /// The groups whose id passes the filter, with their time lag.
+    pub(crate) async fn measure_with_time_lag(&self, filter: impl Fn(&str) -> bool) -> Measurement {
+        let all = self.measure().await;
+        let mut groups: Vec<_> = all.groups.iter().filter(|lag| filter(&lag.group.id)).cloned().collect();
+        let mut brokers = Brokers::new(&all.metadata, &self.endpoints);
+        let timestamps = &mut self.state.lock().await.timestamps;
+        Box::pin(timestamps.fetch_missing(&groups, &all.metadata, &mut brokers)).await;
+        timestamps.fill(&mut groups, self.driver.now().wall);
+        Measurement { groups, listed: all.listed.clone(), metadata: Arc::clone(&all.metadata) }
+    }
+
+    /// The groups that this node coordinated at the last periodic measurement, sorted by id.
+    pub(crate) fn coordinated(&self) -> Arc<Vec<GroupLag>> {
+        Arc::clone(&self.coordinated.lock())
+    }
+
+    async fn run(self: Arc<Self>, interval: Duration) {
+        let mut ticks = tokio::time::interval(interval);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            let state = self.driver.state().borrow().clone();
+            match state {
+                NodeState::Starting => continue,
+                NodeState::Ready => {}
+                NodeState::Stopped(_) | NodeState::Failed(_) | NodeState::IdTaken => return,
+            }
+            let own: BTreeSet<_> = self.driver.groups().into_iter().map(|group| group.id).collect();
+            let groups = self.measure_with_time_lag(|id| own.contains(id)).await.groups;
+            *self.coordinated.lock() = Arc::new(groups);
+        }
+    }
+
+    async fn collect(&self, tracker: &mut Tracker) -> Measurement {
+        let metadata = Arc::new(Metadata::read(&self.driver));
+        let mut brokers = Brokers::new(&metadata, &self.endpoints);
+        let coordinators = metadata.coordinators().flatten().map(|broker| (broker, broker)).collect();
+        let mut listings = BTreeMap::new();
+        let mut described = Vec::new();
+        let list = |session, broker| groups::list(session, broker, &metadata);
+        for (broker, Listing { ids, groups }) in brokers.run(coordinators, list).await.into_iter().flatten() {
+            listings.insert(broker, ids);
+            described.extend(groups);
+        }
+        let logs = described.iter().flat_map(|group| group.partitions().into_keys()).map(|it| it.log).collect();
+        let statuses = offsets::statuses(logs, &metadata, &mut brokers).await;
+        let responses = Responses { driver: &self.driver, metadata: &metadata, listings: &listings, statuses };
+        let groups = tracker.update(described, &responses, self.driver.now().mono);
+        Measurement { groups, listed: listings.into_keys().collect(), metadata: Arc::clone(&metadata) }
+    }
+}
+
+impl Measurement {
+    /// Whether every coordinator listed its groups. If not, groups that this node has never seen may be missing.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.metadata.coordinators().all(|broker| broker.is_some_and(|broker| self.listed.contains(&broker)))
+    }
+
+    /// Whether a group with this id would have been found.
+    pub(crate) fn covers(&self, group_id: &str) -> bool {
+        !self.metadata.has_offsets_topic() || self.coordinator(group_id).is_some_and(|it| self.listed.contains(&it))
+    }
+
+    /// A group's coordinator; `None` if its partition of `__consumer_offsets` has no leader.
+    pub(crate) fn coordinator(&self, group_id: &str) -> Option<NodeId> {
+        self.metadata.coordinator(group_id)
+    }
+
+    /// A partition's leader.
+    pub(crate) fn leader(&self, log: LogId) -> Option<NodeId> {
+        self.metadata.leader(log).map(|(broker, _)| broker)
+    }
+}
+
+/// One measurement, as the tracker takes it.
+struct Responses<'a> {
+    driver: &'a Arc<Driver>,
+    metadata: &'a Metadata,
+    listings: &'a BTreeMap<NodeId, BTreeSet<String>>,
+    statuses: BTreeMap<LogId, PartitionStatus>,
+}
+
+impl Cluster for Responses<'_> {
+    fn is_deleted(&self, group_id: &str) -> bool {
+        let listed = self.metadata.coordinator(group_id).and_then(|broker| self.listings.get(&broker));
+        !self.metadata.has_offsets_topic() || listed.is_some_and(|ids| !ids.contains(group_id))
+    }
+
+    fn status(&self, log: LogId) -> PartitionStatus {
+        self.statuses.get(&log).copied().unwrap_or(PartitionStatus::Unknown)
+    }
+
+    fn fetching(&self, log: LogId, member: &Member) -> Fetching {
+        self.driver.fetching(log, member)
+    }
+
+    fn verdict_changed(&self, group: &str, lag: &PartitionLag) {
+        let (topic, partition) = (&*lag.partition.topic, lag.partition.log.partition.get());
+        tracing::debug!(group, topic, partition, verdict = lag.verdict.name(), records = lag.records, "lag.judged");
+    }
+}

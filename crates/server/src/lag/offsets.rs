@@ -1,0 +1,95 @@
+//! Reads the start and the ends of partitions from their leaders, with ListOffsets.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_engine::group::lag::{LogBounds, PartitionStatus};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use ottla_protocol::messages::{ListOffsetsRequest, ResponseBody};
+
+use super::brokers::{Brokers, Session};
+use super::metadata::Metadata;
+
+const CONSUMER: i32 = -1;
+const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+const READ_UNCOMMITTED: i8 = 0;
+const READ_COMMITTED: i8 = 1;
+/// Bounds the time that one request holds the leader.
+const PARTITIONS_PER_REQUEST: usize = 1_000;
+
+/// A partition, and the leader epoch that fences a former leader's old offsets (KIP-320).
+type Led = (LogId, LeaderEpoch);
+
+/// The status of each partition. Those whose leader returns nothing are left out.
+pub(super) async fn statuses(
+    logs: BTreeSet<LogId>,
+    metadata: &Metadata,
+    brokers: &mut Brokers,
+) -> BTreeMap<LogId, PartitionStatus> {
+    let (mut statuses, mut by_leader) = (BTreeMap::new(), BTreeMap::<NodeId, Vec<Led>>::new());
+    for log in logs {
+        match metadata.leader(log) {
+            Some((leader, epoch)) => by_leader.entry(leader).or_default().push((log, epoch)),
+            None => drop(statuses.insert(log, PartitionStatus::Offline)),
+        }
+    }
+    let responses = brokers.run(by_leader, |session, led| of_leader(session, led, metadata)).await;
+    statuses.extend(responses.into_iter().flatten());
+    statuses
+}
+
+async fn of_leader(session: &mut Session, led: Vec<Led>, metadata: &Metadata) -> Vec<(LogId, PartitionStatus)> {
+    let mut statuses = Vec::new();
+    for led in led.chunks(PARTITIONS_PER_REQUEST) {
+        // The offsets grow meanwhile. Read in this order, none passes the next.
+        let starts = list(session, led, EARLIEST, READ_UNCOMMITTED, metadata).await;
+        let stables = list(session, led, LATEST, READ_COMMITTED, metadata).await;
+        let ends = list(session, led, LATEST, READ_UNCOMMITTED, metadata).await;
+        let bounds = |log| {
+            let offset = |of: &Listed| of.get(log).copied()?.ok();
+            let (log_start_offset, last_stable_offset) = (offset(&starts)?, offset(&stables)?);
+            Some(LogBounds { log_start_offset, last_stable_offset, high_watermark: offset(&ends)? })
+        };
+        for (log, end) in &ends {
+            let status = match bounds(log) {
+                Some(bounds) => PartitionStatus::Online(bounds),
+                None if *end == Err(ErrorCode::KafkaStorageError.code()) => PartitionStatus::Offline,
+                None => PartitionStatus::Unknown,
+            };
+            statuses.push((*log, status));
+        }
+    }
+    statuses
+}
+
+/// An offset or an error code for each partition.
+type Listed = BTreeMap<LogId, Result<Offset, i16>>;
+
+async fn list(session: &mut Session, led: &[Led], timestamp: i64, isolation_level: i8, metadata: &Metadata) -> Listed {
+    let partition = |(log, epoch): &Led| ListOffsetsPartition {
+        partition_index: log.partition.get(),
+        current_leader_epoch: epoch.get(),
+        timestamp,
+        ..Default::default()
+    };
+    let topics = led.chunk_by(|a, b| a.0.topic_id == b.0.topic_id).filter_map(|led| {
+        let name = metadata.topic_by_id(led.first()?.0.topic_id)?.name.to_string();
+        Some(ListOffsetsTopic { name, partitions: led.iter().map(partition).collect(), ..Default::default() })
+    });
+    let topics = topics.collect();
+    let request = ListOffsetsRequest { replica_id: CONSUMER, isolation_level, topics, ..Default::default() };
+    let mut listed = Listed::new();
+    let Some(ResponseBody::ListOffsets(response)) = session.send(request.into()).await else { return listed };
+    for topic in response.topics {
+        let Some(known) = metadata.topic_by_name(&topic.name) else { continue };
+        for partition in topic.partitions {
+            let log = LogId { topic_id: known.id, partition: PartitionId::new(partition.partition_index) };
+            let offset = Offset::from_wire(partition.offset).filter(|_| partition.error_code == 0);
+            listed.insert(log, offset.ok_or(partition.error_code));
+        }
+    }
+    listed
+}

@@ -1,0 +1,38 @@
+//! Where this node reaches each broker as a client, including itself.
+
+use ottla_engine::config::NodeConfig;
+use ottla_engine::metadata::Broker;
+use ottla_engine::peer::Endpoint;
+use ottla_protocol::ids::NodeId;
+
+use crate::{Addresses, local_address};
+
+/// Chooses the endpoints of brokers.
+#[derive(Debug, Clone)]
+pub struct Endpoints {
+    node_id: NodeId,
+    own: Option<Endpoint>,
+    /// `inter.broker.listener.name`.
+    listener: String,
+}
+
+impl Endpoints {
+    pub(crate) fn new(config: &NodeConfig, addresses: &Addresses) -> Self {
+        let listener = addresses.for_clients().chain(addresses.for_controllers()).next();
+        let address = listener.and_then(|listener| listener.addresses.first().copied()).map(local_address);
+        let own = address.map(|address| Endpoint { host: address.ip().to_string(), port: address.port() });
+        Self { node_id: config.node_id, own, listener: config.replication.listener.clone() }
+    }
+
+    /// This node's bound address. In a container, the advertised one often works only from outside.
+    #[must_use]
+    pub fn own(&self) -> Option<Endpoint> {
+        self.own.clone()
+    }
+
+    /// A broker's endpoint: the one that followers use, or [`Self::own`]. `None` if it has no plaintext listener.
+    #[must_use]
+    pub fn of(&self, id: NodeId, broker: &Broker) -> Option<Endpoint> {
+        if id == self.node_id { self.own() } else { broker.endpoint_for_brokers(&self.listener) }
+    }
+}
