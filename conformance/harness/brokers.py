@@ -74,6 +74,7 @@ class Broker:
         self.folder.mkdir(parents=True)
         self.data = self.folder / "data"
         self.port = free_port()
+        self.ports = [self.port]
         self.bootstrap = f"127.0.0.1:{self.port}"
         self.process = None
         self.prepare()
@@ -94,6 +95,9 @@ class Broker:
             if time.monotonic() > end:
                 raise Problem(f"{self.name} did not answer within {START_LIMIT:.0f} s:\n{self.log_end()}")
             time.sleep(0.05)
+
+    def await_metadata(self):
+        """Waits until every node has applied all earlier metadata changes. A single node has when it responds."""
 
     def log_end(self):
         return (self.folder / "broker.log").read_text(errors="replace")[-3000:]

@@ -7,7 +7,7 @@ import shutil
 import sys
 import time
 
-from . import brokers, expected, install, stages
+from . import brokers, expected, install, replicated, stages
 from .places import WORK, Problem
 
 DESCRIPTION = """Real clients, Kafka's own tools and single requests, compared with what Apache Kafka 4.4 answers.
@@ -22,6 +22,7 @@ def arguments():
     parser = argparse.ArgumentParser(prog="conformance/run", description=DESCRIPTION, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", action="append", default=[], metavar="PATTERN", help="cases to run, e.g. 'sarama/*'; may be repeated")
     parser.add_argument("--broker", choices=["ottla", "kafka", "both"], default="ottla", help="both: compare with Apache Kafka live")
+    parser.add_argument("--nodes", type=int, default=1, metavar="N", help="run against a cluster of N Ottla nodes, 3 or more (default 1)")
     parser.add_argument("--list", action="store_true", help="list the cases and stop")
     parser.add_argument("--record", action="store_true", help="write what Apache Kafka answers to expected/ (needs --broker kafka)")
     parser.add_argument("--jobs", type=int, default=4, metavar="N", help="clients at work at the same time (default 4)")
@@ -30,6 +31,8 @@ def arguments():
     options = parser.parse_args()
     if options.record and options.broker != "kafka":
         parser.error("--record goes with --broker kafka")
+    if options.nodes != 1 and (options.nodes < 3 or options.broker != "ottla"):
+        parser.error("--nodes takes 1, or 3 or more with --broker ottla")
     return options
 
 
@@ -39,12 +42,12 @@ def chosen(patterns):
 
 def run_on(name, cases, options):
     """The outcome of each case on a fresh broker: {case: trace}."""
-    broker = brokers.BROKERS[name](RUN)
+    broker = brokers.BROKERS[name](RUN) if options.nodes == 1 else replicated.Replicated(RUN, options.nodes)
     begin = time.monotonic()
-    broker.start()
-    print(f"{name} answers after {time.monotonic() - begin:.1f} s on {broker.bootstrap}", flush=True)
     outcomes = {}
     try:
+        broker.start()
+        print(f"{name} answers after {time.monotonic() - begin:.1f} s on {broker.bootstrap}", flush=True)
         with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
             for stage in stages.stages(cases, broker):
                 for found in pool.map(lambda task: task(), stage):
@@ -60,6 +63,10 @@ def run_on(name, cases, options):
 def main():
     options = arguments()
     cases = chosen(options.only)
+    if options.nodes > 1:
+        for case in sorted(replicated.SINGLE_NODE_ONLY.keys() & cases):
+            print(f"skipped {case}: it {replicated.SINGLE_NODE_ONLY[case]}", file=sys.stderr)
+            cases.remove(case)
     if options.list:
         print("\n".join(cases))
         return 0

@@ -299,7 +299,7 @@ def before_kill(s):
 def after_kill(s):
     """The group goes on, by the same members or, where a client gives up, by new ones: nothing that was committed is read again."""
     try:
-        topics.settle(s.broker.port, s.topic, 4)
+        topics.settle(s.broker, s.topic, 4)
         s.fill(2, first=2)
         s.read("read after", 8, repeats=False)
         s.settled("after")

@@ -39,7 +39,7 @@ class Scenario:
 
     def create(self, partitions=1, **settings):
         settings = {key.replace("_", "."): value for key, value in settings.items()}
-        topics.create(self.broker.port, self.topic, partitions, {"retention.ms": -1, **settings})
+        topics.create(self.broker, self.topic, partitions, {"retention.ms": -1, **settings})
 
     def produce(self, records, acks="all", codec="none", idempotent=None):
         if self.client == "kcat":
@@ -66,6 +66,7 @@ class Scenario:
         found = answer.get("ok")
         if operation.startswith(("create", "add", "set", "delete")):
             found = "done"
+            self.broker.await_metadata()
         elif operation in ("list_topics", "list_groups"):
             found = sorted(name for name in found or [] if name.startswith(self.topic))
         self.note(" ".join([operation, *map(str, more.values())]), {**answer, "ok": found} if "ok" in answer else answer)
@@ -168,7 +169,7 @@ def partitions(count):
         s.produce([record(f"to {p}", f"key {p}", p) for p in range(count)])
         s.consume(count, partitions=range(count))
         if count > 100:
-            topics.delete(s.broker.port, s.topic)
+            topics.delete(s.broker, s.topic)
 
     return scenario
 
@@ -235,21 +236,21 @@ def admin(s):
             s.administer(operation)
         return
     s.administer("create_topic", count=2)
-    topics.settle(s.broker.port, s.topic, 2)
+    topics.settle(s.broker, s.topic, 2)
     s.administer("list_topics")
     s.administer("add_partitions", count=3)
-    topics.settle(s.broker.port, s.topic, 3)
+    topics.settle(s.broker, s.topic, 3)
     s.administer("count_partitions")
     s.administer("set_config", key="retention.ms", value="7200000")
     s.administer("get_config", key="retention.ms")
     s.administer("list_nodes")
-    topics.commit(s.broker.port, s.topic, s.topic)
+    topics.commit(s.broker, s.topic, s.topic)
     s.administer("list_groups")
     if s.client != "aiokafka":  # deletes no groups
         s.administer("delete_group", group=s.topic)
         s.administer("list_groups")
     s.administer("delete_topic")
-    topics.vanish(s.broker.port, s.topic)
+    topics.vanish(s.broker, s.topic)
     s.administer("list_topics")
 
 
@@ -260,7 +261,7 @@ def before_kill(s):
 
 
 def after_kill(s):
-    topics.settle(s.broker.port, s.topic, 2)
+    topics.settle(s.broker, s.topic, 2)
     s.produce(numbered(7, first=1000))
     s.offsets("latest")
     s.consume(67, partitions=(0, 1))

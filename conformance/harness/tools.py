@@ -40,6 +40,7 @@ class Session:
         where = ["--bootstrap-server", self.broker.bootstrap] if server else []
         given = [str(part).replace("{}", self.broker.bootstrap) for part in arguments]
         answer = self.agent.ask(op="tool", **{"class": CLASSES[name]}, arguments=where + given, stdin=stdin)
+        self.broker.await_metadata()
         if note:
             found = answer.get("ok", answer)
             if "ok" in answer:
@@ -64,7 +65,7 @@ class Session:
 
     def create(self, topic, partitions=1, **settings):
         named = {key.replace("_", "."): value for key, value in settings.items()}
-        topics.create(self.broker.port, topic, partitions, {"retention.ms": -1, **named})
+        topics.create(self.broker, topic, partitions, {"retention.ms": -1, **named}, led_by_first=True)
 
     def produce_batches(self, topic, batches):
         """Batches of set producers and times, so that the files hold the same bytes everywhere."""

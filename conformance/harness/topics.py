@@ -6,6 +6,8 @@ import time
 from .places import Problem
 
 METADATA, CREATE_TOPICS, DELETE_TOPICS, LIST_OFFSETS, FIND_COORDINATOR, OFFSET_COMMIT = 3, 19, 20, 2, 10, 8
+DESCRIBE_CONFIGS, ALTER_CONFIGS = 32, 33
+TOPIC_RESOURCE = 2
 
 
 def text(value):
@@ -43,21 +45,26 @@ class Cursor:
         return [read() for _ in range(self.take("i"))]
 
 
-def create(port, name, partitions, settings):
-    """Creates a topic and waits until each of its partitions is served."""
+def create(broker, name, partitions, settings, led_by_first=False):
+    """Creates a topic with a replica on every node, and waits until each of its partitions is served."""
+    nodes = len(broker.ports)
+    layout = struct.pack(">ihi", partitions, nodes, 0)
+    if led_by_first and nodes > 1:
+        replicas = struct.pack(f">{nodes + 1}i", nodes, *range(1, nodes + 1))
+        layout = struct.pack(">ihi", -1, -1, partitions) + b"".join(struct.pack(">i", index) + replicas for index in range(partitions))
     rows = b"".join(text(key) + text(str(value)) for key, value in settings.items())
-    body = struct.pack(">i", 1) + text(name) + struct.pack(">ihi", partitions, 1, 0) + struct.pack(">i", len(settings)) + rows
-    answer = Cursor(exchange(port, CREATE_TOPICS, 4, body + struct.pack(">i?", 60000, False)))
+    body = struct.pack(">i", 1) + text(name) + layout + struct.pack(">i", len(settings)) + rows
+    answer = Cursor(exchange(broker.port, CREATE_TOPICS, 4, body + struct.pack(">i?", 60000, False)))
     answer.take("i"), answer.take("i"), answer.text()
     code = answer.take("h")
     if code:
         raise Problem(f"creating topic {name} answered error {code}: {answer.text()}")
-    settle(port, name, partitions)
+    settle(broker, name, partitions)
 
 
-def delete(port, name):
+def delete(broker, name):
     """Deletes a topic that would make the broker's next start long."""
-    exchange(port, DELETE_TOPICS, 3, struct.pack(">i", 1) + text(name) + struct.pack(">i", 60000))
+    exchange(broker.port, DELETE_TOPICS, 3, struct.pack(">i", 1) + text(name) + struct.pack(">i", 60000))
 
 
 def until(done, problem):
@@ -69,26 +76,47 @@ def until(done, problem):
         time.sleep(0.02)
 
 
-def settle(port, name, partitions):
-    """Waits until the broker lists offsets of every partition: it may show a leader before it acts as one."""
-    found = lambda: serving(port, name, partitions)
+def settle(broker, name, partitions):
+    """Waits until the leaders list offsets of every partition: a broker may show a leader before it acts as one."""
+    broker.await_metadata()
+    found = lambda: sum(serving(port, name, partitions) for port in broker.ports)
     until(lambda: found() == partitions, lambda: f"of the {partitions} partitions of topic {name}, only {found()} are served")
 
 
-def vanish(port, name):
-    """Waits until the broker does not know a deleted topic any more."""
-    until(lambda: serving(port, name, 1) == 0, lambda: f"deleted topic {name} is served")
+def vanish(broker, name):
+    """Waits until no node knows a deleted topic any more."""
+    broker.await_metadata()
+    until(lambda: not any(serving(port, name, 1) for port in broker.ports), lambda: f"deleted topic {name} is served")
 
 
-def commit(port, group, name):
+def commit(broker, group, name):
     """Makes a group without members: it committed offset 0 of the topic's first partition."""
     body = text(group) + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1) + text(name) + struct.pack(">iiq", 1, 0, 0) + text("")
 
     def committed():
-        found = Cursor(exchange(port, FIND_COORDINATOR, 0, text(group)))
-        return found.take("h") == 0 and exchange(port, OFFSET_COMMIT, 2, body)[-2:] == bytes(2)
+        found = Cursor(exchange(broker.port, FIND_COORDINATOR, 0, text(group)))
+        return found.take("h") == 0 and any(exchange(port, OFFSET_COMMIT, 2, body)[-2:] == bytes(2) for port in broker.ports)
 
     until(committed, lambda: f"group {group} cannot commit")
+
+
+def set_marker(port, topic, value):
+    """Writes a number to the metadata log, as a topic's `retention.bytes`. Returns whether that succeeded."""
+    body = struct.pack(">ib", 1, TOPIC_RESOURCE) + text(topic) + struct.pack(">i", 1) + text("retention.bytes") + text(str(value)) + b"\0"
+    answer = Cursor(exchange(port, ALTER_CONFIGS, 1, body))
+    answer.skip(8)
+    return answer.take("h") == 0
+
+
+def marker(port, topic):
+    """The last number of `set_marker` that a node has applied; -1 if there is none."""
+    body = struct.pack(">ib", 1, TOPIC_RESOURCE) + text(topic) + struct.pack(">i", 1) + text("retention.bytes") + b"\0"
+    answer = Cursor(exchange(port, DESCRIBE_CONFIGS, 1, body))
+    answer.skip(8)
+    if answer.take("h"):
+        return -1
+    answer.text(), answer.take("b"), answer.text(), answer.take("i"), answer.text()
+    return int(answer.text())
 
 
 def serving(port, name, partitions):

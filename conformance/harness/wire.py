@@ -17,6 +17,9 @@ OPAQUE = {
 UUID = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"  # the end of a member's id
 LOADING = 14  # the broker has no block of producer ids yet
 INVALID_RECORD = 87
+CHANGES_METADATA = {
+    "CREATE_TOPICS", "DELETE_TOPICS", "CREATE_PARTITIONS", "ALTER_CONFIGS", "INCREMENTAL_ALTER_CONFIGS", "UPDATE_FEATURES", "METADATA",
+}
 PLAIN = (0, -1, "", None, NO_ID, ABSENT_ID)
 
 
@@ -31,7 +34,7 @@ class Session:
 
     def create(self, topic, partitions=1, **settings):
         named = {key.replace("_", "."): value for key, value in settings.items()}
-        topics.create(self.broker.port, topic, partitions, {"retention.ms": -1, **named})
+        topics.create(self.broker, topic, partitions, {"retention.ms": -1, **named}, led_by_first=True)
 
     def id_of(self, topic):
         if topic not in self.ids:
@@ -42,6 +45,8 @@ class Session:
     def raw(self, api, version, body, **options):
         options = {"connection": self.name, **options} if body is None else {"connection": self.name, "body": body, **options}
         answer = self.agent.ask(op="wire", api=api, version=version, **options)
+        if api in CHANGES_METADATA:
+            self.broker.await_metadata()
         return answer.get("ok", answer)
 
     def ask(self, label, api, versions, body, keep=lambda response: response, **options):

@@ -105,6 +105,8 @@ fn explorer(root: &Path) -> Result<()> {
 fn conformance(root: &Path) -> Result<()> {
     build_node(root)?;
     command(root, "conformance/run", &[])?;
+    // The clients' cases on three nodes take several minutes more: `conformance/run --nodes 3`.
+    command(root, "conformance/run", &["--nodes", "3", "--only", "wire/*", "--only", "tools/*"])?;
     command(root, "conformance/cluster", &[])?;
     command(root, "conformance/cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "100"])
 }
