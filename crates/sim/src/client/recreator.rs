@@ -28,6 +28,8 @@ const FIRST_VERSION_OF_METADATA_WITH_ID: i16 = 10;
 
 /// How long a request may be on its way that nobody answers, in µs.
 const LOST_US: u64 = 10_000_000;
+/// A broker that takes longer than this to respond, in µs, may have forwarded the request to the controller twice.
+const SLOW_US: u64 = 100_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
@@ -58,6 +60,10 @@ pub(crate) struct Recreator {
     unanswered: BTreeMap<usize, u64>,
     /// When the last deletion was asked for that nobody answered. It may still come to pass for a while.
     deletion_lost: Option<u64>,
+    /// Whether the latest deletion identified the topic by its name.
+    deletes_by_name: bool,
+    /// Until when a copy of a deletion by name may still reach the controller, by topic.
+    delayed_deletions: BTreeMap<usize, u64>,
     /// The topics whose deletion was acknowledged. A node that lags behind may still tell of them.
     deleted: BTreeSet<TopicId>,
 }
@@ -75,6 +81,8 @@ impl Recreator {
             creation_asked: None,
             unanswered,
             deletion_lost: None,
+            deletes_by_name: false,
+            delayed_deletions: BTreeMap::new(),
             deleted: BTreeSet::new(),
         }
     }
@@ -129,6 +137,7 @@ impl Recreator {
                 } else {
                     body.topics = vec![DeleteTopicState { name: Some(name), ..Default::default() }];
                 }
+                self.deletes_by_name = body.topics.iter().all(|topic| topic.name.is_some());
                 (version, RequestBody::DeleteTopics(body))
             }
             Question::Create => {
@@ -153,6 +162,9 @@ impl Recreator {
         match (question, body) {
             (Question::Delete(id), ResponseBody::DeleteTopics(answer)) => {
                 let code = answer.responses.first().map_or(-1, |topic| topic.error_code);
+                if io.now > invoked + SLOW_US {
+                    self.deletion_may_be_in_flight(io);
+                }
                 if code == 0 {
                     self.deleted.insert(id);
                     self.is_gone(id, io);
@@ -191,6 +203,13 @@ impl Recreator {
         }
     }
 
+    fn deletion_may_be_in_flight(&mut self, io: &ClientIo<'_>) {
+        self.deletion_lost = Some(io.now);
+        if self.deletes_by_name {
+            self.delayed_deletions.insert(self.at, io.now + LOST_US);
+        }
+    }
+
     /// The last topic of the name is gone.
     fn is_gone(&mut self, id: TopicId, io: &mut ClientIo<'_>) {
         self.state = State::Gone;
@@ -212,7 +231,9 @@ impl Recreator {
         for one in io.incarnations.iter_mut().filter(|one| one.topic == name) {
             one.gone.get_or_insert(now);
         }
-        io.incarnations.push(Incarnation { topic: name, id, asked_for, known: now, doomed: None, gone: None });
+        // As in Apache Kafka, a delayed deletion by name deletes whichever topic has the name when it arrives (KIP-516).
+        let doomed = self.delayed_deletions.get(&self.at).filter(|until| now < **until).map(|_| now);
+        io.incarnations.push(Incarnation { topic: name, id, asked_for, known: now, doomed, gone: None });
         if let Some(topic) = io.topics.get_mut(self.at) {
             *topic = Topic { id, ..topic.clone() };
         }
@@ -235,7 +256,7 @@ impl Client for Recreator {
                 match self.asked.take() {
                     Some((_, invoked, Question::Delete(id))) => {
                         self.state = State::Unsure;
-                        self.deletion_lost = Some(io.now);
+                        self.deletion_may_be_in_flight(io);
                         let what = What::DeleteTopic { topic: self.name(), id };
                         io.record(self.process, invoked, Outcome::Unknown, None, what);
                     }
