@@ -68,7 +68,9 @@ impl Controller {
             return Err(ErrorCode::EligibleLeadersNotAvailable);
         }
         // Outside the ISR, a log in another folder than before may be a new and empty one.
-        let is_doubtful = former.as_u128() >= FIRST_FOLDER && !partition.isr.contains(&node);
+        // So may a log that returns from a withdrawal.
+        let had_directory = former.as_u128() >= FIRST_FOLDER || former == LOST_DIRECTORY;
+        let is_doubtful = had_directory && !partition.isr.contains(&node);
         let remaining = |nodes: &[NodeId]| {
             let others: Vec<NodeId> = nodes.iter().copied().filter(|other| *other != node).collect();
             (is_doubtful && others.len() < nodes.len()).then(|| wire(&others))

@@ -64,10 +64,11 @@ fn inspect(
     if is_lost {
         return Err(ErrorCode::LogDirNotFound);
     }
-    if replica.is_opening() {
-        return Err(ErrorCode::ReplicaNotAvailable);
+    // A log that is opening or corrupt gets this error otherwise. The controller would take it for Apache Kafka's.
+    match replica.can_be_read(LeaderEpoch::from_wire(wanted.current_leader_epoch)) {
+        Err(ErrorCode::NotLeaderOrFollower) => return Err(ErrorCode::ReplicaNotAvailable),
+        result => result?,
     }
-    replica.can_be_read(LeaderEpoch::from_wire(wanted.current_leader_epoch))?;
     if replica.leader().is_some() {
         return find(log, wanted, replicas);
     }

@@ -7,6 +7,9 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::assign_replicas_to_dirs_request::{
+    AssignReplicasToDirsRequest, DirectoryData, PartitionData, TopicData,
+};
 use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use ottla_protocol::messages::{
     BrokerRegistrationRequest, ElectLeadersRequest, OffsetForLeaderEpochResponse, RequestBody,
@@ -14,7 +17,7 @@ use ottla_protocol::messages::{
 
 use super::cluster::{Cluster, folder, listener};
 use crate::input::Input;
-use crate::metadata::MetadataEventKind;
+use crate::metadata::{LOST_DIRECTORY, MetadataEventKind};
 use crate::peer::Link;
 
 const ORDERS: [[i32; 3]; 6] = [[2, 3, 4], [2, 4, 3], [3, 2, 4], [3, 4, 2], [4, 2, 3], [4, 3, 2]];
@@ -235,4 +238,31 @@ fn an_apache_kafka_broker_is_elected_if_it_was_the_last_leader() {
         }
         assert_eq!(outage.leader(), Some(elected));
     }
+}
+
+#[test]
+fn a_log_that_was_replaced_does_not_count_as_complete() {
+    let mut outage = Outage::new("2");
+    outage.running.extend([(2, Ok(0)), (3, Ok(100))]);
+    outage.pass(10_000);
+    let topic_id = outage.cluster.node.image().topics.by_name("orders").unwrap().id;
+    let broker_epoch = outage.cluster.brokers[&2].epoch;
+    // Broker 2 withdraws its corrupt log and replaces it. Broker 3 fails before the new log has caught up.
+    for id in [LOST_DIRECTORY, folder(2)] {
+        let topics = vec![TopicData { topic_id, partitions: vec![PartitionData::default()], ..Default::default() }];
+        let directories = vec![DirectoryData { id, topics, ..Default::default() }];
+        outage.cluster.ask(AssignReplicasToDirsRequest {
+            broker_id: 2,
+            broker_epoch,
+            directories,
+            ..Default::default()
+        });
+        outage.running.remove(&3);
+        outage.pass(10_000);
+    }
+    outage.restart(4, Ok(50));
+    outage.pass(3 * TIMEOUT_MS);
+    assert_eq!(outage.leader(), None);
+    outage.restart(3, Ok(100));
+    assert_eq!(outage.leader(), Some(3));
 }

@@ -302,20 +302,24 @@ fn a_follower_that_cannot_truncate_its_corrupt_log_replicates_it_again() {
 
 #[test]
 fn a_corrupt_log_stays_in_place_while_no_other_replica_leads() {
-    let mut world = World::with_separate_controller();
-    let directory = world.machines[1].directory_of(world.log());
-    for (at, in_sync) in [(1, 2), (2, 1), (3, 0)] {
-        world.crash(at);
-        world.pass_until("it has left the ISR", |world| world.in_sync() == in_sync);
+    // Machine 3 is the last leader.
+    for (corrupt, intact) in [(1, [2, 3]), (3, [1, 2])] {
+        let mut world = World::with_separate_controller();
+        let directory = world.machines[corrupt].directory_of(world.log());
+        for (at, in_sync) in [(1, 2), (2, 1), (3, 0)] {
+            world.crash(at);
+            world.pass_until("it has left the ISR", |world| world.in_sync() == in_sync);
+        }
+        world.machines[corrupt].corrupt_compaction(&directory);
+        world.boot_in(corrupt, 1);
+        world.pass(6 * SECOND_US);
+        assert_eq!((world.leader(), world.machines[corrupt].strays_beside(&directory)), (None, 0));
+        intact.into_iter().for_each(|at| world.boot_in(at, 1));
+        // A replica that cannot report its log is awaited until the timeout of the recovery.
+        world.pass(30 * SECOND_US);
+        world.pass_until("the log is set aside", |world| world.machines[corrupt].strays_beside(&directory) == 1);
+        world.ends_well();
     }
-    world.machines[1].corrupt_compaction(&directory);
-    world.boot_in(1, 1);
-    world.pass(6 * SECOND_US);
-    assert_eq!((world.leader(), world.machines[1].strays_beside(&directory)), (None, 0));
-    world.boot_in(2, 1);
-    world.boot_in(3, 1);
-    world.pass_until("the log is set aside", |world| world.machines[1].strays_beside(&directory) == 1);
-    world.ends_well();
 }
 
 #[test]
