@@ -75,26 +75,22 @@ pub(super) enum Choice {
     NeedsPrefix(NodeId, LeaderEpoch),
 }
 
-/// Compares the candidates' logs. Of equal logs the first one wins. `None` if no candidate has a log to elect.
+/// Compares the candidates' logs. Of equal logs, the first one that was complete wins: a replica that was out of sync
+/// may have missed a DeleteRecords. `None` if no candidate has a log to elect.
 pub(super) fn choose(candidates: &[Candidate]) -> Option<Choice> {
     let (complete, mut others): (Vec<Candidate>, Vec<Candidate>) = candidates.iter().partition(|it| it.was_complete);
-    // Taking the first of equal logs restores the preferred leaders, where all logs are intact.
-    let first_with = |end| {
-        let has_it = |it: &&Candidate| matches!(it.log, ReplicaLog::Online { end: own, .. } if own == end);
-        candidates.iter().find(has_it).map(|it| Choice::Leader(it.node))
+    let Some((fallback, base)) = best(&complete) else {
+        let unreported = complete.iter().find(|it| it.log == ReplicaLog::Unreported).copied();
+        return unreported.or_else(|| Some(best(&others)?.0)).map(|it| Choice::Leader(it.node));
     };
-    let Some((_, base)) = best(&complete) else {
-        let unreported = complete.iter().find(|it| it.log == ReplicaLog::Unreported);
-        return unreported.map(|it| Choice::Leader(it.node)).or_else(|| first_with(best(&others)?.1));
-    };
-    while let Some((contender, end)) = best(&others) {
+    while let Some((contender, _)) = best(&others) {
         match extends(contender.log, base) {
-            Ok(true) => return first_with(end),
+            Ok(true) => return Some(Choice::Leader(contender.node)),
             Ok(false) => others.retain(|other| other.node != contender.node),
             Err(epoch) => return Some(Choice::NeedsPrefix(contender.node, epoch)),
         }
     }
-    first_with(base)
+    Some(Choice::Leader(fallback.node))
 }
 
 fn best(candidates: &[Candidate]) -> Option<(Candidate, LogEnd)> {
@@ -165,6 +161,7 @@ mod tests {
 
     #[test]
     fn a_higher_epoch_beats_the_last_known_elr_only_by_extending_its_log() {
+        assert_eq!(elect(&[(&[1, 1], false), (&[1, 1], true)]), 1);
         assert_eq!(elect(&[(&[1, 1], true), (&[1, 1, 1, 2], false)]), 1);
         assert_eq!(elect(&[(&[1, 1], true), (&[1, 2, 2, 2], false)]), 0);
         assert_eq!(elect(&[(&[1, 1], true), (&[1, 2, 2, 2], false), (&[1, 1, 1], false)]), 2);

@@ -119,7 +119,10 @@ impl PartitionRecovery {
             let counts = log == ReplicaLog::Lost || can_lead(image, *node, partition);
             counts.then_some(Candidate { node: *node, log, was_complete })
         };
-        partition.replicas.iter().filter_map(candidate).collect()
+        let mut candidates: Vec<Candidate> = partition.replicas.iter().filter_map(candidate).collect();
+        // The last leader wins a tie, because no other replica has a later log start offset from DeleteRecords.
+        candidates.sort_by_key(|it| partition.last_known_elr.first() != Some(&it.node));
+        candidates
     }
 }
 
