@@ -107,7 +107,9 @@ fn add(cluster: &Cluster, owner: Option<&FolderOwner>, node: &NodeConfig, source
     let id = &cluster.id;
     if let Some(FolderOwner { folder, cluster_id, .. }) = owner.filter(|owner| owner.cluster_id != *id) {
         bail!(
-            "the log folder {} belongs to cluster {cluster_id}, and --join leads to cluster {id}: name another folder with --data",
+            "the log folder {} belongs to cluster {cluster_id}, and --join leads to cluster {id}. If the --join node lost its \
+             disk and founded a new cluster, stop it, start this node, and then start that node on an empty directory with --join. \
+             To join cluster {id} as a new node, name another directory with --data",
             folder.display()
         );
     }
