@@ -1,4 +1,4 @@
-//! All brokers crash at once, and one of them returns damaged or not at all.
+//! All brokers go down, and one of them returns damaged or not at all.
 
 use std::path::Path;
 
@@ -73,4 +73,29 @@ fn the_last_leader_returns_with_an_empty_disk() {
 #[test]
 fn the_last_leader_never_returns() {
     no_acknowledged_record_is_lost(Damage::NeverReturns);
+}
+
+#[test]
+fn the_last_leader_loses_its_log_after_a_clean_shutdown() {
+    for removes_directory in [false, true] {
+        let dir = Folder::new("outage-clean");
+        let controller = start_controller(&dir, 600_000);
+        let brokers = [2, 3].map(|id| start_broker(&controller, &dir, id));
+        let mut observer = Client::connect(controller.kafka);
+        create_topic(&mut observer, "orders", &[2, 3]);
+        let mut producer = Client::connect(brokers[0].kafka);
+        while producer.produce("orders", batch(&["a"; RECORDS])).unwrap().is_err() {}
+        brokers.into_iter().rev().for_each(|broker| assert_eq!(broker.stop().code(), Some(0)));
+        let log = Path::new(&dir.join("2")).join("orders-0");
+        if removes_directory {
+            std::fs::remove_dir_all(log).unwrap();
+        } else {
+            std::fs::write(log.join("00000000000000000000.log"), b"").unwrap();
+        }
+
+        let brokers = [2, 3].map(|id| start_broker(&controller, &dir, id));
+        wait_for_isr(&mut observer, "orders", 2);
+        let mut client = Client::connect(brokers[1].kafka);
+        assert_eq!(client.produce("orders", batch(&["b"])).unwrap(), Ok(i64::try_from(RECORDS).unwrap()));
+    }
 }

@@ -61,7 +61,7 @@ impl Broker {
     }
 
     pub(super) fn register(&mut self) {
-        if self.life != Life::Registering {
+        if self.life != Life::Registering && !self.is_reregistering {
             return;
         }
         let config = &self.properties;
@@ -95,7 +95,12 @@ impl Broker {
         let since = *self.registering_since.get_or_insert(cx.now.mono);
         let is_patient = cx.now.mono < since.plus_ms(cx.config.lifecycle.registration_timeout_ms);
         match code {
-            Some(ErrorCode::None) => self.epoch = Some(BrokerEpoch::new(answer.broker_epoch)),
+            Some(ErrorCode::None) => {
+                self.epoch = Some(BrokerEpoch::new(answer.broker_epoch));
+                if core::mem::take(&mut self.is_reregistering) {
+                    self.unfence_if_recovered(cx);
+                }
+            }
             // It had no life before, which the controller could take for alive.
             Some(ErrorCode::DuplicateBrokerRegistration) if cx.config.is_id_provisional => {
                 cx.effects.push(Effect::IdTaken);
@@ -183,6 +188,18 @@ impl Broker {
         self.unfence_if_recovered(cx);
     }
 
+    /// A log turned out to be missing or too short. If a clean shutdown has kept it in the ELR, it would be elected and the
+    /// intact replicas would truncate. So the broker registers again, as after an unclean shutdown, before it is unfenced.
+    pub(super) fn retract_clean_shutdown(&mut self, log: LogId, cx: &Context<'_>) {
+        let partition = cx.image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
+        let is_eligible =
+            partition.is_some_and(|it| it.replicas.len() > 1 && it.eligible_leader_replicas.contains(&self.node));
+        if self.life == Life::Recovering && is_eligible && self.former_epoch.take().is_some() {
+            self.is_reregistering = true;
+            self.register();
+        }
+    }
+
     /// A log is open, cannot be opened, or need not be any more.
     pub(super) fn no_longer_opening(&mut self, log: LogId, cx: &mut Context<'_>) {
         if self.opening.remove(&log) {
@@ -192,7 +209,7 @@ impl Broker {
     }
 
     fn unfence_if_recovered(&mut self, cx: &mut Context<'_>) {
-        if self.life == Life::Recovering && self.opening.is_empty() {
+        if self.life == Life::Recovering && self.opening.is_empty() && !self.is_reregistering {
             self.life = Life::Unfencing;
             self.heartbeat_if_needed(cx);
             // With the same flush: the first idempotent producer need not wait for one.

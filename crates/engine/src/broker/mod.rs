@@ -85,6 +85,8 @@ pub(crate) struct Broker {
     epoch: Option<BrokerEpoch>,
     /// The epoch of the life before, if it ended in good order.
     former_epoch: Option<i64>,
+    /// The broker is registering a second time, because the clean shutdown that it claimed has lost records.
+    is_reregistering: bool,
     /// When the controller first answered to a registration.
     registering_since: Option<Mono>,
     channel: ControllerChannel,
@@ -131,6 +133,7 @@ impl Broker {
             life: Life::New,
             epoch: None,
             former_epoch: None,
+            is_reregistering: false,
             registering_since: None,
             channel: ControllerChannel::default(),
             heartbeats: Heartbeats::default(),

@@ -88,12 +88,16 @@ impl Broker {
                 self.hand_over_full_replica(log, 0, cx);
             }
             Ok(state) => {
+                let may_lack_records = state.created || state.lost_below.is_some();
                 replica.opened(state, &mut cx.events);
                 cx.effects.push(Effect::Disk(DiskJob::NoteHighWatermark(log, replica.high_watermark())));
                 self.groups.partition_changed(log, &mut self.replicas, cx);
                 self.expect_cleaning(log, cx);
                 self.follow_leader(log);
                 self.watch_followers(log, cx);
+                if may_lack_records {
+                    self.retract_clean_shutdown(log, cx);
+                }
                 self.moved.insert(log);
                 self.advance_withdrawal(log, cx);
                 self.tell_directories(cx);

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | for the first time | the offset of its registration's record | |
 //! | again, in the same run of its process | stays | stay |
+//! | the same, still fenced, and without a clean shutdown | stays | it leaves every ELR: it has found that a log lost records |
 //! | in a new run, after a stop in good order | as at first | it leaves every ISR, and stays eligible to lead |
 //! | in a new run, after anything else | as at first | it leaves every ISR, and is not eligible any more (KIP-966) |
 
@@ -47,6 +48,8 @@ impl Controller {
             self.sessions.end(node);
             self.leave_isrs_with_unconfirmed(node, !has_stopped_cleanly);
             self.leave_isrs(node, !has_stopped_cleanly);
+        } else if is_fenced && request.previous_broker_epoch < 0 {
+            self.leave_isrs(node, true);
         }
         let broker_epoch = epoch.unwrap_or_else(|| self.next_offset(operation).get());
         self.emit(RegisterBrokerRecord {
