@@ -71,6 +71,7 @@ fn as_snapshot(table: &ProducerTable) -> ProducerTable {
     for (id, state) in table.iter() {
         let mut state = state.clone();
         state.batches = state.batches.last().copied().into_iter().collect();
+        state.earlier_sequences = 0;
         for batch in &mut state.batches {
             batch.timestamp = state.last_timestamp;
         }

@@ -77,8 +77,10 @@ fn an_old_batch_is_a_duplicate_only_if_it_is_known_to_have_been_appended() {
     // The last start wraps around. Two sequences are missing after the third batch.
     for start in [0, 100, i32::MAX - 9] {
         let sequence = |batch: i32| Sequence::new(start).advance_wrapping(batch * 2).get();
-        let appended = (1..20).filter(|at| *at != 4).map(|at| (batch(0, sequence(at), 2), i64::from(at) * 10));
-        let mut it = table(&appended.collect::<Vec<_>>());
+        let mut it = ProducerTable::default();
+        for at in (1..20).filter(|at| *at != 4) {
+            it.apply(&batch(0, sequence(at), 2), Offset::new(i64::from(at) * 10));
+        }
         let is_old =
             |it: &ProducerTable, at| matches!(it.check(&batch(0, sequence(at), 2)), Ok(Verdict::OldDuplicate { .. }));
         assert_eq!((0..25).filter(|at| is_old(&it, *at)).collect::<Vec<_>>(), (5..15).collect::<Vec<_>>());
