@@ -26,6 +26,8 @@ pub(super) struct Decisions {
     applied: Vec<(Offset, bool)>,
     /// Partitions whose leader was once elected although it might have lacked committed records (KIP-704).
     unclean: BTreeSet<LogId>,
+    /// The leader's high watermark when the ISR of a partition last shrank.
+    committed_at_shrink: BTreeMap<LogId, Offset>,
     /// The machine that led the quorum, by epoch.
     controllers: BTreeMap<i32, usize>,
 }
@@ -60,6 +62,11 @@ impl Decisions {
         self.unclean.contains(&log)
     }
 
+    /// Whether an offset was already committed when the ISR of its partition last shrank.
+    pub(super) fn was_committed_before_shrink(&self, log: LogId, offset: Offset) -> bool {
+        self.committed_at_shrink.get(&log).is_some_and(|committed| offset < *committed)
+    }
+
     /// The machine that leads the quorum, or did until it was gone.
     #[cfg(test)]
     pub(super) fn controller(&self) -> Option<usize> {
@@ -76,15 +83,19 @@ impl Decisions {
     }
 
     /// A node has applied newer metadata than any before it.
-    fn learn(&mut self, image: &Image) -> Vec<Anomaly> {
+    fn learn(&mut self, image: &Image, machines: &[Machine]) -> Vec<Anomaly> {
         self.end = image.end_offset;
-        self.partitions.clear();
+        let before = std::mem::take(&mut self.partitions);
         let mut found = Vec::new();
         for topic in image.topics.iter() {
             for (number, partition) in topic.iter() {
                 let log = LogId { topic_id: topic.id, partition: number };
                 if partition.leader_recovery_state != 0 {
                     self.unclean.insert(log);
+                }
+                if before.get(&log).is_some_and(|(_, before)| partition.isr.len() < before.isr.len()) {
+                    let committed = machines.iter().map(|machine| machine.high_watermark(log)).max();
+                    self.committed_at_shrink.insert(log, committed.unwrap_or_default());
                 }
                 if !is_sound(partition, image) {
                     let detail = format!("{log} has {partition:?} at offset {} of the metadata", image.end_offset);
@@ -115,7 +126,7 @@ impl World {
         }
         for image in self.machines.iter().filter_map(Machine::node).map(|node| node.image()) {
             if image.end_offset > self.decisions.end {
-                self.anomalies.extend(self.decisions.learn(image));
+                self.anomalies.extend(self.decisions.learn(image, &self.machines));
             }
         }
     }

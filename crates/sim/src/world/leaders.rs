@@ -87,7 +87,9 @@ impl World {
         }
         let in_sync = decided.len().max(isr.len());
         let wanted = self.min_insync_replicas(log.topic_id);
-        if acknowledged.is_some() && in_sync < wanted && !self.decisions.is_applying(at) {
+        // Apache Kafka also decides each partition when it commits, and responds when the request's last partition does.
+        let is_recent = acknowledged.is_some_and(|offset| !self.decisions.was_committed_before_shrink(*log, offset));
+        if is_recent && in_sync < wanted && !self.decisions.is_applying(at) {
             let now = self.now;
             let detail =
                 format!("{log}: acks=all was answered at {now} us with {in_sync} replicas in sync, and not {wanted}");
