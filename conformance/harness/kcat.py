@@ -1,6 +1,7 @@
 """kcat: a command line, not a program with a loop; the same three operations by its own options."""
 import base64
 import json
+import re
 import subprocess
 
 # kcat splits its input at these; no case uses them inside a key or value.
@@ -88,4 +89,5 @@ def coded(text):
 
 def last_error(text):
     rows = [row for row in text.splitlines() if row.startswith("% ")]
-    return rows[-1] if rows else text[-300:]
+    # The responses were recorded from a single broker.
+    return re.sub(r"\(broker \d+\)", "(broker 1)", rows[-1]) if rows else text[-300:]

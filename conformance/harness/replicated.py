@@ -9,6 +9,7 @@ from .places import Problem
 MARKER_TOPIC = "conformance-marker"
 # The responses were recorded from a single broker. These cases must differ in a cluster, and are skipped.
 SINGLE_NODE_ONLY = {
+    "kafkajs/group/restart": "sends across a leader change, and kafkajs then repeats acknowledged records under new sequences",
     "tools/kafka-broker-api-versions": "lists every broker",
     "tools/kafka-compaction": "shows the placement of a topic, and produces to node 1 wherever the leader is",
     "tools/kafka-dump-metadata": "shows the placement of a topic",
@@ -35,7 +36,7 @@ class Loopback:
 class Replicated:
     """Has the interface of `brokers.Broker`. Every node is a broker and a controller, and every topic has a replica on each.
 
-    The cases talk to node 1. It starts last, so another node is the active controller, and admin requests are forwarded.
+    The cases talk to node 1. It is restarted once before they begin, so another node is the active controller, and admin requests are forwarded.
     It coordinates all groups until the kill, because single requests do not look for a coordinator.
     """
 
@@ -53,6 +54,8 @@ class Replicated:
             **brokers.SETTINGS, "process.roles": "broker,controller", "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": ",".join(f"{node.number}@127.0.0.1:{node.controller_port}" for node in self.nodes),
             "ottla.cluster.id": brokers.new_cluster_id(),
+            # Assigning __consumer_offsets would otherwise add this to the dynamic configuration, which a case prints.
+            "ottla.offsets.topic.auto.replication.enable": "false",
         }
         for node in self.nodes:
             listeners = f"PLAINTEXT://127.0.0.1:{node.port},CONTROLLER://127.0.0.1:{node.controller_port}"
@@ -60,17 +63,28 @@ class Replicated:
             node.config.write_text("".join(f"{key}={value}\n" for key, value in values.items()))
 
     def start(self):
-        for nodes in (self.nodes[1:], self.nodes[:1]) if self.is_new else (self.nodes,):
-            for node in nodes:
-                node.start()
-            for node in nodes:
-                topics.until(lambda: self.responds(node), lambda: f"{node} does not respond")
+        self.start_nodes(self.nodes)
+        if self.is_new:
+            # A new static quorum needs all of its voters once. The others elect a controller while node 1 is down.
+            self.nodes[0].kill()
+            topics.until(self.is_first_fenced, lambda: "node 1 is not fenced")
+            self.start_nodes(self.nodes[:1])
         topics.until(self.is_in_sync, lambda: "some replicas are not in sync")
         if self.is_new:
             self.is_new = False
             topics.create(self, MARKER_TOPIC, 1, {})
             count = int(brokers.SETTINGS["offsets.topic.num.partitions"])
             topics.create(self, "__consumer_offsets", count, {"cleanup.policy": "compact"}, led_by_first=True)
+
+    def start_nodes(self, nodes):
+        for node in nodes:
+            node.start()
+        for node in nodes:
+            topics.until(lambda: self.responds(node), lambda: f"{node} does not respond")
+
+    def is_first_fenced(self):
+        views = [topics.metadata("127.0.0.1", port) for port in self.ports[1:]]
+        return all(len(known) == len(self.nodes) - 1 for known, _ in views)
 
     @staticmethod
     def responds(node):

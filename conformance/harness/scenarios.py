@@ -69,6 +69,8 @@ class Scenario:
             self.broker.await_metadata()
         elif operation in ("list_topics", "list_groups"):
             found = sorted(name for name in found or [] if name.startswith(self.topic))
+        elif operation == "list_nodes" and found == list(range(1, len(self.broker.ports) + 1)):
+            found = [1]  # all nodes, as recorded from a single broker
         self.note(" ".join([operation, *map(str, more.values())]), {**answer, "ok": found} if "ok" in answer else answer)
 
     def shown(self, row):
