@@ -1,12 +1,13 @@
 //! All brokers go down, and one of them returns damaged or not at all.
 
 use std::path::Path;
+use std::time::Instant;
 
 use rustix::process::Signal;
 
 use super::client::{Client, batch};
 use super::cluster::{create_topic, wait_for_isr};
-use super::process::{Folder, Node};
+use super::process::{Folder, Node, PATIENCE};
 
 const RECORDS: usize = 100;
 
@@ -28,6 +29,17 @@ fn start_broker(controller: &Node, dir: &Folder, id: i32) -> Node {
     Node::start_on(&dir.join(&id.to_string()), &["--join", &address, "--set", &node_id])
 }
 
+/// Returns the base offset. Retries, because a broker applies metadata a moment after the controller.
+fn produce(client: &mut Client, values: &[&str]) -> usize {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        match client.produce("orders", batch(values)).unwrap() {
+            Ok(offset) => return usize::try_from(offset).unwrap(),
+            Err(code) => assert!(Instant::now() < deadline, "the broker still responds with error {code}"),
+        }
+    }
+}
+
 /// Broker 2 leads the partition and is killed last, so it is the one that the metadata alone would suggest.
 fn no_acknowledged_record_is_lost(damage: Damage) {
     let dir = Folder::new("outage");
@@ -36,8 +48,7 @@ fn no_acknowledged_record_is_lost(damage: Damage) {
     let mut observer = Client::connect(controller.kafka);
     create_topic(&mut observer, "orders", &[2, 3, 4]);
     let mut producer = Client::connect(brokers[0].kafka);
-    // The leader applies the new topic a moment after the controller.
-    while producer.produce("orders", batch(&["a"; RECORDS])).unwrap().is_err() {}
+    assert_eq!(produce(&mut producer, &["a"; RECORDS]), 0);
     brokers.iter().for_each(|broker| broker.signal(Signal::STOP));
     for (broker, in_sync) in brokers.into_iter().rev().zip([2, 1, 0]) {
         broker.kill();
@@ -56,7 +67,7 @@ fn no_acknowledged_record_is_lost(damage: Damage) {
     assert!(elected.contains("leader=3"), "{elected}");
     wait_for_isr(&mut observer, "orders", ids.len());
     let mut client = Client::connect(brokers[0].kafka);
-    assert_eq!(client.produce("orders", batch(&["b"])).unwrap(), Ok(i64::try_from(RECORDS).unwrap()));
+    assert_eq!(produce(&mut client, &["b"]), RECORDS);
     assert_eq!(client.fetch_all("orders").unwrap().len(), RECORDS + 1);
 }
 
@@ -84,7 +95,7 @@ fn the_last_leader_loses_its_log_after_a_clean_shutdown() {
         let mut observer = Client::connect(controller.kafka);
         create_topic(&mut observer, "orders", &[2, 3]);
         let mut producer = Client::connect(brokers[0].kafka);
-        while producer.produce("orders", batch(&["a"; RECORDS])).unwrap().is_err() {}
+        assert_eq!(produce(&mut producer, &["a"; RECORDS]), 0);
         brokers.into_iter().rev().for_each(|broker| assert_eq!(broker.stop().code(), Some(0)));
         let log = Path::new(&dir.join("2")).join("orders-0");
         if removes_directory {
@@ -96,6 +107,6 @@ fn the_last_leader_loses_its_log_after_a_clean_shutdown() {
         let brokers = [2, 3].map(|id| start_broker(&controller, &dir, id));
         wait_for_isr(&mut observer, "orders", 2);
         let mut client = Client::connect(brokers[1].kafka);
-        assert_eq!(client.produce("orders", batch(&["b"])).unwrap(), Ok(i64::try_from(RECORDS).unwrap()));
+        assert_eq!(produce(&mut client, &["b"]), RECORDS);
     }
 }
