@@ -87,6 +87,11 @@ impl Replica {
             }
             if base_offset < end {
                 let is_empty = pending.is_empty() && self.log_start_offset == self.log_end_offset;
+                // Only a damaged log can end inside one of the leader's batches. Without a truncation, every fetch would
+                // return this batch again.
+                if !is_empty && pending.is_empty() && next > end {
+                    self.truncate(base_offset.max(self.log_start_offset), effects);
+                }
                 if !is_empty || next <= end {
                     return Err(format!("a batch begins at offset {base_offset}, and {end} is the next one here"));
                 }

@@ -100,11 +100,25 @@ fn damaged_batches_and_those_that_do_not_continue_the_log_are_refused() {
     let mut damaged = BytesMut::from(&batch(3, 1, 1)[..]);
     let last = damaged.len() - 1;
     damaged[last] ^= 1;
-    for bytes in [damaged.freeze(), batch(2, 1, 1), batch(2, 2, 1)] {
+    for bytes in [damaged.freeze(), batch(2, 1, 1)] {
         assert!(b.take(&bytes).is_err());
     }
     assert!(b.appends().is_empty());
     assert_eq!(b.replica.fetch_position().unwrap().from, Offset::new(3), "they are fetched again");
+}
+
+#[test]
+fn a_log_that_ends_within_a_batch_is_truncated_to_the_start_of_the_batch() {
+    for (log_start, expected) in [(0, 1), (2, 2)] {
+        let mut b = follower(LogState {
+            log_start_offset: Offset::new(log_start),
+            high_watermark: Offset::new(log_start),
+            ..log_of(&[1, 1, 1])
+        });
+        assert!(b.take(&batch(1, 3, 1)).is_err());
+        let [Effect::Disk(DiskJob::Truncate(_, to))] = &b.effects[..] else { panic!("{:?}", b.effects) };
+        assert_eq!(to.get(), expected);
+    }
 }
 
 /// The leader would refuse a fetch from the batch's beginning: its own log begins later.
