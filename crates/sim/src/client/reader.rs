@@ -148,6 +148,12 @@ impl Reader {
                 });
                 if code == ErrorCode::OffsetOutOfRange.code() {
                     self.lost.push(tp.clone());
+                    // Requests by name may have taken the position and the end from the topic's predecessor.
+                    let is_recreated = io.incarnations.iter().any(|one| one.topic == tp.topic && Some(one.id) != tp.id);
+                    if is_recreated && io.is_written {
+                        self.positions.remove(&tp);
+                        self.ends.remove(&tp);
+                    }
                 }
                 if code == ErrorCode::CorruptMessage.code() {
                     // As an operator would have it do: what is damaged stays so.
