@@ -331,6 +331,9 @@ pub enum MachineFault {
     Down,
     /// The node was paused, or its network links were partitioned or slow.
     Isolated,
+    /// The node led a partition according to its own metadata, while newer metadata had replaced it. This can outlast
+    /// any fault of the node itself, because no node gets metadata while the quorum has no leader.
+    Deposed,
 }
 
 /// A period in which a machine had a fault. The checkers accept errors during this period that they would otherwise
@@ -432,12 +435,12 @@ impl History {
         polled.chain(self.final_logs.iter().flat_map(|(tp, final_log)| final_log.records.iter().map(move |r| (tp, r))))
     }
 
-    /// Returns whether the responding machine was isolated, or still catching up afterwards, during the operation.
-    /// Always false without replication. An isolated leader or coordinator may have been replaced without noticing. It
-    /// then commits nothing but can serve stale state.
+    /// Returns whether the responding machine was isolated, catching up afterwards, or deposed during the operation.
+    /// Always false without replication. A leader or coordinator that was replaced without noticing commits nothing,
+    /// but can serve stale state: as in Apache Kafka, reads are served without a lease.
     #[must_use]
     pub fn may_be_stale(&self, op: &Operation) -> bool {
-        self.server_had_fault(MachineFault::Isolated, op)
+        self.server_had_fault(MachineFault::Isolated, op) || self.server_had_fault(MachineFault::Deposed, op)
     }
 
     /// Returns whether the responding replica had this kind of fault during the operation.

@@ -1,6 +1,6 @@
 //! Detects anomaly A19: OffsetFetch returned an offset other than the group's latest commit. An acknowledged commit
-//! must be returned until a later one replaces it, and a rejected commit must never be returned. An isolated
-//! coordinator may return a replaced commit, or none.
+//! must be returned until a later one replaces it, and a rejected commit must never be returned. An isolated or
+//! deposed coordinator may return a replaced commit, or none.
 //!
 //! The offsets in a transaction count as committed when the transaction does, and never if it aborts (I30). This holds
 //! from the EndTxn response onward, because the clients of such groups require stable offsets (KIP-447).

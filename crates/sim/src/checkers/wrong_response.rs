@@ -87,7 +87,7 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
         && match window.kind {
             MachineFault::DiskFailed => true,
             MachineFault::DiskFull => !reads || is_new(),
-            MachineFault::Down | MachineFault::Isolated => false,
+            MachineFault::Down | MachineFault::Isolated | MachineFault::Deposed => false,
         }
 }
 

@@ -16,6 +16,7 @@ use ottla_protocol::log::LogId;
 
 use super::machine::{Machine, host};
 use super::{Anomaly, Simulation};
+use crate::history::MachineFault;
 
 #[derive(Debug, Default)]
 pub(super) struct MetadataTracker {
@@ -96,7 +97,7 @@ impl MetadataTracker {
                 if partition.leader_recovery_state != 0 {
                     self.unclean.insert(log);
                 }
-                if before.get(&log).is_some_and(|(_, before)| partition.isr.len() < before.isr.len()) {
+                if before.get(&log).is_some_and(|(_, before)| may_have_shrunk(before, partition)) {
                     let committed = machines.iter().map(|machine| machine.high_watermark(log)).max();
                     self.committed_at_shrink.insert(log, committed.unwrap_or_default());
                     self.unapplied_shrinks.insert(log, image.end_offset);
@@ -126,6 +127,25 @@ impl MetadataTracker {
             is_unapplied
         });
     }
+
+    /// Returns whether a machine leads a partition in its own metadata that has another leader in the newest metadata.
+    fn is_deposed(&self, machine: &Machine) -> bool {
+        let Some(image) = machine.node().map(|node| node.image()).filter(|image| image.end_offset < self.end) else {
+            return false;
+        };
+        let leader = Some(machine.node_id());
+        image.topics.iter().any(|topic| {
+            let mut led = topic.iter().filter(|(_, partition)| partition.leader == leader);
+            led.any(|(partition, _)| {
+                self.partition(LogId { topic_id: topic.id, partition }).is_some_and(|newest| newest.leader != leader)
+            })
+        })
+    }
+}
+
+/// A node can apply several changes to a partition in one step. An expansion can then hide a shrink.
+fn may_have_shrunk(before: &Partition, after: &Partition) -> bool {
+    after.isr.len() < before.isr.len() || after.partition_epoch.get() > before.partition_epoch.get() + 1
 }
 
 fn is_valid_isr(partition: &Partition, image: &Image) -> bool {
@@ -150,6 +170,15 @@ impl Simulation {
             }
         }
         self.metadata.track_unapplied_shrinks(&self.machines);
+        if self.metadata.applied.iter().any(|(_, has_moved)| *has_moved) {
+            for at in 0..self.machines.len() {
+                if self.metadata.is_deposed(&self.machines[at]) {
+                    self.open_fault_window(at, MachineFault::Deposed);
+                } else {
+                    self.close_fault_windows(at, MachineFault::Deposed, self.now);
+                }
+            }
+        }
     }
 
     /// Returns the machine that leads a partition.

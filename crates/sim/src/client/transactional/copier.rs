@@ -77,6 +77,10 @@ impl Copier {
         let poll_interval_ms = if self.stalls_often { SHORT_POLL_INTERVAL_MS } else { REBALANCE_MS };
         let start = || Process::start(self.number, &self.member_setup, &self.session_setup, poll_interval_ms, io);
         let process = self.process.get_or_insert_with(start);
+        // A static member is fenced if it got its member id from a coordinator that had just been deposed.
+        if process.consumer.is_closed() {
+            return self.end(io);
+        }
         let mut pause_us = io.random.between(1_000, 250_000);
         match process.session.state() {
             TransactionState::Initializing => process.copy(0, io),
