@@ -1,10 +1,6 @@
 //! The coordinator's state for one group.
 
-use alloc::boxed::Box;
-use alloc::string::ToString as _;
-
 use super::members::{Listing, Members};
-use crate::group::classic::ClassicGroup;
 use crate::group::history::{History, Owners};
 use crate::group::offsets::Offsets;
 use crate::time::Now;
@@ -31,7 +27,7 @@ pub(super) struct Group {
 impl Group {
     pub(super) fn new(id: &str, now: Now) -> Self {
         Self {
-            members: Members::Classic(Box::new(ClassicGroup::new(id.to_string(), now))),
+            members: Members::empty(id, now),
             offsets: Offsets::default(),
             pending_commits: 0,
             uncommitted_changes: 0,

@@ -13,7 +13,7 @@ use crate::group::classic::{self, ClassicGroup};
 use crate::group::consumer::{self, ConsumerGroup, Settings};
 use crate::group::history::Owners;
 use crate::metadata::image::{ConfigResource, ResourceType};
-use crate::time::Mono;
+use crate::time::{Mono, Now};
 
 /// The members of a group.
 #[derive(Debug)]
@@ -33,6 +33,11 @@ pub(super) struct Listing {
 }
 
 impl Members {
+    /// Returns the members of a group that only stores offsets so far.
+    pub(super) fn empty(id: &str, now: Now) -> Self {
+        Self::Classic(Box::new(ClassicGroup::new(id.to_string(), now)))
+    }
+
     pub(super) fn listing(&self) -> Listing {
         let (group_type, state) = match self {
             Self::Classic(group) => ("classic", group.state().name()),

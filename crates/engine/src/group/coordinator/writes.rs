@@ -102,6 +102,10 @@ impl Groups<'_> {
                     if let (GroupRecord::GroupMetadata(_, None), Members::Classic(it)) = (record, &mut group.members) {
                         it.record_deleted();
                     }
+                    // An offset commit may follow the tombstones. As on replay, it belongs to a new classic group.
+                    if group.existing_members().is_none() {
+                        group.members = Members::empty(&id, now);
+                    }
                     group.remember_listing();
                 }
                 if is_last {

@@ -188,6 +188,23 @@ fn an_empty_group_is_deleted_with_all_its_records() {
 }
 
 #[test]
+fn commit_during_deletion_creates_a_classic_group() {
+    let mut m = test_node();
+    Member::join(&mut m, "a").leave(&mut m);
+    m.hold(|effect| matches!(effect, Effect::Disk(DiskJob::Append(_))));
+    let deletion = delete(&mut m, &["readers"]);
+    let commit = m.send(8, commit_of("readers", 5));
+    m.release();
+    assert_eq!(deleted(&mut m, deletion), [ErrorCode::None]);
+    assert_eq!(code_of(&m.response(commit)), ErrorCode::None);
+    for _ in 0..2 {
+        assert_eq!(listed(&mut m), [("classic".into(), "Empty".into())]);
+        assert_eq!(committed(&mut m, "readers"), Ok(5));
+        m.restart();
+    }
+}
+
+#[test]
 fn group_upgrades_and_downgrades_its_protocol() {
     let mut m = test_node();
     let (classic, generation) = stable_single_member(&mut m);
