@@ -242,6 +242,16 @@ fn delete_records_waits_for_the_requested_log_start_offset() {
 }
 
 #[test]
+fn delete_records_times_out_if_the_leader_itself_was_slow() {
+    let mut f = Fixture::new(&[1, 2]);
+    fetch_as(&mut f.cluster, 2, f.log.topic_id, 10);
+    let id = f.delete_up_to(5);
+    f.cluster.node.advance(1000);
+    f.report(DiskReport::LogStartAdvanced(f.log, Ok(Offset::new(5))));
+    assert_eq!(f.low_watermark(id), Some(-1));
+}
+
+#[test]
 fn delete_records_does_not_wait_for_fenced_follower() {
     let mut f = Fixture::new(&[1, 2]);
     fetch_as(&mut f.cluster, 2, f.log.topic_id, 10);

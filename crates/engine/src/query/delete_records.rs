@@ -23,9 +23,21 @@ use crate::effect::Effect;
 use crate::input::RequestId;
 use crate::metadata::{TopicRef, is_internal, locate};
 use crate::replica::Replicas;
+use crate::time::Mono;
 
 /// The request offset that means the high watermark.
 const HIGH_WATERMARK: i64 = -1;
+
+/// One partition of a DeleteRecords request that has not completed.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Deletion {
+    /// The new log start offset.
+    pub(super) to: Offset,
+    pub(super) request: RequestId,
+    pub(super) position: ResponseIndex,
+    /// When the request stops waiting for followers.
+    pub(super) deadline: Mono,
+}
 
 /// The action required for one partition.
 enum Action {
@@ -46,7 +58,7 @@ impl Queries {
         cx: &mut Context<'_>,
     ) {
         let mut response = DeleteRecordsResponse::default();
-        let timeout_ms = i64::from(body.timeout_ms.max(0));
+        let deadline = cx.now.mono.plus_ms(body.timeout_ms.max(0).into());
         let mut remaining = 0;
         for (topic_index, topic) in body.topics.into_iter().enumerate() {
             let mut result = DeleteRecordsTopicResult { name: topic.name, ..Default::default() };
@@ -56,15 +68,16 @@ impl Queries {
                     low_watermark: -1,
                     ..Default::default()
                 };
+                let deletion = |to| Deletion { to, request: id, position: (topic_index, index), deadline };
                 match plan_deletion(&result.name, &partition, replicas, cx) {
                     Err(code) => entry.error_code = code.code(),
                     Ok(Action::Done(start)) => entry.low_watermark = start.get(),
                     Ok(Action::AwaitFollowers(log, to)) => {
-                        self.awaiting_followers.entry(log).or_default().push((to, id, (topic_index, index)));
+                        self.awaiting_followers.entry(log).or_default().push(deletion(to));
                         remaining += 1;
                     }
                     Ok(Action::Advance(log, to)) => {
-                        self.pending_log_starts.entry(log).or_default().push_back((to, id, (topic_index, index)));
+                        self.pending_log_starts.entry(log).or_default().push_back(deletion(to));
                         remaining += 1;
                         cx.effects.push(Effect::Disk(DiskJob::AdvanceLogStart(log, to)));
                     }
@@ -74,7 +87,7 @@ impl Queries {
             response.topics.push(result);
         }
         if remaining > 0 {
-            cx.timers.set(cx.now.mono.plus_ms(timeout_ms), Timer::DeleteRecords(id));
+            cx.timers.set(deadline, Timer::DeleteRecords(id));
         }
         self.wait(id, ResponseBody::DeleteRecords(response), remaining, cx);
     }
@@ -82,12 +95,12 @@ impl Queries {
     /// Completes the deletions up to `lowest`, the partition's current low watermark.
     pub(crate) fn on_low_watermark_changed(&mut self, log: LogId, lowest: Offset, cx: &mut Context<'_>) {
         let Some(awaiting_followers) = self.awaiting_followers.get_mut(&log) else { return };
-        let moved: Vec<_> = awaiting_followers.extract_if(.., |(to, ..)| *to <= lowest).collect();
+        let moved: Vec<_> = awaiting_followers.extract_if(.., |deletion| deletion.to <= lowest).collect();
         if awaiting_followers.is_empty() {
             self.awaiting_followers.remove(&log);
         }
-        for (to, id, position) in moved {
-            self.complete_deletion(id, position, Ok(to), cx);
+        for deletion in moved {
+            self.complete_deletion(deletion, Ok(deletion.to), cx);
         }
     }
 
@@ -97,15 +110,15 @@ impl Queries {
     }
 
     /// Times out the partitions that are waiting for followers. Partitions that are waiting for the leader's own disk
-    /// keep waiting.
+    /// keep waiting for that, because Apache Kafka advances its own log start offset regardless of the timeout.
     pub(crate) fn on_delete_records_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
         let mut late = Vec::new();
         self.awaiting_followers.retain(|_, awaiting_followers| {
-            late.extend(awaiting_followers.extract_if(.., |(_, waiting, _)| *waiting == id));
+            late.extend(awaiting_followers.extract_if(.., |deletion| deletion.request == id));
             !awaiting_followers.is_empty()
         });
-        for (_, id, position) in late {
-            self.complete_deletion(id, position, Err(ErrorCode::RequestTimedOut), cx);
+        for deletion in late {
+            self.complete_deletion(deletion, Err(ErrorCode::RequestTimedOut), cx);
         }
     }
 }

@@ -25,6 +25,7 @@ use crate::replica::Replicas;
 pub(crate) use leader_epoch::{DEBUGGING_REPLICA_ID, offset_for_leader_epoch};
 pub(crate) use producers::describe_producers;
 
+use delete_records::Deletion;
 use list_offsets::Search;
 
 /// A partly built response that waits for the disk or for followers.
@@ -50,10 +51,10 @@ type ResponseIndex = (usize, usize);
 pub(crate) struct Queries {
     waiting: BTreeMap<RequestId, PendingQuery>,
     searches: BTreeMap<Ticket, (RequestId, Search)>,
-    /// For each log, the in-flight jobs that advance its log start offset, oldest first, with their target offsets.
-    pending_log_starts: BTreeMap<LogId, VecDeque<(Offset, RequestId, ResponseIndex)>>,
-    /// For each log, the target offsets that the leader has reached but a follower has not.
-    awaiting_followers: BTreeMap<LogId, Vec<(Offset, RequestId, ResponseIndex)>>,
+    /// For each log, the in-flight jobs that advance its log start offset, oldest first.
+    pending_log_starts: BTreeMap<LogId, VecDeque<Deletion>>,
+    /// For each log, the deletions that the leader has completed but a follower has not.
+    awaiting_followers: BTreeMap<LogId, Vec<Deletion>>,
     log_dir_requests: BTreeMap<Ticket, (RequestId, LogDirsRequest)>,
 }
 
@@ -84,38 +85,33 @@ impl Queries {
         cx: &mut Context<'_>,
     ) {
         let Some(advances) = self.pending_log_starts.get_mut(&log) else { return };
-        let is_unrelated =
-            |(requested, ..): &(Offset, RequestId, ResponseIndex)| result.is_ok_and(|to| to < *requested);
+        let is_unrelated = |deletion: &Deletion| result.is_ok_and(|to| to < deletion.to);
         if advances.front().is_some_and(is_unrelated) {
             return;
         }
-        let Some((_, id, position)) = advances.pop_front() else { return };
+        let Some(deletion) = advances.pop_front() else { return };
         if advances.is_empty() {
             self.pending_log_starts.remove(&log);
         }
         match result {
-            Ok(to) if to > lowest => self.awaiting_followers.entry(log).or_default().push((to, id, position)),
-            result => self.complete_deletion(id, position, result, cx),
+            Ok(to) if to > lowest && cx.now.mono >= deletion.deadline => {
+                self.complete_deletion(deletion, Err(ErrorCode::RequestTimedOut), cx);
+            }
+            Ok(to) if to > lowest => self.awaiting_followers.entry(log).or_default().push(Deletion { to, ..deletion }),
+            result => self.complete_deletion(deletion, result, cx),
         }
     }
 
     /// Fails the pending deletions of a log that was deleted, went offline or lost leadership.
     pub(crate) fn fail_deletions(&mut self, log: LogId, code: ErrorCode, cx: &mut Context<'_>) {
         let awaiting_followers = self.awaiting_followers.remove(&log).unwrap_or_default();
-        for (_, id, position) in
-            self.pending_log_starts.remove(&log).unwrap_or_default().into_iter().chain(awaiting_followers)
-        {
-            self.complete_deletion(id, position, Err(code), cx);
+        for deletion in self.pending_log_starts.remove(&log).unwrap_or_default().into_iter().chain(awaiting_followers) {
+            self.complete_deletion(deletion, Err(code), cx);
         }
     }
 
-    fn complete_deletion(
-        &mut self,
-        id: RequestId,
-        position: ResponseIndex,
-        result: Result<Offset, ErrorCode>,
-        cx: &mut Context<'_>,
-    ) {
+    fn complete_deletion(&mut self, deletion: Deletion, result: Result<Offset, ErrorCode>, cx: &mut Context<'_>) {
+        let Deletion { request: id, position, .. } = deletion;
         if let Some(PendingQuery { body: ResponseBody::DeleteRecords(response), .. }) = self.waiting.get_mut(&id) {
             delete_records::set_result(response, position, result);
         }
