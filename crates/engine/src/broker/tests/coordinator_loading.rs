@@ -1,14 +1,17 @@
-//! Leadership of a `__consumer_offsets` partition changes while its log is being read.
+//! The leadership or ISR of a `__consumer_offsets` partition changes while its coordinator loads or writes.
 
 use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
+use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState};
-use ottla_protocol::messages::{ListGroupsRequest, OffsetCommitKey, OffsetCommitValue, ResponseBody};
+use ottla_protocol::messages::{
+    DeleteGroupsRequest, ListGroupsRequest, OffsetCommitKey, OffsetCommitValue, ResponseBody,
+};
 use ottla_protocol::records::{BatchBuilder, NewRecord, patch};
 
 use crate::controller::tests::cluster::{Cluster, create_topics_request};
@@ -28,7 +31,7 @@ struct Loading {
 
 impl Loading {
     fn new() -> Self {
-        let mut cluster = Cluster::new(&[2, 3]);
+        let mut cluster = Cluster::with(&[2, 3], &[("min.insync.replicas", "2")]);
         cluster.node.holds_logs = true;
         cluster.node.send(7, create_topics_request(OFFSETS_TOPIC, &[&[1, 2, 3]]));
         let topic_id = cluster.node.image().topics.by_name(OFFSETS_TOPIC).unwrap().id;
@@ -101,4 +104,19 @@ fn read_from_before_leadership_was_lost_and_regained_is_not_replayed() {
         assert_eq!(loading.cluster.state(OFFSETS_TOPIC, 0).0, Some(1));
         assert_eq!(loading.finish_and_count_groups(), GROUPS, "after {completed_reads} reads");
     }
+}
+
+#[test]
+fn writes_do_not_queue_behind_a_batch_that_cannot_commit() {
+    let mut loading = Loading::new();
+    while loading.complete_read() {}
+    let cluster = &mut loading.cluster;
+    let delete = |group: &str| DeleteGroupsRequest { groups_names: vec![group.into()], ..Default::default() };
+    let in_flight = cluster.node.send(2, delete("group-0"));
+    assert!(cluster.node.take_response(in_flight).is_none());
+    for follower in [2, 3] {
+        cluster.heartbeat(follower, |request| request.want_fence = true);
+    }
+    let ResponseBody::DeleteGroups(response) = cluster.node.request(2, delete("group-1")) else { panic!() };
+    assert_eq!(response.results[0].error_code, ErrorCode::CoordinatorNotAvailable.code());
 }

@@ -78,6 +78,7 @@ fn a_log_start_offset_that_could_not_be_saved_is_retried() {
 #[test]
 fn records_that_the_leader_cannot_verify_are_never_committed() {
     let mut f = Fixture::new(&[2, 1]);
+    f.respond_without_changes();
     let call = f.call();
     f.respond_to_fetch(&call, partition_data(15, 10));
     let jobs = core::mem::take(&mut f.cluster.node.jobs);
@@ -85,6 +86,8 @@ fn records_that_the_leader_cannot_verify_are_never_committed() {
     assert!(jobs.iter().any(|job| matches!(job, DiskJob::TruncateFully(_, at) if at.get() == 10)), "{jobs:?}");
     f.reset_to(10);
     let call = f.call();
+    let RequestBody::Fetch(next) = &call.body else { panic!("not a fetch") };
+    assert_eq!(next.session_epoch, 0, "only a full fetch returns the high watermark again");
     f.respond_to_fetch(&call, partition_data(15, 10));
     assert!(!f.has_job(|job| matches!(job, DiskJob::TruncateFully(..))), "the log is reset only once");
 }
