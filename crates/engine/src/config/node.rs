@@ -140,7 +140,7 @@ pub struct NodeConfig {
     pub max_connections_per_ip: u32,
     /// `connections.max.idle.ms`. `None` means no limit.
     pub connections_max_idle_ms: Option<u64>,
-    /// `ottla.request.memory.max.bytes`, or `queued.max.request.bytes` if that is smaller and not -1.
+    /// `ottla.request.memory.max.bytes`, or `queued.max.request.bytes` if that is smaller and positive.
     pub request_memory_max_bytes: u64,
     /// `ottla.http.listener`, host and port.
     pub http_listener: Option<(String, u16)>,
@@ -226,7 +226,8 @@ impl NodeConfig {
             log_dirs,
             metadata_log: reader.metadata_log(),
             num_partitions: i32::try_from(reader.integer("num.partitions")).unwrap_or(1),
-            default_replication_factor: i16::try_from(reader.integer("default.replication.factor")).unwrap_or(1),
+            // As in Kafka, a value that no cluster can satisfy is reported when a topic is created.
+            default_replication_factor: i16::try_from(reader.integer("default.replication.factor")).unwrap_or(i16::MAX),
             auto_create_topics_enable: reader.boolean("auto.create.topics.enable"),
             delete_topic_enable: reader.boolean("delete.topic.enable"),
             socket_request_max_bytes: reader.unsigned("socket.request.max.bytes"),
@@ -394,7 +395,8 @@ impl Reader<'_> {
 
     fn request_memory_max_bytes(&self) -> u64 {
         let own = self.integer("ottla.request.memory.max.bytes").unsigned_abs();
-        u64::try_from(self.integer("queued.max.request.bytes")).map_or(own, |queued_max| own.min(queued_max))
+        let queued_max = self.integer("queued.max.request.bytes");
+        if queued_max > 0 { own.min(queued_max.unsigned_abs()) } else { own }
     }
 
     fn http_allowed_hosts(&self) -> Result<Vec<String>, ConfigError> {

@@ -202,6 +202,16 @@ fn advertised_listeners_make_default_listener_bind_all_interfaces() {
 }
 
 #[test]
+fn extreme_values_keep_their_meaning() {
+    let node = |name, value| NodeConfig::from_properties(properties(&[(name, value)])).unwrap();
+    assert_eq!(node("default.replication.factor", "40000").default_replication_factor, i16::MAX);
+    for unlimited in ["0", "-1"] {
+        let limit = node("queued.max.request.bytes", unlimited).request_memory_max_bytes;
+        assert_eq!(limit, NodeConfig::default().request_memory_max_bytes);
+    }
+}
+
+#[test]
 fn invalid_node_configs_are_rejected() {
     for (pairs, key) in [
         (&[("listeners", "SSL://:9093")][..], "listeners"),

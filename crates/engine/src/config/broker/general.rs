@@ -135,6 +135,16 @@ pub(super) const KEYS: &[Row] = &[
          can no longer be deduplicated.",
     ),
     key(
+        "producer.id.expiration.check.interval.ms",
+        Int,
+        Some("600000"),
+        AtLeast(1),
+        ReadOnly,
+        NoEffect,
+        "Interval at which Kafka removes expired producer ids. Ottla removes them every \
+         log.retention.check.interval.ms.",
+    ),
+    key(
         "controlled.shutdown.enable",
         Boolean,
         Some("true"),

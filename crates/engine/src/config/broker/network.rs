@@ -194,7 +194,7 @@ pub(super) const KEYS: &[Row] = &[
         ReadOnly,
         Supported,
         "Memory limit for in-flight requests on this node. It applies only if it is lower than \
-         ottla.request.memory.max.bytes; -1 sets no additional limit.",
+         ottla.request.memory.max.bytes; 0 or -1 sets no additional limit.",
     ),
     key(
         "num.network.threads",
