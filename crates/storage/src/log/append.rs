@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{AppendReport, LogConfig, LogWrite, PendingBatch, StorageError, StorageErrorKind};
+use ottla_protocol::log::{AppendReport, LogConfig, LogId, LogWrite, PendingBatch, StorageError, StorageErrorKind};
 
 use super::Log;
 use super::control::ControlBatch;
@@ -117,19 +117,7 @@ impl Log {
             }
             _ => now.get() - active.created_at_or_init(now).get(),
         };
-        Ok(age_ms > config.segment_ms.saturating_sub(self.jitter_ms(active, config)))
-    }
-
-    /// Returns a value below `segment.jitter.ms`, derived from the topic id and the segment's base offset, so that logs
-    /// of the same age do not all roll together.
-    fn jitter_ms(&self, active: &Segment, config: &LogConfig) -> i64 {
-        let bound = config.segment_jitter_ms.min(config.segment_ms);
-        if bound <= 0 {
-            return 0;
-        }
-        let spread = self.id.topic_id.as_u128() ^ u128::from(active.base.get().unsigned_abs());
-        let spread = spread.wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835) >> 65;
-        i64::try_from(spread % u128::from(bound.unsigned_abs())).unwrap_or(0)
+        Ok(age_ms > config.segment_ms.saturating_sub(jitter_ms(self.id, active.base, config)))
     }
 
     /// Updates the leader epoch cache, the producer state and the transaction index for an appended batch.
@@ -222,5 +210,35 @@ pub(super) fn index_aborted(segment: &Segment, aborted: Option<AbortedEntry>) ->
     match aborted {
         Some(entry) => segment.txn_index.push(entry).context("write to", segment.txn_index.file().path()),
         None => Ok(()),
+    }
+}
+
+/// Returns a value below `segment.jitter.ms`, derived from the log's id and the segment's base offset, so that logs of
+/// the same age do not all roll together.
+fn jitter_ms(log: LogId, base: Offset, config: &LogConfig) -> i64 {
+    let bound = config.segment_jitter_ms.min(config.segment_ms);
+    if bound <= 0 {
+        return 0;
+    }
+    let segment = u128::from(base.get().unsigned_abs()) << 32 | u128::from(log.partition.get().unsigned_abs());
+    let spread = (log.topic_id.as_u128() ^ segment).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835) >> 65;
+    i64::try_from(spread % u128::from(bound.unsigned_abs())).unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use ottla_protocol::ids::{PartitionId, Uuid};
+
+    use super::*;
+
+    #[test]
+    fn partitions_of_a_topic_get_different_jitter() {
+        let config = LogConfig { segment_jitter_ms: 1_000_000, ..LogConfig::default() };
+        let log = |partition| LogId { topic_id: Uuid::from_u128(7), partition: PartitionId::new(partition) };
+        let jitters: BTreeSet<_> = (0..10).map(|partition| jitter_ms(log(partition), Offset::ZERO, &config)).collect();
+        assert_eq!(jitters.len(), 10);
+        assert!(jitters.iter().all(|jitter| (0..config.segment_jitter_ms).contains(jitter)));
     }
 }
