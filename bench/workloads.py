@@ -337,7 +337,7 @@ def settings(cell):
 def warm_memory():
     """Fills the page cache from a sparse file until less than a tenth of memory is free.
 
-    In a virtual machine, the first access to each page is slow. Without this step, that would slow the first broker.
+    In a virtual machine, the first access to each page is slow, which would penalize the broker that runs first.
     """
     path = brokers.WORK_DIR / "sparse"
     rows = dict(line.split(":") for line in pathlib.Path("/proc/meminfo").read_text().splitlines())

@@ -8,7 +8,7 @@ RECORD_COUNT = 110
 
 
 def configs_and_cleaning(s):
-    """Alters compaction configs with Kafka's tools, then fills over two segments with ten keys and awaits cleaning."""
+    """Alters compaction configs with Kafka's tools, writes ten keys to more than two segments, and awaits cleaning."""
     name = "tools.compaction"
 
     def run(*arguments):
@@ -75,7 +75,7 @@ def configs_and_cleaning(s):
 
 
 def rejections(s):
-    """Sends keyless records and DeleteRecords to a compacted topic, then sets a cleanup policy with a duplicate."""
+    """Sends keyless records and DeleteRecords to a compacted topic, then repeats a value in `cleanup.policy`."""
     s.create("wire.compacted", cleanup_policy="compact")
     keyless = wire.batch(4)
     for index in (1, 3):

@@ -290,7 +290,10 @@ def resume(s):
 
 
 def reset_latest(s):
-    """Checks that a reset to "latest" skips old records. Keeps producing, as the client may reset its offset late."""
+    """Checks that a reset to "latest" skips old records.
+
+    Keeps producing until the member has consumed a record, because a late reset also skips the first new records.
+    """
     s.create()
     s.write_records(5)
     s.join("a", reset="latest")

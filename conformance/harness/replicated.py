@@ -67,7 +67,8 @@ class ReplicatedBroker:
                 f"{node.number}@127.0.0.1:{node.controller_port}" for node in self.nodes
             ),
             "ottla.cluster.id": brokers.new_cluster_id(),
-            # Otherwise a manual assignment for these topics sets these dynamically, which changes a case's output.
+            # Disable these up front. Otherwise, the controller would disable them with dynamic configs when the harness
+            # assigns the replicas of the coordinators' topics, and those configs would change a case's output.
             "ottla.offsets.topic.auto.replication.enable": "false",
             "ottla.transaction.state.log.auto.replication.enable": "false",
         }

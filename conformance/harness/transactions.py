@@ -36,7 +36,7 @@ def commit_and_abort(s):
     producer.begin_and_produce([record("open"), record("open", partition=1)])
     s.produce([record("not transactional")])
     s.consume(8, partitions=(0, 1), isolation=UNCOMMITTED)
-    # Offset 3 holds the aborted record, and the open transaction blocks everything after its marker.
+    # Offset 3 holds the aborted record, and the open transaction blocks everything after the abort marker.
     s.consume(1, origin=3, timeout_ms=700, isolation=COMMITTED)
     producer.call("commit_transaction")
     s.consume(6, partitions=(0, 1), isolation=COMMITTED)

@@ -132,7 +132,7 @@ def end_txn(s):
     set_up(s)
     for v, state, ending in itertools.product(range(0, 6), STATES, ("commit", "abort")):
         producer = producer_in(s, state, bump_epoch=v >= END_TXN_V2)
-        # Only the last request can change the state, so one producer serves them all.
+        # Only the last request can change the state, so all requests can use the same producer.
         for label, overrides in {**producer.wrong_identities(), "current epoch": {}}.items():
             if not overrides:
                 producer.trace_state(f"{state}, {ending}, other identities", v)

@@ -50,7 +50,8 @@ def produce(s):
         step("gap", 0, 9)
         step("partition that was not added", 2)
         step("first sequence not 0", 3, 5)
-        # Apache Kafka remembers the lowest sequence that failed verification, and rejects higher ones. Use only 4.
+        # Apache Kafka remembers the lowest sequence that failed verification, and rejects higher ones. The next four
+        # steps therefore all use sequence 4.
         step("open, no transactional id", 0, 4, transactionalId=None)
         step("open, stale epoch", 0, 4, producerEpoch=producer.epoch - 1)
         step("open, future epoch", 0, 4, producerEpoch=producer.epoch + 1)

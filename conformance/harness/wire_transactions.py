@@ -13,7 +13,8 @@ TRANSIENT_ERRORS = {*NOT_READY, NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS}
 TRANSACTION_KEY_TYPE = 1
 TIMEOUT_MS = 600_000  # no transaction times out during its case
 ABSENT_PRODUCER_ID = 1 << 40
-# Records have old timestamps and markers have current ones. By default, that rolls the segment, where a fetch ends.
+# Records have old timestamps and markers have current ones. With the default `segment.ms`, a marker would therefore
+# roll the segment, and a fetch does not read past the end of a segment.
 ONE_SEGMENT = {"segment_ms": 1 << 60}
 # The first version of each API that selects `transaction.version=2` (KIP-890). Lower ones select the original protocol.
 PRODUCE_V2, END_TXN_V2, TXN_OFFSET_COMMIT_V2 = 12, 5, 5
@@ -81,7 +82,7 @@ class Producer:
 
     def __init__(self, s, name="producer", topic=None, timeout_ms=TIMEOUT_MS):
         self.s, self.name, self.topic, self.timeout_ms = s, name, topic or topic_of(s), timeout_ms
-        # `Session.normalize` masks the number.
+        # The trailing number makes the ID unique. `Session.normalize` masks that number in traces.
         self.transactional_id = f"{self.topic}.{name}.{len(s.producer_names)}"
         self.init()
         self.init()

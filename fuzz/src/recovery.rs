@@ -81,7 +81,8 @@ struct Observed {
 
 impl Observed {
     /// Asserts that this startup agrees with an earlier one. Producer state is compared only if no batch is corrupt.
-    /// Otherwise it depends on which batches the indexes point to, and recovery may change the indexes.
+    /// With a corrupt batch, that state depends on which batches the indexes point to, and recovery may change the
+    /// indexes.
     fn assert_same_state(&self, other: &Self, is_intact: bool) {
         let (now, then) = (&self.state, &other.state);
         assert_eq!(now.log_start_offset, then.log_start_offset, "log start offset: {now:?} {then:?}");

@@ -89,7 +89,7 @@ func assignPartitions(
 		}
 		return claims[n].OwnedPartitions[0].Partitions
 	}
-	// Members from newer generations come first, then those that own more partitions. Earlier ones get larger quotas.
+	// Sort by newest generation, then by most owned partitions. The first members in this order get the larger quotas.
 	slices.SortFunc(order, func(a, b int) int {
 		return cmp.Or(
 			cmp.Compare(claims[b].Generation, claims[a].Generation),

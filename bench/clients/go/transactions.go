@@ -23,7 +23,8 @@ func transactions(o options) {
 			defer all.Done()
 			client := transactionalProducer(o, c)
 			defer client.Close()
-			// Two transactions are not measured. The first opens connections, and the second switches to KIP-890.
+			// The first two transactions are not measured. The client opens its connections during the first, and switches to
+			// the KIP-890 transaction protocol in the second.
 			commitTransaction(o, client, c)
 			commitTransaction(o, client, c)
 			ready.Done()
@@ -50,7 +51,7 @@ func transactionalProducer(o options, index int) *kgo.Client {
 		kgo.TransactionalID(fmt.Sprintf("%s-%d", o.topic, index)),
 		kgo.MetadataMinAge(backoff),
 		kgo.RetryBackoffFn(func(int) time.Duration { return backoff }),
-		// With this backoff, the default limits expire before a new cluster has created its topics.
+		// With such a short backoff, the default retries would run out before a new cluster has created its topics.
 		kgo.RequestRetries(1000),
 		kgo.UnknownTopicRetries(1000),
 	)

@@ -53,7 +53,8 @@ public final class FlinkJob {
             .setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
             .setTransactionalIdPrefix("sums")
             .setTransactionNamingStrategy(TransactionNamingStrategy.valueOf(arguments[1]))
-            // The broker's maximum. It outlasts the test, so Flink has to abort the transactions of a killed process.
+            // The longest timeout that the broker allows. No transaction times out during the test, so Flink itself has
+            // to abort the transactions of a killed process.
             .setProperty("transaction.timeout.ms", "900000")
             .setRecordSerializer(serializer)
             .build();

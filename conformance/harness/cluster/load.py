@@ -97,7 +97,7 @@ class Load:
         return self.history.counts["produced"] == len(self.processes)
 
     def progress_check(self):
-        """Returns a check for `Runner.wait`. It passes once each partition has acked a record sent after this call."""
+        """Returns a check for `Driver.wait`. It passes once each partition has acked a record sent after this call."""
         start_time, partitions = (
             time.time() * 1000,
             [f"{topic}-{i}" for topic, count in TOPICS.items() for i in range(count)],

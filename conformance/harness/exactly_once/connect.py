@@ -33,8 +33,8 @@ CONNECTOR_SETTINGS = {
     # By default, a transaction covers one poll, and is too brief for a kill to interrupt it.
     "transaction.boundary": "interval",
     "transaction.boundary.interval.ms": "1500",
-    # Small batches spread a transaction over the partitions. A round-robin partitioner would also scatter the source's
-    # offsets, and the worker would then resume from a stale one.
+    # Small batches spread a transaction over the partitions. A round-robin partitioner would do so too, but it would
+    # also scatter the records that store the source's offsets. The worker would then resume from a stale offset.
     "producer.override.batch.size": "512",
 }
 

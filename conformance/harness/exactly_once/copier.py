@@ -16,9 +16,9 @@ MAX_CANDIDATE_KEYS = 100
 class Copier(Application):
     """Copier S has the name and transactional ID `ids[S]`, and commits its offsets for the group `groups[S]`.
 
-    On several brokers, the IDs are chosen so that a copier's transaction coordinator is on one broker, and its output
-    partition and group coordinator are on the previous one. All markers then cross the network, and in a mixed cluster,
-    each implementation coordinates for the other.
+    With several brokers, the IDs are chosen so that a copier's output partition and group coordinator are on one
+    broker, and its transaction coordinator is on the next broker. All markers then cross the network. In a mixed
+    cluster, Ottla and Apache Kafka write markers for each other.
     """
 
     # A copier exits when it has copied the records that existed at its start.

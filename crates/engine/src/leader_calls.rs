@@ -1,8 +1,8 @@
 //! Sends items to the leaders of partitions, in batches.
 //!
-//! Each remote broker has at most one call in flight, and the items that arrive meanwhile share the next one. A broker
-//! can fail without closing its connections, so an item whose partition gets a new leader is sent there without waiting
-//! for its call to time out.
+//! Each remote broker has at most one call in flight, and the items that arrive meanwhile share the next call. If an
+//! item's partition gets a new leader, the item is sent to the new leader without waiting for the call in flight. The
+//! old leader may have failed without closing its connections, so that call could last until its timeout.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -24,7 +24,7 @@ pub(crate) trait CallItem: Sized {
     const TIMER: Timer;
     const TIMEOUT_MS: i64;
 
-    /// The delay before a retry, and the interval at which leaders are checked.
+    /// The delay before a retry, and the interval between checks for leader changes.
     fn retry_backoff_ms(config: &NodeConfig) -> i64;
 
     /// Returns the partition whose leader gets the item, or `None` if it does not exist.
@@ -78,7 +78,8 @@ impl<T: CallItem> LeaderCalls<T> {
         self.set_timer(cx);
     }
 
-    /// Sends what can be sent. Returns the items whose partition has no reachable leader.
+    /// Sends the queued items, except to brokers that already have a call in flight. Returns the items whose partition
+    /// has no reachable leader.
     pub(crate) fn send(&mut self, cx: &mut Context<'_>) -> Vec<T> {
         let mut leaderless = Vec::new();
         for item in core::mem::take(&mut self.unrouted) {
@@ -123,7 +124,8 @@ impl<T: CallItem> LeaderCalls<T> {
         items
     }
 
-    /// Releases the delayed items, and those that wait for a broker which no longer leads their partition.
+    /// Makes the next `send` look up the leader again for all delayed and queued items, and for the in-flight items
+    /// whose partition has changed its leader.
     pub(crate) fn on_timer(&mut self, cx: &mut Context<'_>) {
         self.is_timer_set = false;
         self.unrouted.append(&mut self.delayed);

@@ -30,7 +30,7 @@ use crate::time::Mono;
 pub(crate) enum ClientProtocol {
     /// The producer adds partitions itself, and does not know TRANSACTION_ABORTABLE.
     Original,
-    /// The producer adds partitions itself.
+    /// The producer adds partitions itself, and knows TRANSACTION_ABORTABLE.
     Abortable,
     /// `transaction.version` 2: the leader adds the partition.
     ImplicitAdd,
@@ -120,7 +120,8 @@ impl Verifier {
         };
         for verification in self.calls.complete(call) {
             let verdicts = verification.verdicts(results.get(verification.transactional_id.as_str()).copied());
-            // Apache Kafka rejects the next transaction until the markers of the previous one are written.
+            // An Apache Kafka coordinator rejects a producer's next transaction until the markers of the previous one
+            // are written.
             let is_early = verdicts.contains(&Err(VerificationError::Unavailable(ErrorCode::ConcurrentTransactions)));
             let may_wait = cx.now.mono < verification.started_at.plus_ms(cx.config.transactions.concurrent_wait_ms);
             if is_early && may_wait && verification.protocol == ClientProtocol::ImplicitAdd {
@@ -135,7 +136,7 @@ impl Verifier {
         self.calls.on_timer(cx);
     }
 
-    /// Fails all verifications, now and from now on, so that their requests do not delay the shutdown.
+    /// Fails all pending and future verifications, so that their requests do not delay the shutdown.
     pub(crate) fn stop(&mut self) {
         self.is_stopping = true;
         for verification in self.calls.remove_where(|_| true) {
@@ -167,7 +168,8 @@ impl Verification {
     fn verdict(&self, code: ErrorCode) -> Result<(), VerificationError> {
         Err(match code {
             ErrorCode::None => return Ok(()),
-            // A producer can recover from this code by aborting, and learns from the coordinator if it is fenced.
+            // A producer can recover from INVALID_PRODUCER_EPOCH by aborting. If it really is fenced, the coordinator
+            // rejects the abort with PRODUCER_FENCED.
             ErrorCode::ProducerFenced => VerificationError::Rejected(ErrorCode::InvalidProducerEpoch),
             ErrorCode::TransactionAbortable if self.protocol == ClientProtocol::Original => {
                 VerificationError::Rejected(ErrorCode::InvalidTxnState)
@@ -177,7 +179,7 @@ impl Verification {
             | ErrorCode::CoordinatorNotAvailable
             | ErrorCode::NotCoordinator
             | ErrorCode::NetworkException
-            // The coordinator's metadata does not have a new topic yet.
+            // The topic may be so new that the coordinator's metadata does not have it yet.
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::OperationNotAttempted => VerificationError::Unavailable(code),
             code => VerificationError::Rejected(code),

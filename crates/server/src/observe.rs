@@ -147,7 +147,8 @@ impl Counters {
 
     fn count_transaction(&self, change: &TransactionChange) {
         let counter = match change {
-            // The prepare record decides the result. A new coordinator that loads it does not report it again.
+            // Count a transaction when it enters `PrepareCommit` or `PrepareAbort`, which decides its result. A new
+            // coordinator that loads this state emits no event for it, so the transaction is not counted twice.
             TransactionChange::State { state, .. } => match state.prepared_result() {
                 Some(TransactionResult::Commit) => &self.transactions_committed,
                 Some(TransactionResult::Abort) => &self.transactions_aborted,

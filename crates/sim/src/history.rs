@@ -217,7 +217,8 @@ pub enum OpKind {
         /// The next offset to be read.
         offset: i64,
     },
-    /// Initialize a transactional producer, or bump its epoch if that fails between transactions.
+    /// Initialize a transactional producer. A fatal error while no transaction is open, such as a failed epoch bump, is
+    /// also recorded as this operation, with an unknown outcome.
     InitTransactions {
         /// The transactional id.
         transactional_id: Arc<str>,
@@ -294,10 +295,11 @@ pub struct History {
 /// without persisting the data. Earlier records must survive. From the first lost offset onward the log may be
 /// truncated, and earlier responses about those offsets are invalid.
 ///
-/// Like Kafka's, recovery trusts the batches below the recovery point, so the log may instead keep a hole that the
-/// replica does not know of. Later responses about those offsets are then unreliable too: the replica acknowledges a
-/// retried batch from its producer state without reading it, and it can become the leader after an intact replica has
-/// served the records. The durability guarantees assume a disk that honors fsync.
+/// As in Kafka, recovery trusts the batches below the recovery point, so the log may instead keep a hole that the
+/// replica does not know of. Later responses about those offsets are then unreliable too, for two reasons. The replica
+/// acknowledges a retried batch from its producer state, without reading the batch. The replica can also become the
+/// leader after an intact replica has served the lost records. The durability guarantees assume a disk that honors
+/// fsync.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FsyncLoss {
     /// The partition.

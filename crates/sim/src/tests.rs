@@ -153,8 +153,8 @@ fn every_injected_replication_bug_is_detected_by_expected_check() {
     }
 }
 
-/// Returns a plan with the transactional clients and faults that trigger the bug, or `None` if the seed's topics
-/// cannot.
+/// Returns a plan with the transactional clients and faults that trigger the bug, or `None` if the bug cannot occur
+/// with the seed's topics.
 fn plan_for_transaction_bug(bug: InjectedBug, seed: u64) -> Option<Plan> {
     let moves_coordinators = bug == InjectedBug::MovedCoordinatorDropsMarkers;
     let late_apis: &[_] = match bug {

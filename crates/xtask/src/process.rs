@@ -27,7 +27,8 @@ pub(crate) fn output(program: &str, args: &[&str]) -> Option<String> {
 
 /// A build that runs without output, on one core and at the lowest priority. Dropping it stops the build.
 ///
-/// The build has its own process group, so Ctrl-C does not reach it. It then finishes in the background.
+/// The build has its own process group, so Ctrl-C does not reach it. After Ctrl-C, it runs to completion in the
+/// background.
 pub(crate) struct BackgroundBuild(Child);
 
 impl BackgroundBuild {

@@ -57,7 +57,7 @@ impl Suite {
         for (Step { name, description, run, .. }, build) in steps.into_iter().zip(builds) {
             println!("== {name}: {description}");
             let start = Instant::now();
-            // The step finishes its own build, on all cores and with visible errors.
+            // Stop the background build. The step builds whatever is left, on all cores and with visible errors.
             drop(build);
             run(workspace)
                 .with_context(|| format!("step {name} failed; rerun it: cargo xtask {} {name}", self.name))?;

@@ -308,7 +308,8 @@ function AssignedPartition({
   const longest = clamp(column - (isCompared ? 170 : 140), 0, 100);
   const bar = longest > 0 && lag > 0 ? Math.max(2, (longest * lag) / worst) : 0;
   const indent = chip.width + (bar > 0 ? bar + 20 : 6);
-  // With several groups, the heading may read "got 39 of 39", which "2 behind" would seem to contradict.
+  // With several groups, call the lag "uncommitted". The group's heading may read "got 39 of 39", which "2 behind"
+  // would seem to contradict.
   const words = [`${number(lag)} ${isCompared ? "uncommitted" : "behind"}`, `lag ${number(lag)}`, number(lag), ""];
   return (
     <>

@@ -40,8 +40,8 @@ export const progressLabel = (partition: Partition, { committed, position, lag }
 export function Progress(props: ProgressProps) {
   const { x, y, right, partition, offsets, isHighlighted, isTall, others = [] } = props;
   const { start, hw, leo } = partition;
-  // Without a commit, lag is measured from the group's starting offset. Without an owner, `delivered_to` replaces the
-  // position.
+  // If the group has not committed, lag is measured from its starting offset. If no consumer owns the partition, there
+  // is no position, so `delivered_to` is used instead.
   const [base, reached] = [offsets.committed ?? leo - (offsets.lag ?? 0), offsets.position ?? offsets.delivered_to];
   const [availableWidth, min] = [right - x - 56, right < 560 ? (isTall ? 36 : 24) : isTall ? 54 : 46];
   const slots = Math.max(4, Math.floor(availableWidth / min));

@@ -185,7 +185,7 @@ function RemarkText({ partition, replica, axis, box, y, isSmall, words, isBad, l
   const [start, hw, end] = [axis.x(0), axis.x(partition.hw), axis.x(Math.max(partition.leo, replica.leo ?? 0))];
   const own = axis.x(replica.leo ?? 0) + 12;
   const isAtOwnEnd = isBad && own + textWidth(words[0] ?? "") + 6 < hw;
-  // Label unreplicated records on their side of the high watermark.
+  // Unreplicated records lie to the right of the high watermark line, so put their remark on that side.
   const isAbove = isBad && (replica.leo ?? 0) > partition.hw;
   const [from, to] = !isSmall
     ? [isAtOwnEnd ? own : end + 12, box.width - 68]

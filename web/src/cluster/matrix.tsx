@@ -172,7 +172,7 @@ function ReplicaStrip({
   ];
   const isLeader = role === "leader";
   const height = isLeader ? LEADER_HEIGHT : FOLLOWER_HEIGHT;
-  // A replica that is far behind still shows its last few records; the gap's label gives the distance.
+  // A replica that is far behind still shows its last few records. `Gap` shows how many it is missing.
   const from = Math.max(0, Math.min(first, leo - Math.ceil(cells / 4)));
   const isSubject = highlight === id || (isLeader && highlight === `part:${part}`);
   const highlightedOffsets =

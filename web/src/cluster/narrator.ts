@@ -9,10 +9,11 @@ import { INCIDENTS, leadingIncident, narrateIncident, type Narration } from "./i
 import { JOURNEY_KINDS, MANUAL_SEND_VALUE, narrateRecord } from "./journey";
 import { brokerProblem, partitionsOf } from "./entities";
 
-/** The tracked producer's first record in each interval of this length is tracked. */
+/** In each interval of this length, the narration tracks the first record that `trackedProducer` sends. */
 export const ROUND_US = 8 * SECOND;
 /**
- * How long each kind of narration is shown, in simulated time. A fault's lasts long enough for a session to expire.
+ * How long each kind of narration is shown, in simulated time. A fault is narrated for long enough for a session to
+ * expire.
  */
 const DISPLAY_US = { record: SECOND / 2, incident: 4 * SECOND, fault: 11 * SECOND };
 const LISTED: Filter[] = [{ level: "notice" }, { kinds: [...JOURNEY_KINDS] }];

@@ -12,7 +12,7 @@ interface SettingProps<T> {
   name: string;
   value: T;
   choices: readonly (T | Choice<T>)[];
-  /** Return the player's promise to show a rejection next to the setting. */
+  /** If this returns the promise of a `Player` method, any error from that method is shown next to the setting. */
   onChange(value: T): unknown;
 }
 

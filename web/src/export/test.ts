@@ -29,7 +29,7 @@ export async function asTest({ run, spec, limits }: Setup, t_us: number): Promis
 
 function expectations(state: State) {
   const expect = (path: (string | number)[], value: number | null, what: string) =>
-    // A path cannot express a name that contains a dot.
+    // Dots separate the segments of an expectation's path, so skip names that contain a dot.
     path.join().includes(".")
       ? []
       : [{ that: `${path.join(".")} == ${value}`, description: `${what}: ${value ?? "none"}.` }];

@@ -24,7 +24,7 @@ import { PlaybackControls } from "./playback-controls";
 
 type Slot<T = ComponentChildren> = (view: View) => T;
 
-/** The props of the default export of `pages/<scene>/stage.tsx`, which scenarios use to render themselves. */
+/** The props of a scene's drawing, the default export of `pages/<scene>/stage.tsx`. Scenarios reuse these drawings. */
 export interface StageProps {
   view: View;
   /** The subject of the narration: an entity id, or a record such as `rec:17`. */

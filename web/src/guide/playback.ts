@@ -13,7 +13,10 @@ export const hovered = signal<string | null>(null);
 const BASE_HOLD_MS = 1200;
 const HOLD_PER_CHAR_MS = 40;
 const END_HOLD_MS = 3000;
-/** The real time per simulated second between two steps. A whole transition takes at most `APPROACH_MS`. */
+/**
+ * The real time that one simulated second takes in the transition between two steps. A whole transition takes at most
+ * `APPROACH_MS`.
+ */
 const SECOND_MS = 250;
 const APPROACH_MS = 2500;
 

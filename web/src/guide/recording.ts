@@ -82,7 +82,8 @@ export class Recording {
 /** Executes a step. Yields one moment per simulated second, ending with the moment that the step waits for. */
 async function* perform(sim: Simulation, { do: commands = [], until = 0 }: NarrationStep, from: Moment) {
   for (const command of commands) await sim.command(command);
-  // A command advances past the events at its own timestamp. Go back, because the step may be waiting for one of them.
+  // A command moves the simulation past all events at the current time. Go back, because the step may be waiting for
+  // one of those events.
   if (commands.length > 0) await goTo(sim.sendRequest, { t_us: from.t_us, seq: from.seq });
   const end_us = from.t_us + (typeof until === "number" ? until : MAX_WAIT_US);
   const stop = typeof until === "object" ? [until] : undefined;

@@ -8,8 +8,8 @@ export interface Flight {
   /** An SVG path. */
   path: string;
   /**
-   * record (default): untracked records. request: a fetch. highlight: the tracked record. response: the response to the
-   * tracked record, which follows the path in reverse.
+   * What moves along the path: untracked records (`record`, the default), a fetch (`request`), the tracked record
+   * (`highlight`), or the response to the tracked record (`response`). A response follows the path in reverse.
    */
   appearance?: "record" | "request" | "highlight" | "response";
   /** The number of records in the batch. */

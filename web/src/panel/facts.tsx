@@ -5,7 +5,7 @@ export interface Fact {
   name: ComponentChildren;
   note?: string;
   value: string | number | null;
-  /** now: highlighted. sum: below a horizontal line, like a total. bad: red. */
+  /** `now` highlights the row, `sum` puts it below a horizontal line like a total, and `bad` makes it red. */
   appearance?: "now" | "sum" | "bad";
   testId?: string;
   noteTestId?: string;

@@ -48,7 +48,7 @@ export function Glossary({ player, view }: { player: Player; view: View }) {
   );
   const pick = async (word: GlossaryTerm) => {
     player.pause();
-    // Wait for the last tick to render; otherwise it would deselect the term.
+    // Wait for the last playback tick to render. It changes the position, which would deselect the term.
     await player.query(() => new Promise(requestAnimationFrame));
     player.selected.value = termId(word);
     revealNarration();

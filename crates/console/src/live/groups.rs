@@ -29,7 +29,8 @@ pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
             rows_left -= rows;
             shown.extend(topics.into_iter().map(|topic| group(lag, topic, snapshot)));
         } else {
-            // A group without rows consumes either nothing or only omitted topics.
+            // A group without rows consumes either nothing or only omitted topics. Count it only if topics were
+            // omitted.
             omitted += usize::from(rows > 0 || snapshot.metadata.omitted_topics > 0);
         }
     }

@@ -28,8 +28,9 @@ impl Broker {
         }
     }
 
-    /// Sends the verifications and markers, and appends the coordinators' records, that have accumulated during this
-    /// step. Responses to this node's own requests create more work, so the caller repeats this until none are left.
+    /// Does the work that was queued during this step: sends verifications and markers, and appends the coordinators'
+    /// records. Requests that this node sends to itself can queue more work, so the caller repeats this call until no
+    /// work is left.
     pub(crate) fn flush_coordinators(&mut self, cx: &mut Context<'_>) {
         while let Some((requester, verdicts)) = self.verifier.poll(cx) {
             match requester {

@@ -23,7 +23,7 @@ use crate::time::Mono;
 /// meantime.
 const TIMEOUT_MS: i64 = 5_000;
 
-/// A request in progress. A partition without a result has REQUEST_TIMED_OUT.
+/// A request in progress. Each partition in `response` is set to REQUEST_TIMED_OUT until its result arrives.
 #[derive(Debug)]
 pub(super) struct PendingMarkers {
     response: WriteTxnMarkersResponse,
@@ -76,7 +76,8 @@ impl Broker {
     #[expect(clippy::wildcard_enum_match_arm, reason = "all other errors are passed through")]
     pub(super) fn on_marker_written(&mut self, slot: MarkerSlot, result: Result<(), ErrorCode>, cx: &mut Context<'_>) {
         let code = match result.err().unwrap_or(ErrorCode::None) {
-            // Apache Kafka's transaction coordinator retries only the errors of a partition.
+            // Apache Kafka's transaction coordinator does not retry a marker after these coordinator errors, but it
+            // does after `NOT_LEADER_OR_FOLLOWER`.
             ErrorCode::CoordinatorLoadInProgress | ErrorCode::CoordinatorNotAvailable | ErrorCode::NotCoordinator => {
                 ErrorCode::NotLeaderOrFollower
             }

@@ -22,7 +22,7 @@ const SAME_ROUTE: &str = "the API table defines both a request's route and that 
 impl Broker {
     /// Passes a request from a broker listener to the handler of its route.
     pub(crate) fn handle_request(&mut self, route: Route, mut request: Box<Request>, cx: &mut Context<'_>) {
-        // Handlers own the body while they borrow the rest of the request.
+        // Swap in a placeholder, so that a handler can take the body by value and borrow the rest of the request.
         let mut take_body = || core::mem::replace(&mut request.body, RequestBody::ApiVersions(Default::default()));
         match route {
             Route::Replicas => {

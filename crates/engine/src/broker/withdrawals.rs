@@ -8,12 +8,12 @@
 //! |---|---|---|
 //! | none | a leader's disk is full, and `min.insync.replicas` other replicas are in sync | `HandingOver` |
 //! | `HandingOver` | the controller accepts | `AwaitingSpace`; the replica stops leading and does not fetch |
-//! | `HandingOver` | the request has failed, as found by the periodic check | `Restoring` |
+//! | `HandingOver` | the periodic check finds that the request has failed | `Restoring` |
 //! | `AwaitingSpace` | the disk has free space, or the partition has no leader | `Restoring` |
 //! | none | a replica goes offline because its log is corrupt | `Corrupt` |
 //! | `Corrupt` | the controller has accepted, and another replica leads | `Replacing`; the log is kept as a stray |
 //! | `Replacing` | an empty log is open | `Refetching` |
-//! | `Refetching` | it has reached the leader's high watermark, or the partition has no leader | `Restoring` |
+//! | `Refetching` | the new log has reached the leader's high watermark, or the partition has no leader | `Restoring` |
 //! | `Restoring` | the controller accepts the real directory | none |
 //!
 //! Every handover shrinks the ISR, so brokers with full disks cannot pass leadership back and forth forever. See
@@ -36,8 +36,8 @@ use crate::replica::{Advance, Replica};
 
 /// The interval for measuring free space and for retrying rejected requests and failed disk jobs.
 const CHECK_INTERVAL_MS: i64 = 5_000;
-/// The cap on the headroom. A replica is restored when the failed write would fit with headroom to spare: 1% of the
-/// volume, up to this cap. Without headroom, the replica would soon have to withdraw again.
+/// The maximum headroom. A replica is restored once the disk has room for the failed write plus a headroom of 1% of the
+/// volume. Without headroom, the replica would soon have to withdraw again.
 const MAX_HEADROOM_BYTES: u64 = 64 << 20;
 
 const DISK_FULL: &str =

@@ -25,8 +25,8 @@ pub struct Listener {
     pub host: String,
     /// The port to bind. For 0, the driver binds a free port and stores it here before the node starts.
     pub port: u16,
-    /// The address from `advertised.listeners`. If it is not configured, the driver fills it in, unless the node is
-    /// standalone. While it is `None`, each client is given the address that it connected to.
+    /// The address from `advertised.listeners`. If none is configured, the driver fills one in for a node in a cluster.
+    /// A standalone node keeps `None`, and advertises to each client the address that the client connected to.
     ///
     /// An advertised port of 0 stands for the bound `port`. An empty host means this machine's canonical host name,
     /// which the driver fills in before the node starts.

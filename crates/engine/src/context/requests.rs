@@ -12,8 +12,8 @@ use crate::peer::CallId;
 /// The ids of local requests start here, far above the ids that a driver assigns.
 const FIRST_LOCAL_ID: u64 = 1 << 63;
 
-/// A request from this broker to itself, or the result of one. It takes the same path as a request to another broker,
-/// but is delivered within the step.
+/// A request from this broker to itself, or the response to such a request. It takes the same path as a request to
+/// another broker, but is delivered within the step.
 #[derive(Debug)]
 pub(crate) enum LocalMessage {
     Request(RequestId, Box<RequestBody>),
@@ -27,7 +27,7 @@ pub(crate) struct Requests {
     /// Requests on the controller listener. They are tracked separately from client requests because other nodes
     /// long-poll the metadata log, so this set is rarely empty.
     from_peers: BTreeSet<RequestId>,
-    /// The call that each local request in flight stands for.
+    /// The local requests in flight, each with the call id under which its sender expects the response.
     local: BTreeMap<RequestId, CallId>,
     local_messages: VecDeque<LocalMessage>,
     local_count: u64,

@@ -1,8 +1,9 @@
 //! Leader elections that are not caused by a broker state change: automatic rebalancing and ElectLeaders (KIP-460).
 //!
 //! A partition's first replica is its preferred leader. A broker loses its leaderships while it is down. With
-//! `auto.leader.rebalance.enable`, the controller restores them `leader.imbalance.check.interval.seconds` after any
-//! partition gets a non-preferred leader, wherever the preferred replica is back in the ISR by then.
+//! `auto.leader.rebalance.enable`, the controller schedules a rebalance when any partition gets a non-preferred leader.
+//! The rebalance runs `leader.imbalance.check.interval.seconds` later, and elects every preferred replica that is back
+//! in the ISR by then.
 
 use alloc::format;
 use alloc::string::String;

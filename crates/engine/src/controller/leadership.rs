@@ -36,8 +36,8 @@ impl Controller {
         });
     }
 
-    /// If ELR is enabled, empties each ISR in which removing `node` would leave only a broker that has not sent this
-    /// controller a heartbeat.
+    /// Empties each ISR that consists of `node` and one unconfirmed broker, which is a broker that has not sent this
+    /// controller a heartbeat yet. Does nothing unless ELR is enabled.
     ///
     /// After a crash of the whole cluster, the ISR still lists brokers that are down. As the only ISR member, such a
     /// broker would count as the only complete replica, and the partition would depend on its return. So that broker

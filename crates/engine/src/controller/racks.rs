@@ -32,7 +32,7 @@ struct Member {
 #[derive(Debug)]
 pub(super) struct Racks {
     racks: Vec<Vec<Member>>,
-    /// A random start plus the number of partitions placed so far.
+    /// A counter that starts at a random value and increases with each partition placed.
     rotation: usize,
 }
 

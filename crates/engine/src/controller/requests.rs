@@ -211,8 +211,8 @@ impl Controller {
         let expired = self.sessions.next_expired(now.mono, |node| self.image.is_unfenced(node));
         let is_rebalance_due = self.rebalance_at.is_some_and(|at| at <= now.mono);
         if raft.check_appends().is_err() {
-            // The log does not accept appends. The expired session is detected again shortly, and the rebalance is
-            // rescheduled later.
+            // The log does not accept appends. An expired session will be detected again shortly, and a rebalance that
+            // is due will be rescheduled.
             self.rebalance_at = self.rebalance_at.filter(|_| !is_rebalance_due);
             self.has_imbalance |= is_rebalance_due;
             self.recoveries.postpone(now.mono);
@@ -226,9 +226,9 @@ impl Controller {
             } else {
                 Cause::SessionExpired(expired)
             };
-            // Brokers that have not yet sent this controller a heartbeat are presumed to be down only after a full
-            // session timeout. A dead process is detected sooner than that, possibly before the live brokers have
-            // reached a new controller.
+            // After a full session timeout, presume that brokers which have not sent this controller a heartbeat are
+            // down too. Do not presume this if the session ended early because the process died: the live brokers may
+            // not have had time to reach a new controller.
             if !self.sessions.is_dead(expired) {
                 self.remove_from_isrs_with_unconfirmed(expired, false);
             }

@@ -1,8 +1,8 @@
 //! Appends a shard's queued writes to its log, and handles the results.
 //!
-//! Writes are appended in rounds. A round starts when nothing is in flight, so the writes that arrive during one round
-//! of replication share the next. If the log rejects a batch, all queued writes fail as well, because they may depend
-//! on the lost records.
+//! Writes are appended in rounds. A round starts when nothing is in flight, so the writes that arrive while one round
+//! is being replicated are appended together in the next round. If the log rejects a batch, all queued writes fail as
+//! well, because they may depend on the lost records.
 
 use alloc::vec::Vec;
 
@@ -97,7 +97,8 @@ impl<S: Shard> ShardHandle<'_, S> {
     }
 }
 
-/// Returns whether a batch was rejected because of its producer's transaction, which does not affect other writes.
+/// Returns whether a batch was rejected because of its producer's transaction. Such an error does not affect other
+/// writes.
 const fn is_producer_error(code: ErrorCode) -> bool {
     matches!(
         code,

@@ -43,7 +43,7 @@ use writes::WriteQueue;
 /// The state machine for one partition of a coordinator's topic. The runtime calls these methods.
 pub(crate) trait Shard: Debug + Default {
     type Record: Record;
-    /// What waits for a write.
+    /// The action to take when a write completes, usually a response to send.
     type Completion: Debug;
     type Timer: Debug + Ord + Clone;
     /// The state that all shards on a node share.
@@ -57,7 +57,7 @@ pub(crate) trait Shard: Debug + Default {
     /// Applies an entry of the log during loading. The topic is compacted, so earlier records of a key may be missing.
     fn replay(&mut self, entry: LogEntry<Self::Record>, now: Now);
 
-    /// The whole log has been replayed, which took `took_us` microseconds, and the shard is now active.
+    /// Called when the whole log has been replayed and the shard becomes active. `took_us` is the load time.
     fn on_loaded(shard: &mut ShardHandle<'_, Self>, took_us: u64, cx: &mut Context<'_>);
 
     /// Applies an entry that this shard wrote, once it is below the high watermark.
@@ -68,8 +68,8 @@ pub(crate) trait Shard: Debug + Default {
         cx: &mut Context<'_>,
     );
 
-    /// A record of a write will never be passed to [`Self::on_committed`]. Unless the shard is being unloaded, the
-    /// record is not in the log.
+    /// Called for each record of a write that will never be passed to [`Self::on_committed`]. Unless the shard is being
+    /// unloaded, the record is not in the log.
     fn on_discarded(shard: &mut ShardHandle<'_, Self>, record: Self::Record, cx: &mut Context<'_>);
 
     /// Reports the result of a write, exactly once. After a timeout, its records may still be committed.
@@ -82,8 +82,8 @@ pub(crate) trait Shard: Debug + Default {
 
     fn on_timer(shard: &mut ShardHandle<'_, Self>, timer: Self::Timer, cx: &mut Context<'_>);
 
-    /// The shard no longer serves requests. It must fail its parked requests and drop its state. The results of its
-    /// pending writes are reported afterwards.
+    /// Called when the shard stops serving requests. The shard must fail its parked requests and drop its state. The
+    /// results of its pending writes are reported afterwards.
     fn on_unloaded(shard: &mut ShardHandle<'_, Self>, cx: &mut Context<'_>);
 
     /// Asserts the invariants that span shards. Called after each load, in debug builds.

@@ -88,7 +88,8 @@ impl<S: Shard> Runtime<S> {
         active.map(|(log, slot)| (*log, &slot.state))
     }
 
-    /// Fails if a list of all shards' contents would be incomplete, which a client could not detect.
+    /// Fails if a shard is still loading or the runtime is stopping. A response that lists the contents of all shards
+    /// would then be incomplete, and the client could not tell.
     pub(crate) fn check_all_loaded(&self) -> Result<(), ErrorCode> {
         if self.is_stopping {
             Err(ErrorCode::CoordinatorNotAvailable)

@@ -24,14 +24,14 @@ const RECORD_OVERHEAD_BYTES: usize = 32;
 #[derive(Debug)]
 pub(crate) struct Write<S: Shard> {
     pub(crate) records: Vec<S::Record>,
-    /// What waits for the write, if anything.
+    /// The action to take when the write completes, if any.
     pub(crate) completion: Option<S::Completion>,
     /// The cause of the events that the records lead to.
     pub(crate) cause: Cause,
     pub(crate) kind: WriteKind,
 }
 
-/// How a write relates to transactions. A batch has one producer, so only plain writes can share one.
+/// How a write relates to transactions. A batch has one producer, so only plain writes can share a batch.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum WriteKind {
     Plain,
@@ -136,8 +136,8 @@ impl<S: Shard> WriteQueue<S> {
         self.in_flight.is_empty() && self.queued.is_empty()
     }
 
-    /// Has the shard loaded again before anything else is written. This is the rollback for state that the shard
-    /// changed ahead of a write that then failed.
+    /// Makes the runtime reload the shard before anything else is written. If a shard changes its state before a write
+    /// and the write then fails, reloading rolls the change back.
     pub(crate) const fn request_reload(&mut self) {
         self.needs_reload = true;
     }

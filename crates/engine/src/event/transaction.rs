@@ -25,8 +25,9 @@ pub enum TransactionChange {
         /// The producer id and epoch in that state.
         producer: ProducerIdAndEpoch,
     },
-    /// A new producer aborted its predecessor's open transaction, or the predecessor sent its first request after the
-    /// takeover (`txn.fenced`).
+    /// A producer was fenced by a new producer with the same transactional id (`txn.fenced`). Reported when the new
+    /// producer aborts the old one's open transaction, or when the old producer sends its first request after the
+    /// takeover.
     Fenced {
         /// The id and epoch of the fenced producer.
         producer: ProducerIdAndEpoch,

@@ -122,9 +122,9 @@ impl Fetch {
         let replica = self
             .replica_for(log, request.current_leader_epoch, replicas)
             .map_err(|code| if is_unknown(code) { ErrorCode::NotLeaderOrFollower } else { code })?;
-        // A follower that is withdrawn (its disk is full or its log is corrupt) does not replicate, and DeleteRecords
-        // does not wait for it, so it could serve deleted records. Apache Kafka does not serve an offline replica
-        // either.
+        // Do not serve reads from a follower that is withdrawn because its disk is full or its log is corrupt. It does
+        // not replicate and DeleteRecords does not wait for it, so it could return deleted records. Apache Kafka does
+        // not serve an offline replica either.
         let partition = || cx.image.topics.by_id(log.topic_id)?.partition(log.partition);
         if !replica.is_leader() && partition().is_some_and(|partition| partition.is_lost(cx.config.node_id)) {
             return Err(ErrorCode::NotLeaderOrFollower);

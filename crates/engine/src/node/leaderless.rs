@@ -35,7 +35,7 @@ impl Node {
             return;
         }
         if self.broker.is_stopping() {
-            // Nothing is reported during shutdown, so the deadline would stay due forever.
+            // No warning is reported during shutdown. Clear the deadline, or it would stay due forever.
             self.leaderless.since = None;
             return;
         }

@@ -1,5 +1,5 @@
 //! Registers a standby controller with the active one (KIP-919), so that the active controller can reject a feature
-//! upgrade to a level that this one does not support.
+//! upgrade to a level that the standby does not support.
 
 use super::{Io, Node};
 use crate::controller::{Controller, ControllerRequest, Requester};

@@ -7,7 +7,7 @@
 //! | `Checked` | all earlier requests of the connection have been appended | `Verifying` or `Appending` |
 //! | `Verifying` | the transaction coordinator has responded | `Appending` |
 //! | `Appending` | every partition is acknowledged or has failed | complete |
-//! | `Appending` | the request times out (`acks=all` only) | complete; unacknowledged partitions get `REQUEST_TIMED_OUT` |
+//! | `Appending` | the request times out (`acks=all` only) | complete; waiting partitions get `REQUEST_TIMED_OUT` |
 //!
 //! Batches are validated outside the state machine, so validation can finish out of order. Appends still follow each
 //! connection's request order, which the producer's sequence numbers depend on.

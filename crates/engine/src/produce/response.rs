@@ -99,7 +99,8 @@ impl PendingProduce {
     /// producer state error. For all other errors, it stays -1.
     pub(super) fn set_log_start(&mut self, slot: usize, code: ErrorCode, replicas: &Replicas) {
         let Some(entry) = self.slots.get(slot) else { return };
-        // Kafka detects the stale epoch of a verified batch before it looks at the log.
+        // For a verified batch, Kafka detects a stale producer epoch before it looks at the log, so its response has no
+        // log start offset.
         let is_verified = matches!(entry.check, TransactionCheck::Verified { .. });
         let includes_log_start = matches!(
             code,

@@ -1,4 +1,5 @@
-//! Has the transactional batches of a Produce request verified before they are appended (KIP-890).
+//! Checks a Produce request's transactional batches with the transaction coordinator before they are appended
+//! (KIP-890).
 
 use alloc::format;
 use alloc::vec::Vec;

@@ -25,8 +25,8 @@ pub struct VersionedRecord {
 }
 
 impl VersionedRecord {
-    /// Pairs a record with its schema version: the one that every supported `metadata.version` can read, or the next
-    /// one if the record has cordoned log directories.
+    /// Pairs a record with the schema version that every supported `metadata.version` can read. A record that lists
+    /// cordoned log directories gets the next schema version instead.
     #[must_use]
     #[expect(clippy::wildcard_enum_match_arm, reason = "the other types have one version")]
     pub fn of(record: MetadataRecord) -> Self {

@@ -93,8 +93,8 @@ impl Raft {
     /// Switches roles and persists the election state. A former leader fails its parked fetches and reports the loss of
     /// leadership.
     pub(super) fn transition_to(&mut self, role: Role, effects: &mut Effects) {
-        // With an empty log, this member is a voter only by configuration, and the voter set in the fetched log may not
-        // include it.
+        // Do not set `was_voter` while the log is empty. This member is then a voter only by configuration, and the
+        // voter set in the log that it will fetch may not include it.
         self.was_voter |= self.is_voter() && self.log.end_offset() > Offset::ZERO;
         if let Role::Leader(leader) = core::mem::replace(&mut self.role, role) {
             self.reject_fetches(leader.parked);
@@ -108,7 +108,8 @@ impl Raft {
     /// Writes `quorum-state` if the election state has changed.
     pub(super) fn persist_quorum_state(&mut self, effects: &mut Effects) {
         let previous = self.persisted_state.as_ref();
-        // A joining member first writes this file before it has read `kraft.version` from the log.
+        // A joining member writes this file before it has read `kraft.version` from the log, so the file's version may
+        // have to rise later. It never decreases.
         let data_version =
             i16::from(self.voters.latest().kraft_version() > 0).max(previous.map_or(0, |f| f.data_version));
         let next = QuorumState {

@@ -300,8 +300,9 @@ impl Raft {
         }
     }
 
-    /// Returns whether the log below `up_to` may be reported to the leader: flushed on a voter or a recovering member,
-    /// or written on an observer, with no truncation pending.
+    /// Returns whether the log below `up_to` may be reported to the leader. A voter or a recovering member must have
+    /// flushed those records, while an observer only needs to have written them. Returns `false` while a truncation is
+    /// pending.
     pub(super) fn is_persisted(&self, up_to: Offset) -> bool {
         let persisted = if self.must_flush() { self.log.flushed_offset() } else { self.log.written_offset() };
         up_to <= persisted && self.log.is_stable()
@@ -311,7 +312,7 @@ impl Raft {
     pub(super) fn on_log_written(&mut self, now: Now, effects: &mut Effects) {
         let Role::Follower(Follower { fetch_state: FetchState::Writing(up_to), .. }) = self.role else { return };
         if !self.is_persisted(up_to) {
-            // Request the flush now, because a flush cannot be requested while a truncation is pending.
+            // Request the flush again, because an earlier request was ignored if a truncation was pending.
             if self.must_flush() {
                 self.log.flush(effects);
             }

@@ -1,6 +1,6 @@
 //! Regular expressions that clients send, in RE2 syntax and matched against whole names.
 //!
-//! Patterns are untrusted input that runs in a coordinator. Each is compiled into a lazy DFA, which scans each name once
+//! Patterns are untrusted input that runs in a coordinator. Each is compiled into a lazy DFA, which scans a name once
 //! and adds states on demand. Pattern length, nesting depth, compiled size and DFA growth are limited, so that no
 //! pattern can block the node for long.
 
@@ -41,7 +41,8 @@ pub(crate) struct Regex {
 impl Regex {
     /// # Errors
     ///
-    /// Fails if the pattern is invalid or too large. The message continues a sentence that starts with the field name.
+    /// Fails if the pattern is invalid or too large. The message is worded to follow the name of the request field, as
+    /// in "SubscribedTopicRegex is longer than 4096 bytes."
     pub(crate) fn new(pattern: &str) -> Result<Self, String> {
         let dfa = compile(pattern)?;
         Ok(Self { cache: dfa.create_cache(), dfa })

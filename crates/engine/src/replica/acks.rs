@@ -44,7 +44,7 @@ pub(crate) struct ProduceSlot {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MarkerSlot {
     pub(crate) request: RequestId,
-    /// The index of the marker within the request, of the topic within the marker, and of the partition within the topic.
+    /// Three indexes: the marker within the request, the topic within the marker, and the partition within the topic.
     pub(crate) position: (usize, usize, usize),
 }
 

@@ -157,9 +157,9 @@ impl Replica {
     /// Resets the log if it may have diverged below the leader's log start offset. Returns whether it did.
     ///
     /// A leader forgets the epochs of the records that it deletes. If it has deleted everything below the fetch offset,
-    /// it accepts any earlier epoch there, and its high watermark would commit records that it may never have had. The
-    /// reset loses no record, because this whole log is below the leader's log start offset. Like any reset, it clears
-    /// the producer state.
+    /// it cannot detect that this log has diverged there. By adopting the leader's high watermark, this replica could
+    /// then commit records that the leader never had. The reset loses no record, because this whole log is below the
+    /// leader's log start offset. Like any reset, it clears the producer state.
     pub(crate) fn reset_if_unverifiable(&mut self, leader_log_start: Offset, effects: &mut Effects) -> bool {
         let end = self.log_end_offset;
         let is_unverifiable =

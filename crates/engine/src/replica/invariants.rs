@@ -11,8 +11,8 @@ use super::{Replica, State};
 use crate::event::{Cause, EventKind, Events};
 
 impl Replica {
-    /// Returns a description of the violation if the offsets are out of order (simulator check I6). This is checked
-    /// after every change, even in release builds.
+    /// Returns a description of the violation if the offsets are out of order (invariant I6 in docs/simulator.md). This
+    /// is checked after every change, even in release builds.
     fn violation(&self) -> Option<String> {
         let ordered = self.log_start_offset <= self.last_stable_offset
             && self.last_stable_offset <= self.high_watermark

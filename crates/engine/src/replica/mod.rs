@@ -271,7 +271,8 @@ impl Replica {
         let is_new_epoch = hosted.leader_epoch > self.leader_epoch;
         self.leader_epoch = hosted.leader_epoch;
         if is_new_epoch {
-            // Markers that arrive through replication do not invalidate guards.
+            // A transaction marker that this replica fetches as a follower does not invalidate the producer's pending
+            // verification, so no verification may outlive its leader epoch.
             self.verifications.clear();
         }
         match &mut self.leadership {

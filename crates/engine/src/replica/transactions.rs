@@ -1,8 +1,8 @@
 //! The leader's checks on transactional batches and markers (KIP-890, KIP-1228).
 //!
-//! The first batch of a transaction is appended only after the coordinator has verified the partition. The transaction
-//! may end while that response is in flight, so a verification starts with a [`Guard`], which the producer's next
-//! marker invalidates.
+//! The first batch of a transaction is appended only after the coordinator has verified that the partition belongs to
+//! the transaction. The transaction may end while the coordinator's response is in flight. To detect this, the leader
+//! creates a [`Guard`] when the verification starts, and the producer's next marker invalidates that guard.
 
 use alloc::collections::BTreeMap;
 
@@ -55,7 +55,8 @@ pub(crate) enum TransactionCheck {
 /// The verifications of the current leader epoch that have not led to an append yet.
 #[derive(Debug, Default)]
 pub(super) struct Verifications {
-    /// Keyed by epoch too, so that a request with a wrong epoch cannot affect the producer's own verification.
+    /// The key includes the producer epoch, so that a request with a wrong epoch cannot affect the verification for the
+    /// current epoch.
     pending: BTreeMap<(ProducerId, ProducerEpoch), Verification>,
     last_guard: u64,
 }
@@ -63,8 +64,9 @@ pub(super) struct Verifications {
 #[derive(Debug)]
 struct Verification {
     guard: Guard,
-    /// The lowest sequence that waited for the verification. An unknown producer may start at any sequence, so without
-    /// this a later batch could overtake one whose verification failed and that is being retried.
+    /// The lowest base sequence among the batches that have waited for this verification. An unknown producer may start
+    /// at any sequence. Without this field, a later batch could therefore overtake an earlier batch that the producer
+    /// is retrying after a failed verification.
     lowest_sequence: Option<Sequence>,
     since: Mono,
 }
@@ -132,7 +134,9 @@ impl Replica {
             (TransactionCheck::None, _) | (TransactionCheck::Marker(_), None) => Ok(()),
             (TransactionCheck::Marker(marker), Some(state)) => {
                 state.check_marker(&marker.end).map_err(|error| error.code())?;
-                // The open transaction began after this marker was sent. The last epoch cannot have been bumped.
+                // A marker with a bumped epoch ends a transaction of the previous epoch. If a transaction is open in
+                // the marker's own epoch, the marker is late and must not end it. `i16::MAX` is exempt: that epoch
+                // cannot be bumped, so a transaction and its marker share it.
                 let is_late = marker.has_bumped_epoch && is_open(&state, producer.epoch);
                 if is_late && producer.epoch.get() < i16::MAX { Err(ErrorCode::InvalidProducerEpoch) } else { Ok(()) }
             }

@@ -32,8 +32,8 @@ impl Unwritten {
         self.producers.get(&id).map(|assigned| assigned.state.clone()).or_else(|| log.producer(id))
     }
 
-    /// Checks a batch's producer epoch and sequence. A new batch is recorded at `offsets`. If the batch is a transaction
-    /// marker, `marker` is its content.
+    /// Checks a batch's producer epoch and sequence. A new batch is recorded at `offsets`. For a transaction marker,
+    /// `marker` holds the batch's content.
     ///
     /// # Errors
     /// See [`ProducerError`].

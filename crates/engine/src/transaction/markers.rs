@@ -40,7 +40,8 @@ pub(super) struct PendingMarker {
 impl CallItem for PendingMarker {
     const LINK: Link = Link::Markers;
     const TIMER: Timer = Timer::Markers;
-    /// Long, because in the original protocol a request that is executed after its retry can end the wrong transaction.
+    /// The timeout is long because a request that has timed out may still be executed after its retry. Without the
+    /// epoch bump of KIP-890, its marker could then end the producer's next transaction.
     const TIMEOUT_MS: i64 = 30_000;
 
     fn retry_backoff_ms(_config: &NodeConfig) -> i64 {
@@ -56,7 +57,7 @@ impl CallItem for PendingMarker {
     }
 
     fn request(batch: &[Self]) -> RequestBody {
-        // A producer has at most one prepared transaction.
+        // Group the items by producer id, since a producer has at most one prepared transaction.
         let mut markers = BTreeMap::new();
         for item in batch {
             let marker = markers.entry(item.producer.id).or_insert_with(|| WritableTxnMarker {
@@ -111,8 +112,8 @@ impl TransactionCoordinator {
     /// Sends the queued markers.
     pub(crate) fn send_queued_markers(&mut self, cx: &mut Context<'_>) {
         for marker in self.shared.markers.send(cx) {
-            // This node's metadata is at least as recent as when the partition was added, so a partition that it does
-            // not know has been deleted.
+            // This node's metadata is at least as recent as the metadata with which the partition was added to the
+            // transaction. A partition that is missing from the metadata has therefore been deleted.
             let is_deleted = marker.log(cx.image).is_none();
             self.finish_attempt(marker, is_deleted, cx);
         }
@@ -132,7 +133,8 @@ impl TransactionCoordinator {
         }
         for marker in self.shared.markers.complete(call) {
             let key = (marker.producer.id.get(), &*marker.partition.topic, marker.partition.partition.get());
-            // With the two fencing errors, the partition has already seen a later marker or transaction.
+            // Either fencing error means that the partition already has a later marker or transaction, so this marker
+            // needs no retry.
             let is_done = matches!(
                 codes.get(&key).copied().and_then(ErrorCode::from_code),
                 Some(ErrorCode::None | ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced)

@@ -2,12 +2,13 @@
 //! `__transaction_state` partition that this node leads. It runs on the [coordinator runtime](crate::coordinator).
 //!
 //! A transaction ends in two phases. Once its *prepare* record is committed, the result is final and the producer gets
-//! its response. The coordinator then has a marker written to each partition of the transaction ([`markers`]), and
-//! finally writes the *complete* record. A new coordinator resumes from the prepare record.
+//! its response. The coordinator then sends a marker to each partition of the transaction ([`markers`]), and finally
+//! writes the *complete* record. A new coordinator resumes from the prepare record.
 //!
-//! Where Kafka responds with CONCURRENT_TRANSACTIONS at once, a request first waits briefly ([`operations`]). The next
-//! transaction can therefore start as soon as the last marker is acknowledged, without a client's retry backoff. The
-//! cost is that a waiting verification also delays those that its broker sent in the same request.
+//! In the cases where Kafka responds with CONCURRENT_TRANSACTIONS at once, Ottla first parks the request briefly
+//! ([`operations`]). The next transaction can therefore start as soon as the last marker is acknowledged, without a
+//! client's retry backoff. The cost is that a parked verification also delays the other verifications in the same
+//! AddPartitionsToTxn request.
 
 mod admin;
 mod markers;

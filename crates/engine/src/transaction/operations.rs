@@ -1,7 +1,8 @@
 //! Runs a producer's requests against the state of its transactional id, one at a time and in arrival order.
 //!
-//! An operation cannot run while a transition is being written, and most cannot while markers are. It is then parked
-//! for up to `add.partitions.to.txn.retry.backoff.max.ms`, after which it fails with CONCURRENT_TRANSACTIONS.
+//! No operation can run while the id's next state is being written, and most cannot run while its markers are being
+//! written. A blocked operation is parked for up to `add.partitions.to.txn.retry.backoff.max.ms`, and then fails with
+//! CONCURRENT_TRANSACTIONS.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -49,7 +50,7 @@ pub(super) enum Action {
     },
 }
 
-/// What waits for the record of a transition.
+/// What to do once the record of a transition is committed.
 #[derive(Debug)]
 pub(crate) enum Completion {
     /// Send a successful response with this id and epoch.
@@ -93,7 +94,8 @@ impl Transactions<'_> {
         self.resume(&id, cx);
     }
 
-    /// Runs an id's parked operations until one has to wait. Must be called whenever that may have become possible.
+    /// Runs an id's parked operations until one has to wait. Must be called whenever a parked operation may have become
+    /// able to run.
     pub(super) fn resume(&mut self, id: &Arc<str>, cx: &mut Context<'_>) {
         while let Some(entry) = self.state.entries.get_mut(id) {
             let Some((deadline, operation)) = entry.parked.pop_front() else {
@@ -149,7 +151,8 @@ impl Transactions<'_> {
             Completion::Respond(reply, producer) => self.shared.respond(reply, result.map(|()| producer), cx),
             Completion::Repeat(id, operation) => match (result, self.state.entries.get_mut(&id)) {
                 (Ok(()), Some(entry)) => {
-                    // It goes first, so that the fenced producer cannot begin another transaction in between.
+                    // Put the InitProducerId at the front of the queue, so that the fenced producer cannot begin
+                    // another transaction before it runs.
                     entry
                         .parked
                         .push_front((cx.now.mono.plus_ms(cx.config.transactions.concurrent_wait_ms), *operation));
@@ -182,8 +185,8 @@ impl Entry {
         }
     }
 
-    /// Reports the first request that a fenced producer sends after a takeover. A producer that was merely restarted
-    /// sends none.
+    /// Reports the first request that a fenced producer sends after a new instance has taken over its transactional id.
+    /// An ordinary restart is not reported here, because the old instance sends no more requests.
     fn report_rejected(&mut self, id: &Arc<str>, operation: &Operation, cx: &mut Context<'_>) {
         let Some((producer, client)) = operation.action.producer().zip(operation.client.clone()) else { return };
         if !core::mem::replace(&mut self.is_fencing_reported, true) {

@@ -10,9 +10,9 @@ const PREFETCH_THRESHOLD: i64 = 100;
 
 #[derive(Debug, Default)]
 pub(crate) struct ProducerIdPool {
-    /// No block is empty.
+    /// The unused ids of each block. A block is removed once it is used up.
     blocks: VecDeque<Range<i64>>,
-    /// Whether an id was requested while few remained.
+    /// Whether `take` has left at most `PREFETCH_THRESHOLD` ids, and the next block has not been requested since.
     needs_block: bool,
 }
 

@@ -12,7 +12,7 @@ pub struct TransactionReport {
     pub ids: usize,
     /// The ids whose transaction has begun and is not complete.
     pub open: usize,
-    /// When the oldest of those transactions began, according to the coordinator at that time.
+    /// When the oldest of those transactions began, by the clock of the broker that coordinated it then.
     pub oldest_started_at: Option<Timestamp>,
     /// The largest distance from the last stable offset to the high watermark, among the partitions that this broker
     /// leads (Kafka's `LastStableOffsetLag`).
@@ -20,14 +20,15 @@ pub struct TransactionReport {
 }
 
 impl TransactionCoordinator {
-    /// Reports the coordinator's fields. The cost does not depend on the number of idle ids.
+    /// Returns a report with every field set except `max_last_stable_offset_lag`. The cost does not depend on the
+    /// number of ids without an open transaction.
     pub(crate) fn report(&self) -> TransactionReport {
         let shards = || self.shards().map(|(_, shard)| shard);
         let open = shards().flat_map(|shard| shard.open_entries()).filter_map(|(_, entry)| entry.committed.as_ref());
         TransactionReport {
             ids: shards().map(|shard| shard.entries.len()).sum(),
             open: shards().map(|shard| shard.open.len()).sum(),
-            // With KIP-890, a producer can abort although no transaction has begun.
+            // Skip entries without partitions: with KIP-890, a producer can abort although no transaction has begun.
             oldest_started_at: open.filter(|it| !it.partitions.is_empty()).filter_map(|it| it.started_at).min(),
             ..TransactionReport::default()
         }

@@ -23,7 +23,7 @@ use crate::event::Caller;
 use crate::input::{Request, RequestId};
 use crate::metadata::{Image, OFFSETS_TOPIC, TopicRef, coordinator_log, is_internal, locate};
 
-/// The first AddPartitionsToTxn and EndTxn version that means `transaction.version` 2 (KIP-890).
+/// The first AddPartitionsToTxn and EndTxn version with which a producer uses `transaction.version` 2 (KIP-890).
 const FIRST_VERSION_WITH_EPOCH_BUMP: i16 = 5;
 
 /// Where the result of an operation goes.
@@ -102,7 +102,7 @@ impl TransactionCoordinator {
     }
 
     pub(crate) fn add_offsets(&mut self, request: &Request, body: &AddOffsetsToTxnRequest, cx: &mut Context<'_>) {
-        // A producer may send this before anything has created the offsets topic.
+        // `__consumer_offsets` may not exist yet. In that case, use its configured partition count.
         let configured = cx.config.groups.offsets_topic_partitions;
         let partition = coordinator_log(cx.image, OFFSETS_TOPIC, &body.group_id)
             .map_or_else(|| coordinator_partition(&body.group_id, configured), |log| log.partition);
@@ -214,7 +214,8 @@ impl Shared {
         self.respond_for_partitions(reply, index, verify, cx);
     }
 
-    /// Sets the code of each valid partition of one transaction, and sends the response after the last transaction.
+    /// Sets the error code of each valid partition of one transaction in an AddPartitionsToTxn request. Sends the
+    /// response once all transactions in the request have a result.
     fn respond_for_partitions(
         &mut self,
         reply: Reply,

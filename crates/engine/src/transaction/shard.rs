@@ -1,4 +1,5 @@
-//! A shard: one partition of `__transaction_state`, and what happens to its transactional ids without a request.
+//! A shard: one partition of `__transaction_state`. This module loads the shard's transactional ids, writes their
+//! state, and handles transaction timeouts and id expiry.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
@@ -23,10 +24,11 @@ use crate::time::{Mono, Now};
 /// How long a request waits for its record to be committed.
 const WRITE_TIMEOUT_MS: i64 = 5_000;
 
-/// The backoff before the coordinator repeats a write of its own that failed.
+/// The backoff before the coordinator retries a failed write that it started itself, such as an abort after a timeout.
 const WRITE_RETRY_MS: i64 = 500;
 
-/// The timeout of a transaction that an external coordinator decides (KIP-939). Only Apache Kafka writes it.
+/// The timeout value of a transaction that never times out, because an external coordinator decides its outcome
+/// (KIP-939). Only Apache Kafka writes this value.
 const NO_TIMEOUT_MS: i32 = i32::MAX;
 
 /// The transactional ids in one partition of `__transaction_state`.
@@ -42,7 +44,8 @@ pub(crate) struct TransactionShard {
 pub(super) struct Entry {
     /// The state according to the committed records. `None` until the id's first record is committed.
     pub(super) committed: Option<Transaction>,
-    /// Whether a transition is being written. Only one may be, not counting a completion.
+    /// Whether a record for this id is being written. At most one such write is pending at a time. `CompleteCommit` and
+    /// `CompleteAbort` records do not count.
     pub(super) is_writing: bool,
     /// The markers of the prepared transaction that are not acknowledged yet.
     pub(super) unwritten_markers: usize,
@@ -58,9 +61,10 @@ pub(super) struct Entry {
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Timer {
-    /// Depending on the id's state: abort its transaction, repeat the write of its completion, or expire it.
+    /// Depending on the id's state: abort its transaction, retry the write of its `CompleteCommit` or `CompleteAbort`
+    /// record, or expire the id.
     State(Arc<str>),
-    /// The oldest parked operation of this id has waited long enough.
+    /// The oldest parked operation of this id has reached its deadline.
     Parked(Arc<str>),
 }
 
@@ -225,7 +229,8 @@ impl Transactions<'_> {
                     let change = TransactionChange::TimedOut { producer, timeout_ms, client: entry.owner.clone() };
                     cx.events.report(Cause::Timer, || EventKind::Transaction { id: id.clone(), change });
                 }
-                // The producer's next request is rejected, but not because another producer has taken over.
+                // The abort fences the producer, but no other producer has taken over. Do not report a takeover when
+                // the producer's next request is rejected.
                 entry.is_fencing_reported = true;
                 let next = self.shared.with_environment(cx, |env| transaction.fence(env));
                 self.write(id, Some(next), None, Cause::Timer, cx);
@@ -237,7 +242,8 @@ impl Transactions<'_> {
         }
     }
 
-    /// Writes the completion of a prepared transaction, if all its markers are acknowledged.
+    /// Writes the `CompleteCommit` or `CompleteAbort` record of a prepared transaction, if all its markers are
+    /// acknowledged.
     pub(super) fn complete_if_marked(&mut self, id: &Arc<str>, cx: &Context<'_>) {
         if let Some(completed) = self.state.entries.get(id).and_then(|entry| entry.completed(cx.now.wall)) {
             self.write(id, Some(completed), None, Cause::Node, cx);
@@ -246,7 +252,8 @@ impl Transactions<'_> {
 }
 
 impl Entry {
-    /// Returns the complete state if the transaction is prepared and all its markers are acknowledged.
+    /// Returns the `CompleteCommit` or `CompleteAbort` state if the transaction is prepared and all its markers are
+    /// acknowledged.
     ///
     /// Operations act on that state before its record is committed. This is safe because the record only saves a new
     /// coordinator from sending the markers again, and any later record replaces it.

@@ -17,7 +17,8 @@ use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndE
 use ottla_protocol::records::TransactionResult;
 use ottla_protocol::transaction::TransactionState;
 
-/// The last epoch that a producer gets. The one above it is reserved for the markers that end or fence that epoch.
+/// The highest epoch that a producer gets. `i16::MAX` is reserved for markers, whose epoch may be one above the
+/// producer's.
 const MAX_PRODUCER_EPOCH: ProducerEpoch = ProducerEpoch::new(i16::MAX - 1);
 
 /// The `transaction.version` in which every transaction has its own epoch (KIP-890).
@@ -31,7 +32,7 @@ pub(super) type Partitions = BTreeMap<Arc<str>, BTreeSet<PartitionId>>;
 pub(super) struct Transaction {
     pub(super) state: TransactionState,
     pub(super) producer: ProducerIdAndEpoch,
-    /// The producer id before the current one, which replaced it when its epochs were exhausted.
+    /// The previous producer id, which was replaced because its epochs were exhausted.
     pub(super) previous_producer_id: Option<ProducerId>,
     /// The producer id that replaces the current one when the prepared transaction completes.
     pub(super) next_producer_id: Option<ProducerId>,
@@ -44,7 +45,7 @@ pub(super) struct Transaction {
     /// When the latest transaction began.
     pub(super) started_at: Option<Timestamp>,
     pub(super) updated_at: Timestamp,
-    /// The `transaction.version` with which the latest transaction was changed.
+    /// The `transaction.version` that was used for the last change to the latest transaction.
     pub(super) version: i16,
 }
 
@@ -70,7 +71,7 @@ pub(super) enum Transition {
     Unchanged,
     /// The request succeeds once this state is committed.
     Write(Transaction),
-    /// The request must be repeated once this state, which aborts the open transaction, has completed.
+    /// This state aborts the open transaction. The coordinator runs the request again once the abort has completed.
     Fence(Transaction),
 }
 
@@ -175,8 +176,8 @@ impl Transaction {
         self.partitions.get(topic).is_some_and(|ids| ids.contains(&partition))
     }
 
-    /// EndTxn in the original protocol, where consecutive transactions share an epoch. A request in the matching
-    /// complete state is therefore taken for a retry.
+    /// EndTxn without KIP-890, where consecutive transactions share an epoch. If the last transaction has completed
+    /// with the requested result, the request is therefore treated as a retry.
     pub(super) fn end(
         &self,
         producer: ProducerIdAndEpoch,
@@ -237,8 +238,8 @@ impl Transaction {
     /// Aborts the open transaction with a new epoch, so that the markers fence the producer on every partition.
     pub(super) fn fence(&self, env: &mut Environment<'_>) -> Self {
         let next = self.prepare(TransactionResult::Abort, env.now).with_bumped_epoch();
-        // With KIP-890, the producer can learn the new epoch from EndTxn, so it must be usable. Without a new id, the
-        // next InitProducerId assigns one.
+        // With KIP-890, the producer can learn its new id and epoch from an EndTxn response and continue with them, so
+        // exhausted epochs require a new producer id now. If no id is available, the next InitProducerId assigns one.
         let needs_id = env.cluster_version >= EPOCH_BUMP_VERSION && next.producer.epoch > MAX_PRODUCER_EPOCH;
         let next_producer_id = if needs_id { env.producer_id().ok() } else { None };
         Self { next_producer_id, version: env.cluster_version, ..next }

@@ -318,7 +318,7 @@ pub enum MemberState {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BlockingTransaction {
     pub producer_id: i64,
-    /// `None` if no coordinator named it.
+    /// `None` if no transaction coordinator reported the id.
     pub transactional_id: Option<Name>,
     /// Whether no coordinator is going to end the transaction.
     pub is_hanging: bool,
@@ -380,7 +380,7 @@ pub struct Metric {
     pub value: usize,
     /// The value before the current trend. A trend is a series of changes in one direction in quick succession.
     pub from: usize,
-    /// When the value last changed, or `None` if it equals `from`.
+    /// When the value last changed, or `None` if `value` equals `from`.
     pub moved_us: Option<u64>,
 }
 

@@ -77,7 +77,7 @@ fn apply_to_group(group: &mut Group, event: &Event) {
             group.applied_twice += usize::from(*is_again && !group.is_idempotent);
         }
         &CommitStored { ref part, offset: committed, log_offset: Some(offset), .. } => {
-            // An unclean election may have truncated the log.
+            // Drop the commits at or above this offset. They can exist if an unclean election has truncated the log.
             group.commits.retain(|earlier| earlier.offset < offset);
             let record = CommitRecord { offset, partition: part.partition, committed, is_compacted: false };
             extend_tail(&mut group.commits, [record]);

@@ -59,7 +59,7 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
             batch.bytes = *bytes;
         }
         Request { batch, part, to, pid, epoch, base_seq, attempt, .. } => {
-            // A retry may still carry an earlier producer id.
+            // A retry may still carry an earlier producer id, so it updates the producer only if its id is newer.
             if *attempt == 1 || *pid > producer.pid {
                 if producer.pid != *pid {
                     producer.sequences.clear();

@@ -184,7 +184,7 @@ impl Simulation {
     pub(super) fn on_consumer_exit(&mut self, consumer: &ConsumerApp) {
         let (id, group, member) = (consumer.id(), consumer.group.clone(), consumer.member.clone());
         let mut skipped = consumer.committed_unprocessed(self.recording.state());
-        // After a seek, the consumer may hold records that were already processed.
+        // After a seek, the consumer may hold records that were already processed. Those do not count as skipped.
         skipped.retain(|rec| !self.sinks.get(&group).is_some_and(|sink| sink.contains(*rec)));
         self.recording.record_about(
             id.clone(),

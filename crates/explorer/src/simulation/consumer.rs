@@ -138,7 +138,7 @@ impl ConsumerApp {
             SeekTo::Back { back } => {
                 let part = part_of(partition);
                 let target = self.consumer.position(partition)?.get() - i64::from(back);
-                // The seek drops the unprocessed records, so they must be fetched again.
+                // The seek drops the unprocessed records, so go back at least to the first of them.
                 let unprocessed = self.unprocessed.iter().filter(|(of, ..)| *of == part).map(|(_, offset, _)| *offset);
                 let start = cx.recording.state().partition(&part)?.start;
                 Place::Offset(Offset::new(unprocessed.fold(target, i64::min).max(start)))

@@ -171,8 +171,8 @@ impl ProducerTable {
         [open, unreplicated].into_iter().flatten().min()
     }
 
-    /// Adds the completed transactions that `other` tracks until the high watermark passes their marker. A snapshot
-    /// omits them, so recovery finds them by replaying the log into a second table.
+    /// Copies from `other` the completed transactions whose markers the high watermark has not passed yet. A snapshot
+    /// omits these transactions, so recovery finds them by replaying the log into a second table.
     pub fn add_unreplicated_from(&mut self, other: &Self) {
         self.unreplicated.extend(&other.unreplicated);
     }

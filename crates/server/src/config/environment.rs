@@ -2,9 +2,9 @@
 //! `apache/kafka` image (KIP-975).
 //!
 //! Client applications, the JVM launch scripts and Kubernetes also use the `KAFKA_` prefix, so a `KAFKA_*` variable is
-//! applied only if it names a broker property. None is applied unless at least one of them names a broker property that
-//! clients do not also have. The report on the variables contains no values, and the values of ignored variables are
-//! discarded.
+//! applied only if it names a broker property. Some properties exist for both brokers and clients. If the `KAFKA_*`
+//! variables name no broker-only property, all of them are ignored. The report on the variables contains no values, and
+//! the values of ignored variables are discarded.
 
 use std::collections::BTreeMap;
 
@@ -148,8 +148,8 @@ fn is_shared_with_clients(key: &str) -> bool {
     SHARED_WITH_CLIENTS.iter().any(|prefix| key.starts_with(prefix))
 }
 
-/// Whether the variable is read by Kafka's launch scripts. The `apache/kafka` image has a list of variables that it
-/// does not convert to properties, and this matches those too.
+/// Whether the variable is read by Kafka's launch scripts. Also true for the variables that the `apache/kafka` image
+/// does not convert to properties.
 fn is_for_jvm(name: &str) -> bool {
     name.ends_with("_OPTS")
         || name.contains("_LOG4J_")

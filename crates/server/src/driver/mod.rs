@@ -500,8 +500,8 @@ impl Driver {
             self.flusher.request(self, log, up_to);
             return None;
         }
-        // Look for new stray logs after the jobs that can create them. A node's first job opens the metadata log, so
-        // this also logs the stray logs left by earlier runs.
+        // Warn about new stray logs after the jobs that can create them. A node's first job opens the metadata log, so
+        // the stray logs left by earlier runs are reported too.
         let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_));
         let report = self.storage.execute(job);
         if may_add_strays {

@@ -14,11 +14,11 @@ use super::brokers::Brokers;
 use super::metadata::Metadata;
 use super::scan::{self, Position, Scan};
 
-/// A position that is at most this many offsets below the last stable offset is scanned at once. Any other is scanned
-/// only if the next measurement finds a group there again, so that busy groups cause few fetches.
+/// A position that is at most this many offsets below the last stable offset is scanned at once. A position further
+/// behind is scanned only if a group is still there at the next measurement, so that busy groups cause few fetches.
 const MAX_IMMEDIATE_DISTANCE: u64 = 16;
 
-/// The scans from the positions that were below the last stable offset in the last measurement.
+/// One scan for each group position that was below the last stable offset in the last measurement.
 #[derive(Debug, Default)]
 pub(super) struct Markers {
     scans: BTreeMap<Position, Scan>,
@@ -52,7 +52,7 @@ impl Markers {
             if position.1 >= bounds.last_stable_offset {
                 continue;
             }
-            // A scan beyond the last stable offset predates a truncation.
+            // If an earlier scan got past the current last stable offset, the log was truncated since. Start again.
             let known = earlier.get(&position).filter(|scan| scan.offset <= bounds.last_stable_offset);
             let scan = known.copied().unwrap_or_else(|| Scan::new(position));
             let distance = bounds.last_stable_offset.distance_from(scan.offset);

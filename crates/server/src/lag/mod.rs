@@ -44,8 +44,8 @@ use markers::Markers;
 use metadata::Metadata;
 use timestamps::Timestamps;
 
-/// How long a measurement is reused, counted from its start. A slow measurement is reused for longer. Just under the
-/// one-second refresh interval of the web explorer's live view.
+/// How long a measurement is reused, counted from its start. The value is just under the one-second refresh interval of
+/// the web explorer's live view. A slow measurement is reused for longer.
 const MAX_AGE: Duration = Duration::from_millis(900);
 
 /// The isolation levels of Fetch and ListOffsets.

@@ -42,8 +42,9 @@ pub(super) struct Scan {
     pub(super) timestamp: Option<Timestamp>,
 }
 
-/// Continues each scan, in the given order, until it finds records, reaches the end of the log or exceeds the bounds.
-/// Only `read_committed` scans skip aborted records. Scans that got no response are omitted.
+/// Continues each scan, in the given order, until it finds records or reaches the end of the log. The scans on a leader
+/// also stop after `MAX_BYTES_PER_LEADER` or `MAX_DURATION`. Only `read_committed` scans skip aborted records. Scans
+/// that got no response are omitted.
 pub(super) async fn run(
     scans: Vec<Scan>,
     isolation_level: i8,
@@ -87,10 +88,12 @@ async fn query_leader(
             });
             if has_more && !scan.has_found_records {
                 if scan != before {
-                    // It goes last, so that one large aborted transaction cannot use up the budget.
+                    // Continue this scan last, so that one large aborted transaction cannot use up the byte and time
+                    // limits.
                     pending.push_back(scan);
                 } else if index > 0 {
-                    // Only the first partition is exempt from the size limits.
+                    // No progress: the next batch may exceed the fetch size limits. Move the scan to the front, because
+                    // the first partition of a request is exempt from those limits.
                     pending.push_front(scan);
                 }
             }
@@ -146,7 +149,8 @@ impl Scan {
 
     /// Advances through the complete batches of the response to a fetch at `self.offset`.
     fn advance(mut self, data: &PartitionData) -> Self {
-        // Every listed transaction ends at or after the fetch offset, so it lasts until its producer's next marker.
+        // The response lists only aborted transactions that end at or after the fetch offset. Once such a transaction
+        // has begun, the next marker of its producer therefore ends it.
         let mut aborted: Vec<_> = data.aborted_transactions.iter().flatten().collect();
         for batch in batches(records(data)).map_while(Result::ok) {
             let header = batch.header();

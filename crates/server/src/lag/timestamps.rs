@@ -35,7 +35,7 @@ impl Timestamps {
         missing.retain(|(_, position)| !self.known.contains_key(position));
         missing.sort_unstable_by_key(|entry| Reverse(*entry));
         missing.dedup_by_key(|(_, position)| *position);
-        // The next record may belong to an open transaction.
+        // Fetch with `read_uncommitted`, because the next record may belong to an open transaction.
         let scans = missing.into_iter().map(|(_, position)| Scan::new(position)).collect();
         let scans = scan::run(scans, READ_UNCOMMITTED, metadata, brokers).await;
         self.known.extend(scans.into_iter().map(|scan| (scan.position, scan.timestamp)));

@@ -39,7 +39,8 @@ pub(super) async fn identify(groups: &mut [GroupLag], metadata: &Metadata, broke
         return;
     }
     let (ids, is_complete) = list(starts.values().map(|(_, producer)| *producer).collect(), metadata, brokers).await;
-    // A transaction that no coordinator lists may just have ended. It hangs only if it is open afterwards too.
+    // A transaction that no coordinator lists may just have ended. Query the leader again, and report the transaction
+    // as hanging only if it is still open.
     blocked.retain(|it, _| is_complete && starts.get(&it.log).is_some_and(|(_, producer)| !ids.contains_key(producer)));
     let still_open = describe(&blocked, metadata, brokers).await;
     for lag in groups.iter_mut().flat_map(|group| &mut group.partitions).filter(|lag| is_blocked(lag)) {

@@ -35,8 +35,8 @@ pub(super) struct Slot {
     /// The memory charge for the request's frame.
     #[expect(dead_code, reason = "held until the request completes")]
     pub(super) charge: Charge,
-    /// The permit held by a request that was split into parts. It ensures that each of the two semaphores for expensive
-    /// requests admits one such request at a time.
+    /// The semaphore permit of an expensive request that was split into parts. Other requests that need the same
+    /// semaphore wait until this request completes.
     #[expect(dead_code, reason = "held until the request completes")]
     pub(super) permit: Option<OwnedSemaphorePermit>,
 }

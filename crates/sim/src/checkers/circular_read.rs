@@ -17,7 +17,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         writers.filter(|writer| !transactions.all[*writer].is_exposed).collect()
     };
     let sources: Vec<_> = transactions.all.iter().map(sources_of).collect();
-    // Remove the transactions that read from no remaining one. Reads go back in time, so few rounds are needed.
+    // Repeatedly remove each transaction that read from none of the remaining transactions, because it cannot be in a
+    // cycle. Transactions normally read from earlier ones, so few rounds are needed.
     let mut remaining: BTreeSet<usize> = (0..sources.len()).collect();
     loop {
         let count = remaining.len();
@@ -30,7 +31,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             break;
         }
     }
-    // Every remaining transaction has a remaining source, so a walk of this length ends inside a cycle.
+    // Every remaining transaction read from a remaining transaction. Following these dependencies for `remaining.len()`
+    // steps therefore ends inside a cycle.
     let walk = std::iter::successors(remaining.first(), |at| sources[**at].intersection(&remaining).next());
     let anomaly = |at: &usize| {
         let detail = format!("this transaction depends on its own values: {}", transactions.all[*at].op);

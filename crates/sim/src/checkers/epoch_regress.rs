@@ -1,8 +1,8 @@
 //! Detects anomaly I32: a group epoch or member epoch decreased.
 //!
 //! A coordinator describes groups from its in-memory state. With replication, part of that state may be uncommitted and
-//! lost on failover, so in that case only the epochs in responses to members' joins and heartbeats set a lower bound
-//! for later responses.
+//! lost on failover. In that case, only the epochs in join and heartbeat responses set a lower bound for later
+//! responses.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
 //! Detects anomaly A34: a consume-transform-produce group consumed a record in two committed transactions, or committed
-//! past a record that was in none (I30, KIP-447).
+//! past a record that no committed transaction consumed (I30, KIP-447).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,8 @@ use crate::history::{History, Operation};
 struct Progress<'a> {
     /// The committed transaction that consumed each offset.
     committed: BTreeMap<i64, &'a Operation>,
-    /// The offsets in exposed transactions, which may or may not count as consumed.
+    /// The offsets consumed by transactions that a late request may have ended (see "exposed" in `transactions.rs`).
+    /// They may or may not count as consumed.
     uncertain: BTreeSet<i64>,
 }
 

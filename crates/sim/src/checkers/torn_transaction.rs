@@ -1,7 +1,8 @@
 //! Detects anomaly A8: the markers of a transaction disagree with each other or with the EndTxn response, or a
 //! committed transaction lacks some of its values (I26).
 //!
-//! `transactions.rs` describes the one exception, for producers that use the original protocol (KAFKA-17754).
+//! `transactions.rs` describes the one exception, for producers that use the transaction protocol from before KIP-890
+//! (KAFKA-17754).
 
 use super::Anomaly;
 use super::transactions::{Resolved, Transactions};

@@ -2,15 +2,15 @@
 //!
 //! # What the original protocol cannot prevent
 //!
-//! In the original protocol, consecutive transactions of a producer share an epoch, so a broker cannot tell to which of
-//! them a request belongs. A late EndTxn commits or aborts whichever transaction is open when it arrives (KAFKA-17754),
-//! and a late WriteTxnMarkers does the same in one partition (KIP-1228). That transaction can then be torn, or be
-//! visible too early, or end differently from the EndTxn response.
+//! In the original transaction protocol (before KIP-890), consecutive transactions of a producer share an epoch, so a
+//! broker cannot tell to which of them a request belongs. A late EndTxn commits or aborts whichever transaction is open
+//! when it arrives (KAFKA-17754), and a late WriteTxnMarkers does the same in one partition (KIP-1228). That
+//! transaction can then be torn, or be visible too early, or end differently from the EndTxn response.
 //!
-//! Such a transaction is called *exposed* here. It must use the original protocol, and a late request with its producer
-//! id and epoch must really have arrived. The checkers do not compare an exposed transaction with its producer's view.
-//! Readers must still agree with the markers in the log, and every other check applies. A late Produce excuses nothing,
-//! and neither does any late request with `transaction.version=2` (KIP-890).
+//! A transaction is called *exposed* here if it uses the original protocol and such a late request, with the same
+//! producer id and epoch, actually arrived. The checkers do not compare an exposed transaction with the outcome that
+//! its producer saw. Readers must still agree with the markers in the log, and every other check applies. A late
+//! Produce never makes a transaction exposed. With `transaction.version=2` (KIP-890), no late request does.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use ottla_protocol::messages::ApiKey;
 
 use crate::history::{History, LateRequest, Operation, Outcome, Tp, Transaction, TransactionalBatch};
 
-/// A transaction with what the logs say about it.
+/// A transaction that a producer reported, together with its batches in the logs.
 pub(super) struct Resolved<'a> {
     pub(super) op: &'a Operation,
     pub(super) transaction: &'a Transaction,
@@ -30,7 +30,7 @@ pub(super) struct Resolved<'a> {
 }
 
 impl Resolved<'_> {
-    /// Returns whether the transaction committed, or `None` if it is exposed and may have done so in part.
+    /// Returns whether the transaction committed, or `None` if it is exposed and may have committed only in part.
     pub(super) fn is_committed(&self) -> Option<bool> {
         (!self.is_exposed).then(|| match self.op.outcome {
             Outcome::Ok => true,
@@ -74,9 +74,10 @@ impl<'a> Transactions<'a> {
 
 fn expose(all: &mut [Resolved<'_>], late: &LateRequest) {
     let (count, sent) = match (late.api, late.duplicate_of) {
-        // EndTxn can only end the last transaction that began. A client that knows of the request bumps its epoch.
+        // A late EndTxn can only end the most recent transaction. Only duplicates matter: a client whose EndTxn got no
+        // response bumps its epoch, which stops that EndTxn from ending a later transaction.
         (ApiKey::EndTxn, Some(sent)) => (1, sent),
-        // A marker can also overtake the markers of the transaction before that one.
+        // A late marker can end the most recent transaction, or the previous one if its markers are still in flight.
         (ApiKey::WriteTxnMarkers, _) => (2, 0),
         _ => return,
     };

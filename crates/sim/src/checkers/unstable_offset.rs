@@ -16,10 +16,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let is_open = |batch: &&TransactionalBatch| batch.marker.is_none_or(|marker| marker.offset >= below);
             log.transactions.batches.iter().find(is_open).map_or(i64::MAX, |batch| batch.offsets.start)
         };
-        // A transaction whose first records were deleted holds the last stable offset at the log start offset.
+        // If the first records of an open transaction were deleted, the last stable offset is the log start offset.
         let passes_open = |below| last_stable_offset > first_open(below).max(log_start_offset);
-        // A restarted leader can report a lower high watermark than before. By then, compaction may have removed the
-        // transactions that ended below the earlier one.
+        // A restarted leader can report a lower high watermark than before. A transaction that ended between the two
+        // high watermarks then looks open, but compaction may already have removed its records.
         let was_compacted = || {
             let earlier = history.polls().filter(|(it, other, ..)| *other == tp && it.completed <= op.invoked);
             log.is_compacted && earlier.map(|(.., it)| it.high_watermark).max().is_some_and(|it| !passes_open(it))

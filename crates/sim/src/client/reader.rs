@@ -1,5 +1,6 @@
 //! A client that builds its protocol requests directly. It reads each partition in offset order, and occasionally looks
-//! up start offsets, end offsets and timestamps. With `read_committed` it must reach the high watermark too.
+//! up start offsets, end offsets and timestamps. It must reach the high watermark in the end, even with
+//! `read_committed`.
 
 use std::collections::BTreeMap;
 

@@ -61,7 +61,7 @@ impl SendRecorder {
         id
     }
 
-    /// Takes note of the requests that the producer has just sent. Call it before [`Self::on_event`].
+    /// Records the topic ids in the requests that the producer has just sent. Call it before [`Self::on_event`].
     pub(super) fn on_requests(&mut self, requests: &[SentRequest], link: &Link) {
         self.topic_ids.clear();
         for sent in requests {

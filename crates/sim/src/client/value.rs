@@ -96,7 +96,7 @@ pub fn read_except(bytes: &[u8], aborted: &[AbortedTransaction]) -> (Vec<ReadRec
     (records, next)
 }
 
-/// Returns whether a transaction marker commits, or `None` if the batch holds no marker.
+/// Returns `true` for a commit marker, `false` for an abort marker, and `None` if the batch holds no marker.
 #[must_use]
 pub fn is_commit_marker(view: &BatchView<'_>) -> Option<bool> {
     let record = view.records().filter(|_| view.header().attributes.is_control())?.next()?.ok()?;

@@ -60,15 +60,15 @@ pub struct LateRequest {
     pub api: ApiKey,
     /// The producer id and epoch in the request.
     pub producer: ProducerIdentity,
-    /// When the request would have arrived, if the sender has seen another copy of it succeed and so suspects nothing.
-    /// In µs of simulation time.
+    /// If the request is a duplicate, when the original arrived, in µs of simulation time. The sender does not know
+    /// that a duplicate is in flight.
     pub duplicate_of: Option<u64>,
     /// When it arrived, in µs of simulation time.
     pub arrived: u64,
 }
 
-/// Everything transactional that a partition ever had below its high watermark, including what retention and compaction
-/// have removed since.
+/// All transactional batches and markers that were ever below a partition's high watermark, including those that
+/// retention or compaction has since removed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct TransactionLog {
     /// The data batches, in offset order.

@@ -119,7 +119,8 @@ fn build_transactional_clients(plan: &Plan, planned: PlannedTransactions) -> Vec
     clients
 }
 
-/// Returns the settings of the member with index `at`. All groups have the protocols of the planned group.
+/// Returns the settings of the member with index `at`. The protocol comes from `plan.group`, even for a member of
+/// another group.
 fn member_setup(plan: &Plan, group: &Arc<str>, at: u32, isolation_level: IsolationLevel) -> MemberSetup {
     MemberSetup {
         bootstrap: bootstrap(plan),

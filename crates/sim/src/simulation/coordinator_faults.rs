@@ -1,5 +1,5 @@
-//! Takes a transaction coordinator away at the moment it responds to EndTxn. The outcome is then decided, but the
-//! markers are not written yet, so the next coordinator must write them.
+//! Crashes or isolates a transaction coordinator at the moment it responds to EndTxn. The outcome is then decided, but
+//! the markers are not written yet, so the next coordinator must write them.
 
 use ottla_engine::peer::Call;
 use ottla_protocol::messages::{ApiKey, ResponseBody};
@@ -8,7 +8,8 @@ use super::machine::OutgoingResponse;
 use super::network::{Fault, Host};
 use super::{CLOSED_WITHIN_US, Simulation};
 
-/// The longest absence of the coordinator, in µs. A broker's session lasts less than half as long.
+/// The longest time for which the coordinator is down or isolated, in µs. It is more than twice the simulation's
+/// `broker.session.timeout.ms`.
 const ABSENCE_MAX_US: u64 = 4_000_000;
 
 /// What happens to the next coordinator that ends a transaction.

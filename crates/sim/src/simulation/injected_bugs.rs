@@ -91,11 +91,11 @@ pub enum InjectedBug {
     MarkerIsRepeated,
     /// A coordinator that has taken over from another one writes no markers to other nodes.
     MovedCoordinatorDropsMarkers,
-    /// Some transactions are aborted, as by their timeout, although EndTxn reports that they committed.
+    /// Some transactions are aborted, as if they had timed out, although EndTxn reports that they committed.
     TimeoutOverridesCommit,
-    /// A late EndTxn applies to the next transaction, although that has another epoch.
+    /// A late EndTxn applies to the next transaction, although that transaction has a different producer epoch.
     LateEndTxnIsAccepted,
-    /// A leader appends transactional batches without asking the coordinator.
+    /// A leader appends transactional batches without verifying the transaction with its coordinator.
     VerificationIsSkipped,
     /// Open transactions do not hold back the last stable offset.
     LastStableOffsetIsHighWatermark,
@@ -103,7 +103,7 @@ pub enum InjectedBug {
     AbortedIndexIsLost,
     /// Compaction lets records of open and aborted transactions replace committed ones.
     CompactionIgnoresTransactions,
-    /// Markers are gone while the records of their transactions remain.
+    /// Fetch responses omit markers, as if compaction had removed them before the records of their transactions.
     CompactionDropsMarkers,
     /// TxnOffsetCommit is accepted from a member of an earlier generation.
     ZombieOffsetsAreAccepted,

@@ -6,8 +6,9 @@
 //! | held | the request, late | its connection breaks, so it retries or gives up |
 //! | duplicated | the request, and later a copy | nothing |
 //!
-//! To a node, a duplicate is the first attempt of a client that retried. It stands in for clients that keep their epoch
-//! after a lost response, as Kafka's Java client does and `client-core` does not.
+//! To a node, a duplicate looks like the delayed first attempt of a request that the client has since retried.
+//! Duplicates simulate clients that keep their producer epoch after a lost response. Kafka's Java client keeps it,
+//! whereas `client-core` bumps it.
 //!
 //! Most late requests arrive just after the first write of the next transaction. The others arrive after a random time.
 
@@ -36,7 +37,8 @@ pub(super) struct DelayedRequest {
 #[derive(Debug)]
 pub(super) struct LateRequests {
     random: Random,
-    /// The requests that wait for their producer's next transaction, each with whether the current one has ended.
+    /// The requests that wait for their producer's next transaction, each with a flag that is set once the request's
+    /// own transaction has ended.
     waiting: Vec<(DelayedRequest, bool)>,
 }
 
@@ -74,19 +76,20 @@ impl Simulation {
         !is_duplicate
     }
 
-    /// Passes a late request to its node. The response goes nowhere.
+    /// Passes a late request to its node. The response is discarded.
     pub(super) fn deliver_late_request(&mut self, request: DelayedRequest) {
         let DelayedRequest { machine, version, body, producer, duplicate_of } = request;
         let is_serving = self.machines.get(machine).is_some_and(Machine::is_serving) && !self.pauses.is_paused(machine);
         if is_serving && !self.is_draining {
             let late = LateRequest { api: body.api_key(), producer, duplicate_of, arrived: self.now };
-            // An injected bug makes up requests that no node or client has sent.
+            // Only an injected bug creates a WriteTxnMarkers request here. Do not record it, or the checkers would
+            // accept its effects.
             self.history.late_requests.extend(Some(late).filter(|late| late.api != ApiKey::WriteTxnMarkers));
             self.send_to(machine, version, body);
         }
     }
 
-    /// Records the markers in a request between nodes if their coordinator has given up on the connection.
+    /// Records a WriteTxnMarkers request as late if the coordinator that sent it has already closed the connection.
     pub(super) fn record_late_markers(&mut self, id: ConnectionId, body: &RequestBody) {
         if let RequestBody::WriteTxnMarkers(request) = body
             && !self.connections.links.values().any(|open| *open == id)
@@ -100,7 +103,8 @@ impl Simulation {
         }
     }
 
-    /// Schedules the requests that were waiting for `current`, which has reached `machine`.
+    /// Handles the arrival of the request `current` at `machine`. If it is a write of the producer's next transaction,
+    /// schedules that producer's waiting requests.
     fn release_waiting_requests(&mut self, machine: usize, producer: ProducerIdentity, current: &RequestBody) {
         let LateRequests { random, waiting } = &mut self.late_requests;
         let is_due = |(delayed, has_ended): &mut (DelayedRequest, bool)| {

@@ -1,12 +1,12 @@
-//! Collects every transactional batch and marker that falls below a high watermark, in topics and in
-//! `__consumer_offsets`. The result shows how each transaction really ended, whatever response its producer got and
-//! whatever retention and compaction remove later.
+//! Collects every transactional batch and marker that a high watermark passes, in topics and in `__consumer_offsets`.
+//! The result shows how each transaction really ended, whatever response its producer got and whatever retention and
+//! compaction remove later.
 //!
 //! | check | property |
 //! |---|---|
 //! | I24 | the batches of a producer between two of its markers have the same epoch |
 //! | I25 | no data batch has a lower epoch than an earlier batch or marker of its producer |
-//! | A23 | every transaction ends soon after the faults do, so that the last stable offset reaches the high watermark |
+//! | A23 | every transaction ends soon after the faults stop, so the last stable offset reaches the high watermark |
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ pub(super) struct Ledger {
     epochs: BTreeMap<(LogId, i64), i16>,
     /// For each producer id with an open transaction in a log, the indexes of the transaction's batches.
     open: BTreeMap<(LogId, i64), Vec<usize>>,
-    /// When the cluster was first found healthy and free of producers.
+    /// The first time at which all nodes were serving and all producers had finished.
     quiet_since: Option<u64>,
 }
 

@@ -150,7 +150,7 @@ pub struct Simulation {
     link_faults: LinkFaults,
     pauses: Pauses,
     late_requests: LateRequests,
-    /// The fault that awaits the next transaction coordinator to end a transaction.
+    /// The fault to inject into the next coordinator that ends a transaction.
     coordinator_fault: Option<CoordinatorFault>,
     network: Random,
     faults: Random,

@@ -147,12 +147,13 @@ pub struct PlannedTransactions {
     pub late_apis: &'static [ApiKey],
     /// One in this many of those requests arrives late.
     pub late_one_in: u64,
-    /// Whether faults include losing a coordinator between its decision and the markers.
+    /// Whether faults include crashing or isolating a coordinator after it accepts EndTxn and before it writes the
+    /// markers.
     pub moves_coordinators: bool,
 }
 
 impl PlannedTransactions {
-    /// Returns the transactions of a seed. [`Plan::of`] does not use them for every seed.
+    /// Returns the transaction settings for a seed. [`Plan::of`] enables transactions for only some seeds.
     #[must_use]
     pub fn of(seed: u64) -> Self {
         use ApiKey::{AddOffsetsToTxn, AddPartitionsToTxn, EndTxn, Produce, TxnOffsetCommit};
@@ -320,8 +321,8 @@ impl Plan {
         if plan.recreates_topics && plan.group.protocol == GroupProtocol::Both {
             plan.group.protocol = GroupProtocol::Consumer;
         }
-        // A transaction hangs, in Apache Kafka too, if its marker is lost to a dropped fsync or goes to a deleted topic
-        // of the same name.
+        // Transactions are not combined with dropped fsyncs or re-created topics. As in Apache Kafka, a transaction
+        // hangs if its marker is lost to a dropped fsync or goes to a deleted topic of the same name.
         if !plan.drops_fsyncs && !plan.recreates_topics && Random::stream(seed, "transactional").chance(15, 16) {
             plan.transactions = Some(PlannedTransactions::of(seed));
         }

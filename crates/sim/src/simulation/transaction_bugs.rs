@@ -1,4 +1,5 @@
-//! How the injected transaction bugs alter requests and responses. `machine/disk_bugs.rs` has those in the storage.
+//! How the injected transaction bugs alter requests and responses. The transaction bugs that affect the storage are in
+//! `machine/disk_bugs.rs`.
 
 use ottla_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_protocol::messages::write_txn_markers_response::{
@@ -35,7 +36,7 @@ impl InjectedBug {
                 (Self::LastStableOffsetIsHighWatermark, _) => partition.last_stable_offset = partition.high_watermark,
                 (Self::CompactionDropsMarkers, Some(Records::Memory(bytes))) => {
                     let mut views: Vec<_> = batches(bytes).map_while(Result::ok).collect();
-                    // Compaction keeps the last batch, so that readers advance.
+                    // Keep the last batch, as compaction does, so that readers advance.
                     let last = views.pop();
                     views.retain(|view| !view.header().attributes.is_control());
                     let kept: Vec<_> = views.iter().chain(&last).map(|view| view.bytes()).collect();
@@ -46,8 +47,8 @@ impl InjectedBug {
         }
     }
 
-    /// Applies the bug to a late request. `trigger` is the write of a later transaction that has released it: the
-    /// machine, the producer and the Produce request.
+    /// Applies the bug to a late request. `trigger` is the later transaction's Produce request that released the late
+    /// request. `machine` received `trigger` from `producer`.
     pub(super) fn tamper_with_late_request(
         self,
         late: &mut DelayedRequest,

@@ -90,7 +90,7 @@ impl TransactionIndex {
         self.entries.retain_valid_prefix(|before, entry| {
             let before = before.and_then(decode).map_or(-1, |before| before.last_offset.get());
             decode(entry).is_some_and(|entry| {
-                // A power loss can leave zeros, which would abort the records of producer 0.
+                // A power loss can leave a zeroed entry, which would look like an aborted transaction of producer 0.
                 let is_zeroed = entry.last_offset == Offset::ZERO && entry.last_stable_offset == Offset::ZERO;
                 !is_zeroed
                     && entry.last_offset.get() > before

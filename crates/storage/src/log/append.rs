@@ -140,8 +140,8 @@ impl Log {
 
     /// Seals the active segment and creates a new one at `base`. The caller must hold `writer`.
     pub(super) fn roll(&self, active: &Segment, base: Offset) -> Result<Arc<Segment>, StorageError> {
-        // Sync first, or a power loss could lose this segment's directory entry but keep the next one, leaving a hole
-        // in the log.
+        // Sync first, or a power loss could lose the active segment's directory entry but keep the new segment's,
+        // leaving a hole in the log.
         self.sync_dir_entries()?;
         active.seal()?;
         active.complete_indexes()?;

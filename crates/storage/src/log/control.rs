@@ -11,7 +11,7 @@ use crate::index::AbortedEntry;
 pub(super) enum ControlBatch {
     /// A commit or abort marker.
     Marker(EndTxn, TransactionResult),
-    /// The header of a marker whose record Apache Kafka's cleaner removed.
+    /// A marker that has only its header, because Apache Kafka's log cleaner removed its record.
     Empty(BatchSummary),
     /// Another type of control record, or a malformed batch.
     Other,

@@ -87,8 +87,8 @@ pub(crate) struct Log {
 /// State guarded by the writer lock.
 #[derive(Debug, Default)]
 struct Writer {
-    /// Set when an append or truncation fails on a full disk. It stays set until the caller has learned the current log
-    /// end offset.
+    /// Set when an append or truncation fails on a full disk. Cleared by `resume_appends` or by a successful
+    /// truncation, when the caller learns the current log end offset.
     rejects_appends: bool,
 }
 

@@ -18,8 +18,9 @@ impl LogManager {
     /// Appends, reads and flushes run concurrently. Retention skips the log during the round. Truncation, deletion and
     /// shutdown abort the round and wait for it to end.
     ///
-    /// A round ends below the last stable offset. While a transaction holds back a sealed segment, the report requests
-    /// another check, because no roll signals the end of the transaction.
+    /// A round ends below the last stable offset. If an open transaction keeps a sealed segment from being cleaned, the
+    /// report sets `next_check_at`. Without that, the log would be checked again only at the next segment roll, which
+    /// may come long after the transaction has ended.
     ///
     /// # Errors
     /// Fails on an I/O error, a full disk, or a corrupt batch or transaction index. An I/O error takes the log
@@ -41,7 +42,7 @@ impl LogManager {
             log.clean(&round, cleaned_to, |cleaned_to| {
                 log_dir.mark_checkpoints_dirty();
                 self.write_checkpoints(log_dir)?;
-                // Recovery uses this entry to allow offset gaps.
+                // The log's entry in the cleaner checkpoint tells recovery that compaction may have left offset gaps.
                 self.update_cleaner_checkpoint(log_dir, &key, Some(cleaned_to))
             })
         })

@@ -112,8 +112,8 @@ impl LogManager {
                 starts.insert(key(), start);
             }
         }
-        // Write the log start offsets last. A caller that advances one must not get an error after the new value is
-        // persisted.
+        // Write the log start offsets last. If another write followed and failed, a caller that advances a log start
+        // offset would get an error although the new offset is already persisted.
         let files = [(RECOVERY_POINTS, recovery_points), (HIGH_WATERMARKS, high_watermarks), (LOG_STARTS, starts)];
         for (name, offsets) in files {
             let path = log_dir.path.join(name);

@@ -105,8 +105,8 @@ impl LogManager {
     /// no longer in `log.dirs`, unless another node leads the partition and all log directories are online.
     pub fn open(&self, open: &LogOpen) -> Result<LogState, StorageError> {
         if let Ok((log_dir, log)) = self.find(open.log) {
-            // Creating the log again would destroy it. The caller reopens a log to learn its end offset after a
-            // disk-full error.
+            // The log is already open, and creating it again would destroy it. After a disk-full error, the caller
+            // reopens the log to learn its end offset, so appends can resume.
             log.resume_appends();
             return Ok(state_of(&log_dir, &log));
         }
@@ -174,7 +174,8 @@ impl LogManager {
     }
 
     /// Checks whether a log whose assigned log directory is no longer in `log.dirs` may be re-created in another one.
-    /// An empty log would permanently hide the data, so this is allowed only if another node leads the partition.
+    /// The new log is empty and would permanently hide the old log's records. Re-creation is therefore allowed only if
+    /// another node leads the partition, so that this replica can fetch the records again.
     fn check_may_recreate(&self, log_dir: Uuid, open: &LogOpen) -> Result<(), StorageError> {
         // The assigned directory may be an offline one whose id could not be read.
         self.log_dirs.iter().try_for_each(|log_dir| log_dir.check_online())?;

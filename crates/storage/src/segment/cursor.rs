@@ -68,8 +68,8 @@ impl Segment {
 }
 
 impl BatchCursor<'_> {
-    /// Overrides the end offset, for a segment whose end is not known yet. The value is capped at the maximum relative
-    /// offset.
+    /// Overrides the end offset, for a segment whose end is not known yet. The value is capped so that no offset is
+    /// more than `MAX_RELATIVE_OFFSET` above the segment's base offset.
     pub(crate) fn with_end_offset(mut self, offset: Offset) -> Self {
         let max = Offset::new(self.segment.base.get().saturating_add(MAX_RELATIVE_OFFSET + 1));
         self.end_offset = offset.min(max);

@@ -521,8 +521,8 @@ fn next_flush_persists_the_producer_snapshot_written_by_a_roll() {
     );
 }
 
-/// Regression test: truncated records reappeared. Their invalidation entry was in the same journal area, and a power
-/// loss destroyed only the end of that area.
+/// Regression test: truncated records reappeared. The records and the journal entry that invalidated them were in the
+/// same journal area, and a power loss destroyed only the end of that area.
 #[test]
 fn truncated_records_stay_invalid_while_their_journal_area_is_reused() {
     let lz4 = |timestamps: &[i64], value_bytes| Spec { codec: Compression::Lz4, ..plain(timestamps, value_bytes) };

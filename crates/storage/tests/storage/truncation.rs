@@ -304,8 +304,8 @@ fn snapshot_is_read_in_chunks(harness: &Harness) {
     node.write_quorum_state(b"{}").unwrap();
 }
 
-/// Retaining this part of the log lets a slightly lagging replica fetch from the log instead of fetching the latest
-/// snapshot.
+/// Retaining the metadata log between the last two snapshots lets a slightly lagging replica fetch from the log instead
+/// of fetching the latest snapshot.
 fn log_between_the_last_two_snapshots_is_retained(harness: &Harness) {
     let node = harness.start();
     open_metadata(&node, 100);

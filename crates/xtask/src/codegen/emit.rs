@@ -274,8 +274,8 @@ impl Emitter<'_> {
             (Type::Bytes, true) => format!("w.nullable_bytes({flexible}, {allowed}, self.{name}.as_ref())?;\n"),
             (Type::Bytes, false) => format!("w.bytes({flexible}, &self.{name})?;\n"),
             (Type::Records, _) => format!("w.records({flexible}, self.{name}.as_ref())?;\n"),
-            // This is also correct for tagged structs that default to null: a null struct is omitted, and the non-null
-            // marker 1 has the same encoding as a byte and as a varint.
+            // This is also correct for tagged structs that default to null. A null struct is omitted. A non-null struct
+            // starts with the marker 1, which is encoded identically as a byte and as a varint.
             (Type::Struct(_), true) => {
                 format!("w.nullable_struct({allowed}, self.{name}.as_ref(), |w, v| v.encode(w, version))?;\n")
             }

@@ -82,7 +82,8 @@ function faults(state: State, player: Player) {
     .flatMap((member) => faultsOf(memberId(group, member), state).slice(0, 1));
   if (!healthy) return bind(player, healActions);
   const target = memberId(group, healthy);
-  // Healthy consumers rebalance within milliseconds. The pause is only long when the group waits for a dead member.
+  // Healthy consumers rebalance within milliseconds. To show a long rebalance, crash one consumer and add another, so
+  // that the group has to wait for the dead member.
   const replacement = {
     label: `Stop ${healthy.id}, and start another`,
     note: "an eager group stands still until the old session ends",

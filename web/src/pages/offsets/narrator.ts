@@ -158,7 +158,7 @@ function narrateCaughtUp({
   absorbed,
   applied_twice,
 }: Group): NarrationText | null {
-  // After an early commit, lag is 0 even though records are still being processed.
+  // If the consumer commits before it processes, lag is 0 even though records are still being processed.
   const isAtWork = processed - absorbed - applied_twice + skipped < delivered - duplicates;
   if (lag !== 0 || commit === "manual" || isAtWork) return null;
   const harm =

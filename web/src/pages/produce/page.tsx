@@ -17,7 +17,7 @@ import { recordProgressOf } from "./record-progress";
 
 const PRODUCER = "Orders";
 
-/** Below this window width, the send form is a whole screen below the drawing, so sending scrolls back up. */
+/** In a narrower window, the send form is a whole screen below the drawing, so the page scrolls up after a send. */
 const PHONE_BELOW = 720;
 
 const SPEC: Spec = {

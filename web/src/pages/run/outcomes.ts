@@ -1,5 +1,5 @@
-// Computes the outcome of each variant of a scenario, by playing it in a second simulation with the same seed. Once the
-// user's own run has ended, it supplies the outcome of the variant being shown.
+// Computes the outcome of each variant of a scenario, by playing it in a second simulation with the same seed. For the
+// variant being shown, the outcome comes from the user's own run once that run has ended.
 
 import { useEffect, useState } from "preact/hooks";
 import type { Ending, Event, Run } from "../../contract";

@@ -22,7 +22,7 @@ export const readingTime = ({ state }: View) =>
   state.narration ? 800 + 230 * state.narration.text.join(" ").split(" ").length : 0;
 
 /**
- * Returns the current step's narration. After the user injects or heals a fault, narrates its consequences until the
+ * Returns the current step's narration. After the user injects or heals a fault, narrates the consequences until the
  * next step.
  */
 export function narrate({ state, pastEvents }: View): Narration | null {

@@ -16,8 +16,8 @@ export interface SandboxContext {
   state: State;
   limits: Limits;
   /**
-   * The topic, producer and group being edited. Those that the selection does not determine default to the first topic,
-   * and to the first producer and group of the topic being edited.
+   * The topic, producer and group being edited. They follow the selection where possible. Otherwise `topic` is the
+   * first topic, and `producer` and `group` are the first producer and group of `topic`.
    */
   topic?: Topic;
   producer?: Producer;

@@ -49,7 +49,7 @@ public final class ExactlyOnceLoad {
         readAll(bootstrap, isolationLevel);
     }
 
-    /** Extends the input streams as stdin requests, until stdin is closed. */
+    /** Extends the input streams to the record count given on each line of stdin, until stdin is closed. */
     private static void produce(String bootstrap) throws Exception {
         BufferedReader stdin = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         // One request at a time avoids the out-of-sequence retries that Load.produce describes.
@@ -76,7 +76,7 @@ public final class ExactlyOnceLoad {
         }
     }
 
-    /** Reads up to the high watermark rather than the last stable offset, so that a hanging transaction blocks it. */
+    /** Reads to the high watermark, not the last stable offset, so that a hanging transaction blocks the read. */
     private static void readAll(String bootstrap, String isolationLevel) {
         try (var uncommitted = consumer(bootstrap, "read_uncommitted");
              var checked = consumer(bootstrap, isolationLevel)) {

@@ -11,7 +11,8 @@ use crate::api::lists::{append_topics, by_partition, nested, push_unique};
 use crate::api::parts::{Budget, Plan, SplitOptions};
 use crate::api::{Api, ApiError, Size};
 
-/// The maximum number of partitions per session. Even a tiny incremental request looks up all of them in one step.
+/// The maximum number of partitions per session. Even for a tiny incremental request, the broker looks up all of the
+/// session's partitions in one step.
 pub(crate) const MAX_SESSION_PARTITIONS: usize = 10_000;
 
 /// Caps the `max_wait_ms` of a split request, because a waiting Fetch blocks other split requests.

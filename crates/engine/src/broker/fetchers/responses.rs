@@ -107,7 +107,8 @@ impl Broker {
         }
         let log_start_offset = offset(data.log_start_offset).unwrap_or_default();
         if replica.reset_if_unverifiable(log_start_offset, cx.effects) {
-            // This response's high watermark is not applied, and only a full fetch gets it again.
+            // The log is being reset, so this response's high watermark is not applied. The leader resends it only in
+            // response to a full fetch.
             return fetcher.session.restart();
         }
         let bytes: Bytes = data.records.as_ref().and_then(|records| records.in_memory().cloned()).unwrap_or_default();

@@ -1,9 +1,10 @@
 //! Keeps a partition with a slow disk job from blocking the other partitions of its leader.
 //!
-//! A partition has no fetch offset while a disk job is pending. It cannot simply be omitted, because the fetch session
-//! would repeat its old offset (KIP-227). It has to be removed from the session, and can rejoin only with the next
-//! request. Most jobs finish quickly, so the fetcher first waits for them. After that it fetches without the stalled
-//! partitions, and shortens the leader's long poll so that they can rejoin soon.
+//! A partition has no fetch offset while a disk job is pending. Omitting the partition from the request is not enough,
+//! because the leader would reuse the old offset from the fetch session (KIP-227). The partition has to be removed from
+//! the session, and can rejoin only with the next request. Most jobs finish quickly, so the fetcher first waits for a
+//! grace period. After that, it fetches without the stalled partitions, and lowers `MaxWaitMs` so that they can rejoin
+//! soon.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -14,8 +15,8 @@ use crate::time::Mono;
 
 /// How long a fetch waits for the disk jobs triggered by the previous response.
 const GRACE_MS: i64 = 20;
-/// The long poll is limited to the age of the most recent stall, divided by this value. This bounds how long a stalled
-/// partition waits to rejoin the session.
+/// A fetch's `MaxWaitMs` is limited to the duration of the most recent stall, divided by this value. This bounds how
+/// long a stalled partition waits to rejoin the session.
 const POLL_DIVISOR: u64 = 8;
 
 /// The pending disk jobs among the partitions of one fetcher.

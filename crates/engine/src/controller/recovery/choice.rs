@@ -23,7 +23,7 @@ impl LogEnd {
     fn is_ahead_of(self, other: Self) -> bool {
         match (self.epoch, other.epoch) {
             (Some(own), Some(others)) => (own, self.offset) > (others, other.offset),
-            // Retention can empty a log that is up to date.
+            // Compare only the offsets: a log without records may still be up to date, because retention can empty it.
             (None, _) | (_, None) => self.offset > other.offset,
         }
     }

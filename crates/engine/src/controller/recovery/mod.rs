@@ -8,7 +8,7 @@
 //! | reports | election |
 //! |---|---|
 //! | from every replica | immediately |
-//! | from at least half of them, one of which is in the last known ELR | after `ottla.unclean.recovery.timeout.ms` |
+//! | from at least half, including a member of the last known ELR | after `ottla.unclean.recovery.timeout.ms` |
 //! | fewer | none, until a replica returns or an operator requests an unclean election |
 //!
 //! The timeout does not run while the broker of a missing replica is starting. The reports are not persisted; a new

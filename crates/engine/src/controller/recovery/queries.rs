@@ -29,7 +29,8 @@ const MAX_BACKOFF_MS: i64 = 1000;
 pub(super) struct Query {
     pub(super) log: LogId,
     pub(super) topic: Arc<str>,
-    /// The epoch in which the partition has no leader. A broker that has applied this epoch has stopped appending.
+    /// The partition's current leader epoch, in which it has no leader. A broker that has applied this epoch has
+    /// stopped appending.
     pub(super) current_epoch: LeaderEpoch,
     pub(super) up_to_epoch: LeaderEpoch,
 }

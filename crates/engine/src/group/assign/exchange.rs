@@ -4,11 +4,11 @@
 //! rack form a *cohort*. Partitions that have the same subscribers and are local to the same cohorts are of the same
 //! *kind*. The algorithm therefore only tracks the number of partitions of each kind in each cohort.
 //!
-//! It searches for cycles of moves. A partition moves to a cohort where it is local, that cohort passes on another
-//! partition without losing locality, and so on, until the first cohort receives a partition. A step of the cycle may
-//! also be skipped, so that one cohort gains a partition and another loses one, provided that the balance does not get
-//! worse. Each cycle makes at least one more partition local, so the search terminates. If all members have the same
-//! subscription and the search stays within `MAX_STEPS`, the result is optimal.
+//! The algorithm searches for cycles of moves. A partition moves to a cohort where it is local, that cohort passes on
+//! another partition without losing locality, and so on, until the first cohort receives a partition. A step of the
+//! cycle may also be skipped, so that one cohort gains a partition and another loses one, provided that the balance
+//! does not get worse. Each cycle makes at least one more partition local, so the search terminates. If all members
+//! have the same subscription and the search stays within `MAX_STEPS`, the result is optimal.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec;

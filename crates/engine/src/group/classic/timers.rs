@@ -26,8 +26,8 @@ pub(super) enum Timer {
 }
 
 impl Member {
-    /// Restarts the member's session timer. While the member has a parked request, it sends no heartbeats: a new member
-    /// then gets `NEW_MEMBER_JOIN_TIMEOUT_MS`, and any other member's timer is left unchanged.
+    /// Restarts the member's session timer. A member with a parked request sends no heartbeats, so it is treated
+    /// differently: if it is new, it gets `NEW_MEMBER_JOIN_TIMEOUT_MS`; otherwise its timer is left unchanged.
     pub(super) fn restart_session_timer(&self, timers: &mut Deadlines<Timer>, now: Now) {
         let timeout_ms = if self.is_new && self.is_waiting() {
             NEW_MEMBER_JOIN_TIMEOUT_MS

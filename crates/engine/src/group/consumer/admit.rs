@@ -118,8 +118,8 @@ impl ConsumerGroup {
             );
             Err(ApiError::new(ErrorCode::FencedMemberEpoch, message))
         };
-        // Accept the previous epoch if the member missed the response with its new epoch, provided that the request
-        // lists its owned partitions and all of them are assigned to it.
+        // The member may have missed the response with its new epoch. So accept the previous epoch if the request lists
+        // the owned partitions, and all of them are still assigned to the member.
         let missed_epoch_bump = || {
             received == current.previous_epoch
                 && owned.is_some_and(|owned| is_subset(owned, &partitions(&current.assigned)))

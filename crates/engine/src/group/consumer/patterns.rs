@@ -16,10 +16,11 @@ use crate::time::Mono;
 /// The minimum time between two rounds of matching all of a group's patterns against all topics.
 const REFRESH_INTERVAL_MS: i64 = 10_000;
 
-/// The cost of compiling a pattern. The unit of cost is the time that it takes to add one byte of DFA states.
+/// The cost of compiling a pattern. The regex engine builds its DFA lazily, and that dominates the matching time. One
+/// unit of cost is therefore the time that it takes to grow the DFA by one byte.
 const COMPILE_COST_BYTES: usize = GROWTH_LIMIT_BYTES / 8;
 
-/// Scanning this many bytes of topic names costs as much as adding one byte of DFA states.
+/// Scanning this many bytes of topic names costs as much as growing the DFA by one byte.
 const NAME_BYTES_PER_COST: usize = 4;
 
 /// The pause before a round resumes after using up its cost budget.

@@ -11,15 +11,16 @@ use crate::group::assign::Racks;
 use crate::metadata::image::{Partition, Topic};
 
 impl ConsumerGroup {
-    /// Returns whether a change to a member's rack requires a new assignment. It does if racks affect the assignment
-    /// now, or if the metadata hash has changed, as it does when racks stop affecting the assignment.
+    /// Returns whether a change to a member's rack requires a new assignment. That is the case if racks affect the
+    /// assignment now, or if they have just stopped affecting it. The second case is detected by a change of the
+    /// metadata hash.
     pub(super) fn is_rack_aware(&self, cx: &Context<'_>) -> bool {
         !self.racks(&self.subscribed(cx), cx).is_empty() || self.metadata_hash(cx) != self.durable.metadata_hash
     }
 
-    /// Returns, for each partition of `topics`, the racks that contain both a replica of it and a member. The result is
-    /// empty if racks cannot affect the assignment. That is the case if no rack contains both a member and a broker, or
-    /// if every partition has a replica in every rack that contains both.
+    /// Returns the racks that host a replica of each partition of `topics`. Only racks that contain both a member and a
+    /// broker count. The result is empty if racks cannot affect the assignment: either there is no such rack, or every
+    /// partition has a replica in all of them.
     ///
     /// Offline brokers count too, so that partitions do not move when a broker restarts.
     pub(super) fn racks(&self, topics: &[&Arc<Topic>], cx: &Context<'_>) -> Racks {

@@ -44,7 +44,7 @@ impl Groups<'_> {
     /// the shard is loaded.
     ///
     /// This node's metadata image is at least as recent as the previous coordinator's, because it includes the record
-    /// that moved the leadership.
+    /// that moved the leadership. A topic that is missing from the image has therefore been deleted.
     pub(super) fn remove_orphaned_offsets(&mut self, cx: &Context<'_>) {
         let exists = |topic_id| cx.image.topics.by_id(topic_id).is_some();
         self.write_tombstones(|id, group| group.offsets.orphan_tombstones(id, exists), cx);

@@ -14,7 +14,8 @@ pub(super) struct Group {
     pub(super) pending_commits: u32,
     /// The number of records that the consumer group has applied, but that are not yet committed to the log.
     pub(super) uncommitted_changes: u32,
-    /// How ListGroups shows the group while it has uncommitted changes. `None` if they create the group.
+    /// The group's ListGroups entry as of its last committed state, used while it has uncommitted changes. `None` if
+    /// the group's creation is not committed yet.
     pub(super) committed_listing: Option<Listing>,
     /// The owner of each partition after the last classic rebalance, used to count the partitions that the next
     /// rebalance moves.
@@ -48,7 +49,7 @@ impl Group {
         if self.uncommitted_changes > 0 { self.committed_listing.clone() } else { Some(self.members.listing()) }
     }
 
-    /// Saves the listing if it is committed. Must be called before the group can have uncommitted changes again.
+    /// Updates `committed_listing` unless the group has uncommitted changes. Must be called before changing the group.
     pub(super) fn remember_listing(&mut self) {
         if self.uncommitted_changes == 0 {
             self.committed_listing = (!self.is_unused()).then(|| self.members.listing());

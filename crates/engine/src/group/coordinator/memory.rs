@@ -139,7 +139,8 @@ impl Groups<'_> {
         let (held_bytes, max_bytes) = (self.shared.memory.held_bytes, cx.config.groups.memory_max_bytes);
         let (node, sent_bytes) = (cx.config.node_id, sent.bytes(request.client_id.as_deref()));
         if held_bytes + sent_bytes <= max_bytes - max_bytes / 4 {
-            // Wait until usage drops to half of the budget, so that the events do not flap.
+            // Report available memory only once usage has dropped to half of the budget, so that the events do not
+            // flap.
             if self.shared.memory.is_full && held_bytes <= max_bytes / 2 {
                 self.shared.memory.is_full = false;
                 cx.events.report(Cause::Request(request.id), || EventKind::GroupMemoryAvailable { node });

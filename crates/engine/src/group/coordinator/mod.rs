@@ -59,7 +59,7 @@ pub(crate) struct Shared {
     deletions: PartialResponses<RequestId, DeleteGroupsResponse>,
     reads: PartialResponses<RequestId, DeferredRead>,
     unverified: BTreeMap<RequestId, UnverifiedCommit>,
-    /// The results of markers that the broker has not collected yet.
+    /// The results of transaction marker writes, kept until the broker collects them.
     marker_results: Vec<(MarkerSlot, Result<(), ErrorCode>)>,
     memory: MemoryBudget,
 }

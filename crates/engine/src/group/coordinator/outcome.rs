@@ -1,4 +1,5 @@
-//! Executes the outcome of a classic group's step, and keeps the rebalance history of both group types.
+//! Executes the `Outcome` that a classic group returns for a request or timer. Also keeps the rebalance history of both
+//! group types.
 
 use alloc::collections::BTreeMap;
 use alloc::string::ToString as _;
@@ -20,7 +21,7 @@ use crate::group::history::Owners;
 use crate::time::Now;
 
 impl Groups<'_> {
-    /// Sends the responses, queues the records and reports the events of a classic group's step.
+    /// Sends the responses, queues the records and reports the events in a classic group's `Outcome`.
     pub(super) fn apply_outcome(&mut self, id: &Arc<str>, out: Outcome, cause: Cause, cx: &mut Context<'_>) {
         for (request, body) in out.replies {
             self.shared.parked.remove(&request);
@@ -40,8 +41,8 @@ impl Groups<'_> {
         self.reschedule(id);
     }
 
-    /// Updates a group's memory charge and its timer, or drops the group if it is unused. Must be called after each
-    /// step of a group.
+    /// Updates a group's memory charge and its timer, or drops the group if it is unused. Must be called whenever a
+    /// group has handled a request, a timer or the result of a write.
     pub(super) fn reschedule(&mut self, id: &Arc<str>) {
         let Some(group) = self.state.groups.get_mut(id) else { return };
         let is_unused = group.is_unused();

@@ -1,7 +1,8 @@
 //! Keeps uncommitted changes of consumer groups out of responses.
 //!
-//! A response that describes such a group is held until the group's records are committed. If they fail or time out,
-//! the client gets COORDINATOR_NOT_AVAILABLE for that group instead. Other groups in the response are not affected.
+//! A response that describes such a group is held until the group's records are committed. If the write fails or times
+//! out, the client gets COORDINATOR_NOT_AVAILABLE for that group instead. Other groups in the response are not
+//! affected.
 
 use alloc::collections::BTreeSet;
 
@@ -29,7 +30,7 @@ pub(super) enum Visibility {
 #[derive(Debug)]
 pub(super) struct DeferredRead {
     response: ResponseBody,
-    /// The response if a write fails, or `None` once it has replaced `response`.
+    /// The response to send instead if a write fails. The first failure moves it into `response`.
     fallback: Option<ResponseBody>,
 }
 
@@ -67,7 +68,8 @@ impl GroupCoordinator {
         }
     }
 
-    /// Fails a request with an error that may result from the uncommitted state of a group.
+    /// Fails a request with `code` once the group's current state is committed, because the error may result from
+    /// uncommitted changes.
     pub(super) fn reject<A: Api>(
         &mut self,
         request: &Request,

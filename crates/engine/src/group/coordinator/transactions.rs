@@ -156,8 +156,8 @@ impl Groups<'_> {
         Ok(())
     }
 
-    /// Fences a producer whose consumer has lost its partitions (KIP-447). A producer that sends no member is not
-    /// checked.
+    /// Fences a producer whose consumer has lost its partitions (KIP-447). A request without a member id, instance id
+    /// or generation is not checked.
     fn check_transactional_commit(
         &self,
         commit: &OffsetCommitRequest,
@@ -206,7 +206,7 @@ fn to_offset_commit(body: &TxnOffsetCommitRequest, version: i16) -> (OffsetCommi
     (request, offsets::FIRST_VERSION_WITH_IDS - i16::from(version < FIRST_VERSION_WITH_IDS))
 }
 
-/// Converts the response to the equivalent OffsetCommit request.
+/// Converts an OffsetCommit response to a TxnOffsetCommit response.
 pub(super) fn to_response(response: OffsetCommitResponse, version: i16) -> TxnOffsetCommitResponse {
     let error_code =
         |code| ErrorCode::from_code(code).map_or(code, |code| txn_offset_commit_error(code, version).code());

@@ -22,7 +22,7 @@ use crate::group::offsets;
 use crate::input::RequestId;
 use crate::replica::MarkerSlot;
 
-/// What waits for a write.
+/// The request or group that is waiting for the result of a write.
 #[derive(Debug)]
 pub(crate) enum Completion {
     OffsetCommit(RequestId, Box<OffsetCommitResponse>),
@@ -30,7 +30,8 @@ pub(crate) enum Completion {
     TxnOffsetCommit(RequestId, i16, Box<OffsetCommitResponse>),
     Marker(MarkerSlot),
     OffsetDelete(RequestId, Box<OffsetDeleteResponse>),
-    /// One group of a DeleteGroups request, by its index, and its result once the write is committed.
+    /// A DeleteGroups request, the index of one group in that request, and the code to return for the group once the
+    /// write is committed.
     DeleteGroup(RequestId, usize, ErrorCode),
     /// A response that was built from uncommitted state ([`reads`](super::reads)).
     Read(RequestId),
@@ -41,7 +42,8 @@ pub(crate) enum Completion {
 }
 
 impl Group {
-    /// Returns the counter of pending records that includes `record`. A classic group tracks its own writes.
+    /// Returns the counter that counts `record` while it is pending. Returns `None` for a classic group's metadata
+    /// record, because a classic group tracks its own writes.
     #[expect(clippy::wildcard_enum_match_arm, reason = "all other records belong to consumer groups")]
     const fn pending_records(&mut self, record: &GroupRecord) -> Option<&mut u32> {
         match record {

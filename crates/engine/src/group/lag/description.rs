@@ -109,7 +109,7 @@ impl TransactionStatus {
         }
     }
 
-    /// Returns the transactional id, if a coordinator named it.
+    /// Returns the transactional id, if a transaction coordinator reported it.
     #[must_use]
     pub const fn transactional_id(&self) -> Option<&Arc<str>> {
         match self {

@@ -18,7 +18,7 @@ struct FakeCluster {
     group: Option<GroupDescription>,
     is_deleted: bool,
     logs: [PartitionStatus; 2],
-    /// The offsets of both partitions that hold markers or aborted records.
+    /// The offsets that hold markers or aborted records. They are the same in both partitions.
     skipped: Range<i64>,
     fetching: Fetching,
 }

@@ -74,8 +74,8 @@ impl Offsets {
         selected.map(|(topic, partition)| tombstone(group, topic, partition.get())).collect()
     }
 
-    /// Returns whether all offsets of a partition are selected. A tombstone has no topic id, so it would also cancel a
-    /// pending offset for a re-created topic.
+    /// Returns whether a partition's committed offset and all its pending offsets satisfy `is_selected`. Only then is a
+    /// tombstone safe: it has no topic id, so it would also remove an offset that belongs to a re-created topic.
     fn has_only(&self, topic: &str, partition: PartitionId, is_selected: impl Fn(&Committed) -> bool) -> bool {
         self.tables().filter_map(|table| table.get(topic)?.get(&partition)).all(is_selected)
     }

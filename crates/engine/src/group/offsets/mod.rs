@@ -55,7 +55,7 @@ impl Committed {
     }
 }
 
-/// Offsets by topic name and partition. No topic is empty.
+/// Offsets by topic name and partition. Every topic in the map has at least one partition.
 type Table = BTreeMap<Arc<str>, BTreeMap<PartitionId, Committed>>;
 
 fn insert(table: &mut Table, topic: &str, partition: PartitionId, committed: Committed) {

@@ -41,7 +41,8 @@ fn a_voter_that_lost_its_log_does_not_elect_a_replica_that_lacks_committed_recor
     }
 }
 
-/// The voter may have voted in a later epoch before losing its state, so the leader may be stale.
+/// Before losing its state, the voter may have helped to elect a leader in a later epoch. The leader that it follows
+/// now may therefore be stale.
 #[test]
 fn a_recovering_voter_does_not_count_towards_a_commit() {
     for (mut cluster, leader, other) in quorums() {

@@ -68,7 +68,7 @@ impl Membership {
             _ => return,
         };
         // A coordinator that is still loading its groups accepts every classic Heartbeat, so success does not prove
-        // membership. Do not count one that was sent after the session expired as renewing the session.
+        // membership. A Heartbeat that was sent after the session expired therefore does not renew the session.
         let is_late = matches!(body, ResponseBody::Heartbeat(_)) && sent.invoked > self.session_end();
         if code == 0 && !is_late && sent.invoked >= self.last_contact_at {
             (self.last_contact_at, self.last_coordinator) = (sent.invoked, io.server);

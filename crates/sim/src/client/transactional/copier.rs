@@ -1,11 +1,12 @@
 //! A consume-transform-produce application. It reads the first topic with `read_committed`, as a member of a group. For
 //! each poll it writes a few records and commits its offsets, all in one transaction.
 //!
-//! Every copier has its own transactional id, so only the group coordinator can stop one that has lost its partitions
-//! (KIP-447). A copier sometimes stalls in a transaction until it has left the group, and sometimes aborts or crashes.
+//! Every copier has its own transactional id, so only the group coordinator can fence a copier that has lost its
+//! partitions (KIP-447). A copier sometimes stalls in a transaction until it has left the group, and sometimes aborts
+//! or crashes.
 //!
-//! In the drain phase a new process starts, which only has to get its partitions' committed offsets. That shows that no
-//! offset commit is pending forever.
+//! In the simulation's final (drain) phase, the copier restarts and only fetches the committed offsets of its
+//! partitions. OffsetFetch waits for pending transactional commits, so success shows that no commit is pending forever.
 
 use std::sync::Arc;
 
@@ -33,7 +34,7 @@ pub(crate) struct Copier {
     stalls_often: bool,
     process: Option<Process>,
     next_action_at: u64,
-    /// Whether the process of the drain phase has started.
+    /// Whether the copier has already restarted for the drain phase.
     is_draining: bool,
     is_done: bool,
 }
@@ -50,7 +51,8 @@ struct Process {
     has_assignment: bool,
     /// The offsets of the open transaction, until they are passed to the producer.
     unsent_offsets: Option<(Vec<PartitionOffset>, GroupMetadata)>,
-    /// Where the input of the open transaction begins.
+    /// The first offset that the open transaction consumed in each partition. The consumer seeks back to these offsets
+    /// if the transaction fails.
     input_starts: Vec<(TopicPartition, Offset)>,
 }
 
@@ -222,7 +224,7 @@ impl Process {
         self.session.begin(Some(input), io);
     }
 
-    /// Executes the consumer's effects. `outcome` is that of the transaction, if it has just ended.
+    /// Executes the consumer's effects. `outcome` is set if a transaction has just ended.
     fn process_output(&mut self, outcome: Option<Outcome>, io: &mut ClientIo<'_>) {
         if outcome == Some(Outcome::Fail) {
             for (partition, offset) in &self.input_starts {

@@ -141,7 +141,7 @@ impl Session {
         self.producer.abort_transaction(io.clock()).expect(VALID_CALL);
     }
 
-    /// Passes an event to the producer. Returns the outcome of the transaction if that has ended it.
+    /// Passes an event to the producer. Returns the transaction's outcome if the event ended the transaction.
     pub(super) fn step(&mut self, event: &ClientEvent, io: &mut ClientIo<'_>) -> Option<Outcome> {
         self.producer.step(io.clock(), self.link.input(event));
         self.process_output(event, io)
@@ -171,7 +171,7 @@ impl Session {
         outcome
     }
 
-    /// Ends the process without a word to the brokers.
+    /// Ends the process as a crash would: closes its connections without ending the open transaction.
     pub(super) fn exit(mut self, io: &mut ClientIo<'_>) {
         let may_be_committed = self.open.as_ref().is_some_and(|open| open.commit_requests > 0);
         self.record(if may_be_committed { Outcome::Unknown } else { Outcome::Fail }, None, io);
@@ -194,7 +194,7 @@ impl Session {
                     self.record_init(Outcome::Unknown, Some(error), None, io);
                     return None;
                 };
-                // The rejection of a retry says nothing about the earlier attempts.
+                // An EndTxn error rules out only the last commit request. An earlier attempt may have succeeded.
                 let is_rejected =
                     matches!(cause, ClientEvent::Frame { body, .. } if matches!(**body, ResponseBody::EndTxn(_)));
                 let may_be_committed = open.commit_requests > u32::from(is_rejected);

@@ -7,12 +7,12 @@ use super::session::{Session, SessionSetup};
 use crate::client::{Client, ClientEvent, ClientIo, PROCESS_ID_STEP};
 use crate::history::Outcome;
 
-/// The part that a writer plays for its transactional id.
+/// The role of a writer among the writers that share a transactional id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
     /// It restarts promptly, and must commit a transaction in the drain phase.
     Owner,
-    /// It starts now and then while the owner is running, so that each of them turns the other into a zombie.
+    /// It starts occasionally while the owner is running, so that the two writers fence each other.
     Rival,
 }
 

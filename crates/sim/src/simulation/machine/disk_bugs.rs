@@ -161,12 +161,12 @@ fn merge_keys(batch: &mut PendingBatch) {
     rebuild(batch, batch.summary.is_transactional, |key| key.last_mut().into_iter().for_each(|last| *last &= !1));
 }
 
-/// Makes a transactional batch look like any other to the storage.
+/// Clears a batch's transactional attribute, so that the storage treats the batch as non-transactional.
 fn hide_transaction(batch: &mut PendingBatch) {
     rebuild(batch, false, |_| {});
 }
 
-/// Encodes a data batch again, with the given attribute and with altered keys.
+/// Re-encodes a data batch with the given transactional attribute, and applies `alter_key` to each key.
 fn rebuild(batch: &mut PendingBatch, is_transactional: bool, alter_key: impl Fn(&mut [u8])) {
     let Some(view) = BatchView::parse(&batch.bytes).ok().filter(|_| !batch.summary.is_control) else { return };
     let (header, body) = (*view.header(), view.decompressed(u64::MAX));

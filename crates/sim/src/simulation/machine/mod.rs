@@ -466,8 +466,9 @@ impl Machine {
                 let body = match response {
                     Response::Body(body) => Some(*body),
                     Response::Close(_) if self.plan.is_cluster() => None,
-                    // A single-node simulation ignores `Close`. A stopping node closes all its connections shortly
-                    // afterwards anyway, but after a failed acks=0 Produce the connection stays open.
+                    // A single-node simulation ignores `Close`. For a stopping node this makes no difference, because
+                    // its connections close shortly afterwards. After a failed acks=0 Produce, however, the connection
+                    // stays open, unlike in production.
                     Response::Close(_) | Response::Silent => return,
                 };
                 self.responses.push(OutgoingResponse { connection, correlation_id, version, body });

@@ -71,8 +71,8 @@ impl LogHistory {
     /// lost to a dropped fsync. Returns the first offset that need not have survived the restart.
     ///
     /// Recovery trusts the batches below the recovery point, so it can miss what a dropped fsync has corrupted. A later
-    /// recovery that starts lower finds the corrupt batch and truncates the log there, as Kafka's does. That loss has
-    /// the same cause, but is excused only if the log now ends among the suspect offsets.
+    /// recovery from a lower recovery point finds the corrupt batch and truncates the log there, as in Kafka. Such a
+    /// truncation is attributed to the dropped fsync only if the new log end offset is in the `suspect` range.
     fn recovered(&mut self, log: LogId, first_lost: Option<Offset>, end: Offset) -> Option<Offset> {
         let found_late = self.suspect.get(&log).is_some_and(|suspect| suspect.contains(&end)).then_some(end);
         let first_lost = first_lost.into_iter().chain(found_late).min();

@@ -6,9 +6,10 @@ use ottla_protocol::log::{DiskJob, DiskReport, LogId, PendingBatch};
 
 #[derive(Debug, Default)]
 pub(super) struct UncommittedBatches {
-    /// Each log's batches, in offset order. They outlive a crash, as the log may.
+    /// Each log's batches, in offset order. They are kept across a crash, because they may still be in the recovered
+    /// log.
     logs: BTreeMap<LogId, Vec<PendingBatch>>,
-    /// The batches that have fallen below the high watermark.
+    /// The batches that the high watermark has passed.
     pub(super) committed: Vec<(LogId, PendingBatch)>,
 }
 

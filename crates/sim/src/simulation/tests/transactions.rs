@@ -65,7 +65,8 @@ impl Simulation {
         panic!("fewer than {count} late requests arrived during a later transaction");
     }
 
-    /// Drains the clients, and asserts that there are no anomalies even if no late request is excused.
+    /// Drains the clients, and asserts that there are no anomalies even without the checkers' exception for late
+    /// requests (see `checkers/transactions.rs`).
     fn verify_strictly(mut self) {
         self.drain();
         let report = self.run();
@@ -81,7 +82,8 @@ fn late_end_txn_does_not_end_the_next_transaction() {
     sim.verify_strictly();
 }
 
-/// KAFKA-17754. The test shows that the checkers' exception is needed, and that the fault has an effect.
+/// Reproduces KAFKA-17754. The test shows that a late EndTxn has an effect, and that the checkers therefore need their
+/// exception for late requests.
 #[test]
 fn late_end_txn_tears_a_transaction_of_the_original_protocol() {
     let mut sim = Simulation::transacting(&[Original], &[ApiKey::EndTxn]);

@@ -67,21 +67,23 @@ impl<'a> RecordFilter<'a> {
             return Ok(FilterResult::Unchanged);
         }
         if kind != BatchKind::Committed {
-            // Committed records are validated as they are filtered. The other kinds are decided by the header alone.
+            // Committed records are validated as they are filtered. The filter does not read the records of other kinds
+            // of batch, so verify their CRC here.
             BatchView::parse(batch).and_then(|view| view.check_crc()).map_err(|error| error.to_string())?;
         }
         let set_horizon = |horizon| rebuild(header, batch, horizon, |_| true).map(FilterResult::Rewritten);
         match (kind, delete_horizon_of(header)) {
             (BatchKind::Committed, _) => self.filter_records(header, batch, is_end),
             (BatchKind::Aborted | BatchKind::EmptyControl, _) => Ok(self.remove_records(header, is_end)),
-            // The leader assigned this horizon after it removed the data, but this replica still has the data.
+            // The leader set this delete horizon after it removed the transaction's data. This replica still has that
+            // data, so clear the horizon.
             (BatchKind::Marker(_), Some(_)) => set_horizon(None),
             (BatchKind::MarkerWithoutData, None) => set_horizon(Some(self.delete_horizon)),
             (BatchKind::MarkerWithoutData, Some(horizon)) if horizon <= self.now && !self.is_needed(header, is_end) => {
                 Ok(FilterResult::Dropped)
             }
-            // Apache Kafka reduces an expired marker that is still needed to its header. The record takes few bytes,
-            // and a replica that has the transaction open cannot end it without the record.
+            // If an expired marker is still needed, Apache Kafka keeps only its header. Keep the whole marker instead:
+            // its record is small, and a replica that has the transaction open needs the record to end it.
             (BatchKind::Marker(_) | BatchKind::MarkerWithoutData | BatchKind::OtherControl, _) => {
                 Ok(FilterResult::Unchanged)
             }
@@ -128,19 +130,21 @@ impl<'a> RecordFilter<'a> {
     }
 
     /// Returns whether a leader epoch starts in this batch. A follower learns the epochs from the batches that it
-    /// fetches. Without this header it would place the start too late or miss the epoch, and as the leader it would
-    /// then make other replicas keep diverged records or truncate committed ones. Apache Kafka drops such a batch.
+    /// fetches. Without this batch's header, the follower would record too high a start offset for the epoch, or miss
+    /// the epoch. If it later became the leader, it would make other replicas keep diverged records or truncate
+    /// committed ones. Apache Kafka drops such a batch.
     fn starts_epoch(&self, header: &BatchHeader) -> bool {
         self.epoch_starts.range(header.base_offset..).next().is_some_and(|start| *start < header.next_offset())
     }
 
     /// Returns whether `header` belongs to the last data batch or the last marker of an active producer. A replica that
-    /// rebuilds producer state from the log needs them to validate the producer's next sequence number and its epoch.
+    /// rebuilds producer state from the log needs both to validate the producer's next sequence number and its epoch.
     fn is_last_of_producer(&self, header: &BatchHeader) -> bool {
         let Some(state) = header.producer_id.and_then(|id| self.log.producer(id)) else { return false };
         if header.attributes.is_control() {
-            // The state has no offset for a marker. Matching by epoch alone would retain every marker of a producer
-            // whose batches have no sequence, as in `__consumer_offsets` (compare KAFKA-8335).
+            // The producer state does not store a marker's offset, so match by epoch and timestamp. Matching by epoch
+            // alone would retain every marker of a producer whose batches have no sequence, as in `__consumer_offsets`
+            // (compare KAFKA-8335).
             return state.epoch == header.producer_epoch && state.last_timestamp == header.max_timestamp;
         }
         state.batches.last().is_some_and(|last| last.last_offset == header.last_offset())

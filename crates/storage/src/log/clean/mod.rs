@@ -93,8 +93,9 @@ impl Log {
         let mut mapped = TransactionTracker::default();
         let offset_map = self.build_offset_map(&segments, first_dirty, round.dedupe_buffer_bytes, &mut mapped)?;
         if mapped.has_ongoing() {
-            // The round relies on a marker that may not be flushed yet. If a power loss removed it, the transaction
-            // could still be aborted after its records had replaced committed ones.
+            // A transaction in the mapped range has its marker beyond that range, where it may not be flushed yet. If a
+            // power loss removed the marker, the transaction could still be aborted after its records had replaced
+            // committed ones.
             self.flush(self.offsets().high_watermark)?;
         }
         save(first_dirty)?;

@@ -60,7 +60,7 @@ impl Log {
         let mut sealed = Vec::new();
         for (segment, next) in segments.iter().zip(segments.iter().skip(1)) {
             if next.base > upper {
-                // A marker, replication or a flush can raise the bound at any time.
+                // A transaction marker, replication or a flush can raise `upper` at any time, so request another check.
                 return Ok((sealed, Some(now)));
             }
             if lag_ms > 0 && next.base > first_dirty {

@@ -42,7 +42,8 @@ impl Log {
             self.remove_snapshots_with_open_transactions(next_base)?;
         }
         if output.has_txn_index() {
-            // Persist both `.cleaned` names first. Recovery would take either `.swap` file alone for a committed swap.
+            // Persist both `.cleaned` names first. Otherwise a crash could leave one `.swap` file without the other
+            // file, and recovery would treat the incomplete swap as committed.
             self.sync_dir(&self.dir)?;
             self.rename_to_swap(FileKind::TransactionIndex, base)?;
         }
@@ -71,8 +72,8 @@ impl Log {
         self.disk().rename(&cleaned, &append_suffix(&path, SWAP)).map_err(into_fatal).context("rename", &cleaned)
     }
 
-    /// Durably removes the producer snapshots below `end` that have an open transaction. Its marker may be about to
-    /// disappear, and a replay from such a snapshot would then leave the transaction open forever.
+    /// Durably removes the producer snapshots below `end` that have an open transaction. The swap may remove that
+    /// transaction's marker, and a replay from such a snapshot would then leave the transaction open forever.
     fn remove_snapshots_with_open_transactions(&self, end: Offset) -> Result<(), StorageError> {
         let offsets = producer_snapshot::list(self.disk(), &self.dir).context("list", &self.dir)?;
         for offset in offsets.into_iter().take_while(|offset| *offset < end) {
@@ -110,7 +111,8 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
         remove_if_exists(disk, &append_suffix(&kind.path(dir, base), SWAP))?;
     }
     if has_swaps {
-        // This also persists the last renames of a process that crashed, on which the following steps rely.
+        // This sync also persists any renames that the crashed process left unsynced. The following steps rely on those
+        // renames.
         disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)?;
     }
     for (base, kind) in cleaned {
@@ -136,8 +138,8 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
     Ok(())
 }
 
-/// Deletes the source segments and renames the `.log.swap` file. The transaction index must be renamed afterwards,
-/// because repeating this step after a crash would delete it.
+/// Deletes the source segments and renames the `.log.swap` file. Rename the `.txnindex.swap` file only afterwards: if a
+/// crash made recovery repeat this step, it would delete the renamed index along with the source segments' files.
 ///
 /// Every error is fatal, including a full disk: the swap cannot be rolled back, and only the next startup completes it.
 fn complete(disk: &dyn Disk, dir: &Path, base: Offset, sources: &[Offset]) -> Result<(), StorageError> {

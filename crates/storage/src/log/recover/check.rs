@@ -97,7 +97,7 @@ impl Recovery<'_> {
                 replay(&mut self.producers, std::slice::from_ref(segment), self.producers_at..from)?;
                 self.producers_at = from;
             }
-            // Transaction markers from this offset are applied and indexed again.
+            // Transaction markers at or above `aborted_below` are applied and indexed again.
             let bounds = IndexBounds { indexed_below: recovery_point, aborted_below: from.max(self.producers_at) };
             let end = self.check_segment(segment, position, from, &bounds)?;
             if end >= recovery_point.max(self.producers_at) {

@@ -18,7 +18,8 @@ impl Recovery<'_> {
             segments.push(segment);
             if !is_indexed && self.recovery_point() > *base {
                 // A lost transaction index looks like a segment without aborts, so rebuild it whenever another index is
-                // missing. Do this first, because once the other indexes exist, recovery trusts it again.
+                // missing. Rebuild it before the other indexes: once they exist, recovery after another crash would
+                // trust the transaction index.
                 let end = next.map_or(self.recovery_point(), |next| next.min(self.recovery_point()));
                 self.rebuild_txn_index(&segments, end, &mut replayed)?;
             }

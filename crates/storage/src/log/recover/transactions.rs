@@ -33,7 +33,8 @@ impl Recovery<'_> {
         high_watermark: Offset,
     ) -> Result<(), StorageError> {
         let Some(snapshot_at) = self.snapshot.filter(|at| *at > high_watermark) else { return Ok(()) };
-        // Only a marker sets the coordinator epoch, so a log without transactions is not read.
+        // Only a marker sets a producer's coordinator epoch. If no producer has that epoch, there are no markers to
+        // look for.
         if self.producers.iter().all(|(_, state)| state.coordinator_epoch.is_none()) {
             return Ok(());
         }
@@ -47,11 +48,12 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// Returns a state from which a replay finds the first offset of each transaction that the given producers have
-    /// open at `offset`.
+    /// Returns the offset and producer state at which to start a replay. The replay must start early enough to see the
+    /// first batch of each transaction that the producers `ids` have open at `offset`.
     ///
-    /// The previous snapshot may be a whole segment away. The producers' previous markers are usually much closer, and
-    /// no earlier batch belongs to these transactions.
+    /// The previous snapshot always qualifies, but may be a whole segment away. An offset just before the producers'
+    /// previous markers is usually much closer. It also qualifies, because a transaction begins after its producer's
+    /// previous marker.
     fn replay_start(
         &self,
         ids: &BTreeSet<ProducerId>,

@@ -74,7 +74,7 @@ fn marker_in_the_active_segment_is_flushed_before_its_records_supersede_others()
     }
 }
 
-/// KAFKA-8351.
+/// Covers the Apache Kafka bug KAFKA-8351.
 #[test]
 fn marker_is_retained_if_its_data_is_in_an_earlier_group() {
     let log = Fixture::new();
@@ -106,7 +106,7 @@ fn log_with_aborts_beyond_a_small_offset_map() -> Fixture {
     log
 }
 
-/// KAFKA-13727.
+/// Covers the Apache Kafka bug KAFKA-13727.
 #[test]
 fn aborted_records_beyond_a_full_offset_map_stay_aborted() {
     let log = log_with_aborts_beyond_a_small_offset_map();
@@ -177,7 +177,7 @@ fn last_batch_of_an_active_producer_is_retained_with_its_marker() {
     assert_eq!((state.next_sequence(), state.current_txn_first_offset), (Sequence::new(2), None));
 }
 
-/// KAFKA-8335.
+/// Covers the Apache Kafka bug KAFKA-8335.
 #[test]
 fn only_the_last_marker_of_a_producer_without_sequences_is_retained() {
     let log = Fixture::new();
@@ -206,7 +206,8 @@ fn lagging_follower_ends_its_transaction_with_the_last_marker_of_an_active_produ
     assert_eq!(log.compact(RETENTION_MS), ["Abort@1000"]);
     follower.fetch_from(&log);
     assert_eq!((follower.last_stable_offset(), follower.committed()), (log.end(), Vec::new()));
-    // The follower's own readers get a full `delete.retention.ms` after the follower has removed the records.
+    // The follower sets its own delete horizon: it keeps the marker for a full `delete.retention.ms` after it has
+    // removed the aborted records.
     follower.expire_producers();
     assert_eq!(follower.compact(5000), ["Abort"]);
     assert_eq!(follower.compact(5000), ["Abort@6000"]);

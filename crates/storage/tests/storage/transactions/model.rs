@@ -88,7 +88,8 @@ struct Model {
     now: i64,
     /// A round that crashed may have cleaned up to this offset without recording it.
     interrupted_end: i64,
-    /// Whether a producer's last batch was lost or its state expired, after which replicas may disagree about it.
+    /// Whether a producer's last batch was lost or its state expired, after which replicas may disagree about that
+    /// producer's state.
     has_forgotten: bool,
 }
 
@@ -180,7 +181,8 @@ impl Model {
                 log.node.truncate(LOG, at(self.offset_before(count, offset).max(high_watermark))).unwrap();
             }
             Step::ExpireProducers => {
-                // Producers expire long after their markers are replicated and the high watermark is checkpointed.
+                // In production, a producer expires long after its markers are replicated and the high watermark is
+                // checkpointed. Do both first.
                 log.replicate();
                 log.node.flush(LOG, at(offset)).unwrap();
                 assert_eq!(log.node.run_housekeeping(Timestamp::new(self.now)), []);

@@ -145,7 +145,7 @@ fn read_uses_only_the_index_entries_near_its_range() {
         log.node.read(&read).map(|slice| slice.aborted.iter().map(|it| it.first_offset.get()).collect::<Vec<_>>())
     };
     assert_eq!(aborted(0, 600).unwrap(), (0..600).step_by(2).collect::<Vec<_>>());
-    // A lookup fails if it scans one of these entries.
+    // Corrupt an entry near each end of the index, so that a lookup fails if it scans that far.
     let index = log.disk.open(&files(&log.disk, ".txnindex")[0], FileMode::Write).unwrap();
     for entry in [1, COUNT - 2] {
         index.write_at(entry * ENTRY_BYTES, &[IoSlice::new(&[0xff])]).unwrap();

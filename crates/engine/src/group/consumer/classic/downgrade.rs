@@ -13,10 +13,12 @@ use super::super::member::{Member, partitions};
 use super::super::{ConsumerGroup, Context, Outcome};
 
 impl ConsumerGroup {
-    /// Downgrades the group if only classic members remain, the migration policy allows it, and the members fit in a
-    /// classic group and its record. Must be called after any step in which members may have left. On a downgrade, this
-    /// returns the classic group's record, and adds it to `out` along with the consumer group's tombstones; afterwards
-    /// this group [`is_dead`](Self::is_dead).
+    /// Downgrades the group if only classic members remain and the migration policy allows it. The group must also be
+    /// within `group.max.size`, and its members must fit in one classic group record.
+    ///
+    /// Must be called after any step in which members may have left. On a downgrade, this returns the classic group's
+    /// record, and adds it to `out` along with the consumer group's tombstones; afterwards this group
+    /// [`is_dead`](Self::is_dead).
     ///
     /// The classic group must rebalance, because the partitions of the departed members have no owner. Its record
     /// therefore has no leader, which makes any coordinator that loads it start a rebalance.

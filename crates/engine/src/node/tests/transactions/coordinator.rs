@@ -47,7 +47,7 @@ fn a_repeated_end_has_the_same_result_and_the_opposite_one_fails() {
     }
 }
 
-/// The sequence of KAFKA-17754, which tears a transaction in the original protocol.
+/// Reproduces KAFKA-17754. Without KIP-890, a delayed EndTxn request commits part of the next transaction.
 #[test]
 fn a_delayed_end_cannot_end_the_next_transaction_with_kip_890() {
     let mut m = test_node(&[]);

@@ -125,7 +125,8 @@ fn stale_markers_are_rejected() {
     for (request, expected) in [
         (abort_marker(&first, 0, 0), ErrorCode::InvalidProducerEpoch),
         (abort_marker(&producer, -1, 0), ErrorCode::TransactionCoordinatorFenced),
-        // A repetition of the first transaction's marker has the epoch of the second (KIP-1228).
+        // A late retry of the first transaction's marker. Its bumped epoch equals the epoch of the second transaction,
+        // which it must not end (KIP-1228).
         (abort_marker(&producer, 0, 2), ErrorCode::InvalidProducerEpoch),
         (abort_marker(&Producer { id: -1, ..producer }, 0, 0), ErrorCode::InvalidProducerIdMapping),
     ] {
