@@ -55,7 +55,7 @@ class Kcat:
 
     def consume(self, request):
         start = {"earliest": "beginning", "latest": "end"}.get(request["from"], request["from"])
-        reset = {"error": "error"}.get(request.get("reset", "error"), request.get("reset"))
+        reset = request.get("reset", "error")
         rows = []
         per_partition = max(1, request["count"] // len(request["partitions"]))
         for partition in request["partitions"]:

@@ -289,7 +289,8 @@ impl RunningNode {
                 Ok(stopped.map_err(|_| driver_gone())??)
             }
             NodeState::Failed(reason) => Err(NodeError::Failed(reason)),
-            NodeState::Starting | NodeState::Ready | NodeState::IdTaken => Err(driver_gone()),
+            NodeState::IdTaken => Err(NodeError::IdTaken),
+            NodeState::Starting | NodeState::Ready => Err(driver_gone()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Schedules log compaction (KIP-58). An idle node schedules no cleaning.
+//! Schedules log compaction (KIP-58). The events below trigger it; there is no periodic scan of all logs.
 //!
 //! | state | event | next state |
 //! |---|---|---|

@@ -130,8 +130,8 @@ impl Controller {
     }
 }
 
-/// Returns whether `next` keeps a replica that has all committed records: a member of the ISR or ELR, or failing that,
-/// of the last known ELR. Also returns `true` if `before` has no such replica.
+/// Returns whether `next` keeps a member of the ISR or ELR, which has all committed records. If both are empty, a
+/// member of the last known ELR is enough. Also returns `true` if `before` has no such replica.
 fn keeps_complete_replica(before: &Partition, next: &Partition) -> bool {
     let mut complete: Vec<NodeId> = before.isr.iter().chain(&before.eligible_leader_replicas).copied().collect();
     if complete.is_empty() {

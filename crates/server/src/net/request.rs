@@ -22,8 +22,8 @@ use crate::driver::Responder;
 /// far more memory when decoded than on the wire, and the response repeats them. A smaller request is also expensive if
 /// it has more entries than the core can handle in one step.
 ///
-/// Expensive requests are decoded off the network threads, and each needs a semaphore permit. A request that is split
-/// into parts keeps its permit until it completes, so each semaphore admits one such request at a time.
+/// Expensive requests are decoded off the network threads, one at a time, under a semaphore with a single permit. A
+/// request that is split into parts keeps the permit until it completes. Any other releases it once it is decoded.
 const EXPENSIVE_BYTES: usize = 64 * 1024;
 /// Requests above this size are *huge*. They use a separate semaphore, so that they do not block other expensive
 /// requests.

@@ -18,8 +18,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         };
         // If the first records of an open transaction were deleted, the last stable offset is the log start offset.
         let passes_open = |below| last_stable_offset > first_open(below).max(log_start_offset);
-        // A restarted leader can report a lower high watermark than before. A transaction that ended between the two
-        // high watermarks then looks open, but compaction may already have removed its records.
+        // A restarted leader can report a lower high watermark than before. A transaction whose marker lies between
+        // the new high watermark and the old one then looks open. If compaction has removed its records, the leader no
+        // longer knows about it, so the last stable offset may pass it.
         let was_compacted = || {
             let earlier = history.polls().filter(|(it, other, ..)| *other == tp && it.completed <= op.invoked);
             log.is_compacted && earlier.map(|(.., it)| it.high_watermark).max().is_some_and(|it| !passes_open(it))

@@ -135,11 +135,13 @@ impl PlannedGroup {
 pub struct PlannedTransactions {
     /// The protocols from which each producer process picks one.
     pub protocols: &'static [TransactionProtocol],
-    /// Whether a second application uses the transactional id of one of the two writers.
+    /// Whether two transactional producers share a transactional id, and so fence each other.
     pub has_rival: bool,
     /// The number of consume-transform-produce applications.
     pub copiers: u32,
-    /// Whether copiers often lose their partitions during a transaction, early enough to still try to commit it.
+    /// Whether copiers often stall in a transaction for longer than `max.poll.interval.ms`, and so lose their
+    /// partitions. That interval is shortened, so that the copier usually tries to commit before the transaction times
+    /// out.
     pub copiers_stall_often: bool,
     /// The isolation level of the consumer group.
     pub group_isolation: IsolationLevel,
@@ -204,7 +206,7 @@ const LOG_DIRS: &[&[&str]] = &[&["/data"], &["/data"], &["/data", "/more"], &["/
 /// The parameters of a simulation.
 #[derive(Debug, Clone)]
 pub struct Plan {
-    /// The number of machines. Each runs one broker node.
+    /// The number of machines. Each runs one node.
     pub machines: usize,
     /// The number of machines, starting from the first, that are voters in the metadata quorum. They are also brokers,
     /// except in a manual simulation.

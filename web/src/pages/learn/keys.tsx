@@ -19,7 +19,7 @@ const script = (partitions: string): Script => ({
     order(
       "ann",
       1,
-      (partition) => `Ann orders again. The sum is the same, so it goes to ${partition}, behind her first.`,
+      (partition) => `Ann orders again. The hash is the same, so it goes to ${partition}, behind her first.`,
     ),
     order(
       "joe",
@@ -68,8 +68,8 @@ export function Keys() {
         cool it.
       </p>
       <p>
-        A finer key does: the order instead of the customer, or the customer with a random ending. You give up the order
-        among that customer’s records. So choose the smallest thing whose records must stay in order.
+        A finer key does: the order id instead of the customer id, or the customer id with a random suffix. That
+        customer’s records then lose their ordering. So choose the smallest thing whose records must stay in order.
       </p>
       <Watch at="hotKey">Watch one key overload a partition</Watch>
     </>

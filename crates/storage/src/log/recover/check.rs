@@ -64,8 +64,9 @@ impl Recovery<'_> {
 
     /// Returns whether `segment` may start after `end`, the end of the previous segment.
     ///
-    /// A gap indicates lost batches, with two exceptions. Either the range was compacted, or the segment's first batch
-    /// is valid and too far from `end` for the indexes of a segment that starts at `end`.
+    /// A gap indicates lost batches, with two exceptions. Either compaction removed the missing offsets, or the
+    /// segment's first batch is valid and ends more than `MAX_RELATIVE_OFFSET` past `end`. Such a segment could not
+    /// have started at `end`, because indexes store offsets relative to the segment's base.
     fn is_gap_allowed(&self, end: Offset, segment: &Segment) -> Result<bool, StorageError> {
         if segment.base < end || self.checkpointed.cleaned_to.is_some_and(|to| segment.base <= to) {
             return Ok(segment.base > end);

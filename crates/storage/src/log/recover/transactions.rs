@@ -33,7 +33,7 @@ impl Recovery<'_> {
         high_watermark: Offset,
     ) -> Result<(), StorageError> {
         let Some(snapshot_at) = self.snapshot.filter(|at| *at > high_watermark) else { return Ok(()) };
-        // Only a marker sets a producer's coordinator epoch. If no producer has that epoch, there are no markers to
+        // Only a marker sets a producer's coordinator epoch. If it is unset for every producer, there are no markers to
         // look for.
         if self.producers.iter().all(|(_, state)| state.coordinator_epoch.is_none()) {
             return Ok(());
@@ -51,9 +51,9 @@ impl Recovery<'_> {
     /// Returns the offset and producer state at which to start a replay. The replay must start early enough to see the
     /// first batch of each transaction that the producers `ids` have open at `offset`.
     ///
-    /// The previous snapshot always qualifies, but may be a whole segment away. An offset just before the producers'
-    /// previous markers is usually much closer. It also qualifies, because a transaction begins after its producer's
-    /// previous marker.
+    /// The last snapshot at or below `offset` is always early enough, but may be a whole segment away. So first search
+    /// backwards from `offset` until the searched range contains a marker of every producer in `ids`. The start of that
+    /// range is early enough too, because an open transaction began after its producer's last marker.
     fn replay_start(
         &self,
         ids: &BTreeSet<ProducerId>,
