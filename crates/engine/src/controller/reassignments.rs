@@ -78,8 +78,10 @@ impl Controller {
             Some(replicas) => {
                 let replicas: Vec<NodeId> = replicas.iter().map(|node| NodeId::new(*node)).collect();
                 self.check_replica_brokers(&replicas)?;
-                if !may_change_factor && replicas.len() != original_replicas(partition).len() {
-                    let (previous, next) = (original_replicas(partition).len(), replicas.len());
+                // During a reassignment, the replication factor is that of its target (KIP-860).
+                let (previous, next) =
+                    (partition.replicas.len().saturating_sub(partition.removing.len()), replicas.len());
+                if !may_change_factor && next != previous {
                     let message = format!("The replication factor is changed from {previous} to {next}");
                     return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
                 }

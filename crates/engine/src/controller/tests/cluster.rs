@@ -150,10 +150,20 @@ impl Cluster {
 
     /// Reassigns partition 0 of a topic, or cancels the reassignment if `replicas` is `None`. Returns the error code.
     pub(crate) fn reassign(&mut self, topic: &str, replicas: Option<Vec<i32>>) -> i16 {
+        self.reassign_with(topic, replicas, AlterPartitionReassignmentsRequest::default())
+    }
+
+    /// Like [`Self::reassign`], with the other fields taken from `request`.
+    pub(crate) fn reassign_with(
+        &mut self,
+        topic: &str,
+        replicas: Option<Vec<i32>>,
+        request: AlterPartitionReassignmentsRequest,
+    ) -> i16 {
         let partitions = vec![ReassignablePartition { replicas, ..Default::default() }];
         let topics = vec![ReassignableTopic { name: topic.into(), partitions, ..Default::default() }];
         let ResponseBody::AlterPartitionReassignments(response) =
-            self.node.request(1, AlterPartitionReassignmentsRequest { topics, ..Default::default() })
+            self.node.request(1, AlterPartitionReassignmentsRequest { topics, ..request })
         else {
             panic!()
         };

@@ -6,7 +6,8 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
-    ListPartitionReassignmentsRequest, MetadataRecord, PartitionChangeRecord, ResponseBody, alter_partition_response,
+    AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, MetadataRecord, PartitionChangeRecord,
+    ResponseBody, alter_partition_response,
 };
 
 use super::alter_partition::{proposal, propose};
@@ -129,4 +130,19 @@ fn invalid_reassignments_are_rejected() {
         assert_eq!(cluster.reassign("talk", Some(replicas)), ErrorCode::InvalidReplicaAssignment.code());
     }
     assert_eq!(cluster.reassign("nowhere", Some(vec![4])), ErrorCode::UnknownTopicOrPartition.code());
+}
+
+#[test]
+fn a_fixed_replication_factor_is_that_of_the_ongoing_target() {
+    let mut cluster = Cluster::new(&[4, 5, 6, 7]);
+    cluster.create("talk", &[&[4, 5]]);
+    let reassign = |cluster: &mut Cluster, replicas: &[i32]| {
+        let fixed = AlterPartitionReassignmentsRequest { allow_replication_factor_change: false, ..Default::default() };
+        cluster.reassign_with("talk", Some(replicas.to_vec()), fixed)
+    };
+    let rejected = ErrorCode::InvalidReplicationFactor.code();
+    assert_eq!(reassign(&mut cluster, &[4, 5, 6]), rejected);
+    assert_eq!(cluster.reassign("talk", Some(vec![4, 5, 6])), 0);
+    assert_eq!(reassign(&mut cluster, &[4, 5]), rejected);
+    assert_eq!(reassign(&mut cluster, &[4, 5, 7]), 0);
 }
