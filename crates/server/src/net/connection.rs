@@ -338,7 +338,7 @@ impl Connection {
         let mut permit = None;
         tokio::select! {
             biased;
-            () = poll_fn(|cx| peer.outbox.poll_due(cx, may_send)) => {}
+            () = peer.outbox.due(may_send) => {}
             result = poll_fn(|cx| poll_io(stream, cx, wants_to_read, wants_to_write)) => result?,
             () = net.budget.wait(self.reader.size_class()), if self.is_waiting_for_memory => {}
             acquired = acquire(semaphore), if is_expensive => permit = acquired,

@@ -8,6 +8,7 @@
 //! - If the task is also waiting for something else, the response wakes it.
 
 use std::collections::VecDeque;
+use std::future::poll_fn;
 use std::mem;
 use std::task::{Context, Poll, Waker};
 
@@ -80,8 +81,6 @@ impl Outbox {
     /// Adds a request and returns its sequence number.
     pub(super) fn push(&self, slot: Slot) -> u64 {
         let mut state = self.state.lock();
-        // The task is running, and polls for responses before it waits again.
-        (state.waker, state.may_send) = (None, false);
         state.slots.push_back(slot);
         state.first + state.slots.len() as u64 - 1
     }
@@ -90,7 +89,6 @@ impl Outbox {
     pub(super) fn pop(&self) -> Option<Slot> {
         let mut state = self.state.lock();
         state.slots.front()?.outcome.as_ref()?;
-        state.may_send = false;
         state.first += 1;
         state.slots.pop_front()
     }
@@ -105,9 +103,14 @@ impl Outbox {
         self.state.lock().slots.iter().all(|slot| slot.pipelined_api.is_some() && slot.pipelined_api == api)
     }
 
-    /// Polled by the connection's task. Ready when a response is due or the task has been notified. `may_send` lets
-    /// other threads send responses while the task waits.
-    pub(super) fn poll_due(&self, cx: &Context<'_>, may_send: bool) -> Poll<()> {
+    /// Waits until a response is due or the connection's task has been notified. `may_send` lets other threads send
+    /// responses until the future completes or is dropped.
+    pub(super) async fn due(&self, may_send: bool) {
+        let _waiting = Waiting(self);
+        poll_fn(|cx| self.poll_due(cx, may_send)).await;
+    }
+
+    fn poll_due(&self, cx: &Context<'_>, may_send: bool) -> Poll<()> {
         let mut state = self.state.lock();
         if mem::take(&mut state.is_notified) || state.slots.front().is_some_and(|slot| slot.outcome.is_some()) {
             return Poll::Ready(());
@@ -159,6 +162,17 @@ impl Outbox {
                 wake(state);
             }
         }
+    }
+}
+
+/// Ends a wait of the connection's task. A running task must see every response: it may defer a request behind an
+/// earlier one, and resumes that request only when it takes the earlier response.
+struct Waiting<'a>(&'a Outbox);
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        let mut state = self.0.state.lock();
+        (state.waker, state.may_send) = (None, false);
     }
 }
 
@@ -254,7 +268,7 @@ mod tests {
         let is_due = || outbox.poll_due(&Context::from_waker(&waker), false).is_ready();
         let times = || woken.0.load(Ordering::Relaxed);
         assert!(!is_due());
-        // A new request means that the task is running again.
+        drop(Waiting(&outbox));
         let first = outbox.push(slot(0, ApiKey::Produce));
         outbox.complete(first, Outcome::Response(Response::Silent));
         assert_eq!(times(), 0);
@@ -301,6 +315,7 @@ mod tests {
             client.read_exact(&mut vec![0; len as usize - 4]).await.unwrap();
         }
         // Responses completed in one batch are sent together.
+        drop(Waiting(&outbox));
         let [fourth, fifth] = [4, 5].map(|id| outbox.push(slot(id, ApiKey::Produce)));
         outbox.complete(third, produced());
         outbox.complete(other, produced());
@@ -320,6 +335,15 @@ mod tests {
         assert!(waits(false));
         outbox.complete(last, produced());
         assert_eq!((outbox.in_flight(), times()), (1, 2));
+        assert!(outbox.pop().is_some());
+
+        // Something else wakes the task, such as the next request. From then on, the response is left to the task.
+        let earlier = outbox.push(slot(9, ApiKey::Produce));
+        let mut wait = Box::pin(outbox.due(true));
+        assert!(wait.as_mut().poll(&mut Context::from_waker(&waker)).is_pending());
+        drop(wait);
+        outbox.complete(earlier, produced());
+        assert!(outbox.pop().is_some());
     }
 
     #[test]
