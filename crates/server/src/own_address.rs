@@ -9,18 +9,20 @@ use ottla_engine::peer::Endpoint;
 /// A reserved documentation address (RFC 5737). It is never assigned, so the route to it is the default route.
 const DEFAULT_ROUTE_PROBE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), 9);
 
-/// Returns the source address used to reach the first of `peers` that resolves. If that peer is local or none resolves,
-/// returns the source address of the default route. Returns `None` if there is no default route either, except in the
-/// error case below.
+/// Returns the source address used to reach the first of `peers` that is reachable other than through loopback. If
+/// there is no such peer, returns the source address of the default route, or `None` without a default route.
 ///
 /// # Errors
-/// `peers` is not empty, none of them resolves, and there is no default route. A later attempt may succeed.
+/// No address was found, and the name of a peer did not resolve. A later attempt may succeed.
 pub(crate) async fn own_address(peers: &[Endpoint]) -> io::Result<Option<IpAddr>> {
     let mut unresolved = None;
     for peer in peers {
         match tokio::net::lookup_host((peer.host.as_str(), peer.port)).await {
             Ok(mut addresses) => {
-                return Ok(addresses.next().and_then(route_to).or_else(|| route_to(DEFAULT_ROUTE_PROBE)));
+                // The peers may include this node, whose name often resolves to a loopback address.
+                if let Some(own) = addresses.find_map(route_to) {
+                    return Ok(Some(own));
+                }
             }
             Err(error) => unresolved = Some(io::Error::other(format!("cannot resolve {}: {error}", peer.host))),
         }
