@@ -172,7 +172,7 @@ pub const KEYS: &[ConfigKey] = &[
         Between(1, 2_147_483_639),
         Supported,
         &[same("max.decompressed.message.bytes")],
-        "Maximum size of a produced record batch after decompression.",
+        "Maximum size of a produced record batch after decompression. Ottla accepts at most 1 GiB.",
     ),
     key(
         "max.message.bytes",

@@ -9,7 +9,7 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use ottla_protocol::messages::{ProduceRequest, ProduceResponse};
-use ottla_protocol::records::ValidationRules;
+use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, ValidationRules};
 
 use super::{PendingProduce, Slot, Stage};
 use crate::config::TopicConfig;
@@ -143,7 +143,7 @@ fn rules(config: &TopicConfig, produce_version: i16, now: Timestamp) -> Validati
         max_message_bytes: log.max_message_bytes,
         segment_bytes: log.segment_bytes,
         compression: log.compression,
-        max_decompressed_bytes: u64::from(config.max_decompressed_message_bytes),
+        max_decompressed_bytes: MAX_DECOMPRESSED_BYTES.min(config.max_decompressed_message_bytes.into()),
         now,
     }
 }

@@ -42,6 +42,14 @@ use crate::ids::Timestamp;
 /// The first Produce version that allows zstd batches (KIP-110).
 const FIRST_ZSTD_PRODUCE_VERSION: i16 = 7;
 
+/// The maximum decompressed size of any batch. Compaction and timestamp lookups hold a whole batch in memory, and treat
+/// a larger one as corrupt.
+pub const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
+
+/// The maximum decompressed size of a batch that is renumbered, unless `max.message.bytes` is larger. Unlike
+/// validation, renumbering holds all records in memory.
+const MAX_RENUMBERED_BYTES: u64 = 8 << 20;
+
 /// The maximum number of invalid records listed in an error. Clients treat every record of a rejected batch as failed,
 /// whether or not it is listed.
 pub const MAX_RECORD_ERRORS: usize = 1_000;
@@ -267,7 +275,8 @@ fn renumber(
     (codec, level): (Compression, Option<i32>),
     rules: &ValidationRules,
 ) -> Result<CheckedBatch, ValidationError> {
-    let body = decompress(summary.compression, view.body(), rules.max_decompressed_bytes)
+    let max_bytes = rules.max_decompressed_bytes.min(MAX_RENUMBERED_BYTES.max(rules.max_message_bytes.into()));
+    let body = decompress(summary.compression, view.body(), max_bytes)
         .map_err(|error| from_scan_error(&ScanError::Decompress(error)))?;
     let mut builder = BatchBuilder::new()
         .compression(codec, level)

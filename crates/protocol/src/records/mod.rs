@@ -16,7 +16,7 @@ mod varint;
 
 pub use batch::{BatchView, Batches, batches};
 pub use build::{BatchBuilder, NewRecord, empty_batch};
-pub use check::{MAX_RECORD_ERRORS, check};
+pub use check::{MAX_DECOMPRESSED_BYTES, MAX_RECORD_ERRORS, check};
 pub use compression::{Compressor, DecompressError, Decompressor, compress, decompress};
 pub use control::{ControlType, TransactionResult, end_txn_batch, end_txn_coordinator_epoch};
 pub use data::{Payload, Records};

@@ -4,14 +4,11 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{OffsetQuery, StorageError, TimestampAndOffset};
-use ottla_protocol::records::{BatchView, RecordIter};
+use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES, RecordIter};
 
 use super::{Log, LogOffsets};
 use crate::error::corrupt;
 use crate::segment::{BatchCursor, BatchInfo, Segment};
-
-/// Limit on a batch's decompressed size. Batches were already checked against a limit when they were appended.
-const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
 
 impl Log {
     pub(crate) fn find_offset(

@@ -303,8 +303,13 @@ fn with_offset_deltas(codec: Compression, deltas: &[i8]) -> Bytes {
         // The delta follows the length, attributes and timestamp, which take one byte each here.
         record[3..4].copy_from_slice(&written);
     }
+    with_body(&view, codec, &body)
+}
+
+/// Returns a batch with the header of `view` and the given records.
+fn with_body(view: &BatchView<'_>, codec: Compression, body: &[u8]) -> Bytes {
     let mut bytes = vec![0; HEADER_BYTES];
-    compress(codec, None, &body, &mut bytes);
+    compress(codec, None, body, &mut bytes);
     let attributes = view.header().attributes.with_compression(codec);
     let header = BatchHeader { size_bytes: u32::try_from(bytes.len()).unwrap(), attributes, ..*view.header() };
     with_bytes(&bytes.into(), |bytes| bytes[..HEADER_BYTES].copy_from_slice(&header.to_bytes()))
@@ -331,6 +336,20 @@ fn decompressed_size_limit_applies_to_rebuilt_batches() {
     let rules = ValidationRules { max_decompressed_bytes: 10, ..RULES };
     assert!(check(&with_offset_deltas(Compression::None, &[0, 1, 2]), &rules).is_ok());
     assert_eq!(code(&with_offset_deltas(Compression::None, &[5, 6, 7]), &rules), ErrorCode::MessageTooLarge);
+}
+
+#[test]
+fn renumbering_does_not_hold_a_large_batch_in_memory() {
+    let mut builder = BatchBuilder::new();
+    builder.push(&NewRecord { value: Some(&vec![0; 9_000_000]), ..record(0) });
+    let plain = builder.build();
+    let view = BatchView::parse(&plain).unwrap();
+    let rules = ValidationRules { max_decompressed_bytes: MAX_DECOMPRESSED_BYTES, ..RULES };
+    let mut body = view.body().to_vec();
+    assert!(check(&with_body(&view, Compression::Zstd, &body), &rules).is_ok());
+    // The delta follows four bytes of length, the attributes and the timestamp.
+    body[6] = 2;
+    assert_eq!(code(&with_body(&view, Compression::Zstd, &body), &rules), ErrorCode::MessageTooLarge);
 }
 
 #[test]

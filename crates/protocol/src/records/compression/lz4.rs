@@ -88,6 +88,10 @@ pub(super) fn check_frame(frame: &[u8]) -> Result<(), &'static str> {
                 None => Err(SHORT),
             };
         }
+        // The library skips such a block, but Kafka's reader takes it for the end mark.
+        if length == 0 {
+            return Err("empty uncompressed block");
+        }
         rest = after.get(length as usize + block_checksum..).ok_or(SHORT)?;
     }
 }

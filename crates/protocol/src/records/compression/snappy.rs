@@ -72,8 +72,10 @@ pub(super) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub(super) fn new(body: &'a [u8]) -> Self {
-        // The version fields are not checked, because the Java library has only ever written 1.
-        let framed = body.strip_prefix(&MAGIC).and_then(|rest| rest.get(8..));
+        // The Java library cannot read a version below 1. Such a body fails here too, as an invalid raw block.
+        let is_readable =
+            |rest: &&[u8]| rest.first_chunk().is_some_and(|version| i32::from_be_bytes(*version) >= VERSION);
+        let framed = body.strip_prefix(&MAGIC).filter(is_readable).and_then(|rest| rest.get(8..));
         Self { rest: framed.unwrap_or(body), is_framed: framed.is_some(), block: Vec::new(), block_at: 0 }
     }
 

@@ -109,6 +109,17 @@ fn linked_lz4_blocks_are_rejected() {
 }
 
 #[test]
+fn framing_that_java_cannot_read_is_rejected() {
+    let mut snappy = compressed(Compression::Snappy, None, &[1; 1000]);
+    snappy[8..12].fill(0);
+    assert!(decompress(Compression::Snappy, &snappy, 1 << 20).is_err(), "version 0");
+    let lz4 = compressed(Compression::Lz4, None, &[1; 1000]);
+    let (header, blocks) = lz4.split_at(7);
+    let with_empty_block = [header, &0x8000_0000_u32.to_le_bytes(), blocks].concat();
+    assert!(decompress(Compression::Lz4, &with_empty_block, 1000).is_err(), "an empty uncompressed block");
+}
+
+#[test]
 fn lz4_checksums_and_content_size_are_supported() {
     // Block and content checksums are enabled by default.
     let stored = lz4_frame(EncoderBuilder::new().block_mode(BlockMode::Independent).content_size(1000));

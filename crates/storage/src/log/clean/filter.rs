@@ -5,15 +5,14 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::{
-    BatchBuilder, BatchHeader, BatchView, NewRecord, Record, RecordHeader, RecordIter, empty_batch,
+    BatchBuilder, BatchHeader, BatchView, MAX_DECOMPRESSED_BYTES, NewRecord, Record, RecordHeader, RecordIter,
+    empty_batch,
 };
 
 use super::offset_map::OffsetMap;
 use super::transactions::BatchKind;
 use crate::log::Log;
 
-/// Limit on a batch's decompressed size. Batches were already checked against a limit when they were appended.
-const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
 /// Maximum growth of a record when its timestamp delta is re-encoded relative to a delete horizon.
 const MAX_GROWTH_BYTES: usize = 16;
 
