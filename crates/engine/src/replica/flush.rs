@@ -26,7 +26,8 @@ impl Replica {
     pub(crate) fn on_flush_timer(&mut self, now: Now, effects: &mut Effects) {
         if self.flush_due.is_some_and(|due| due <= now.mono) {
             self.flush_due = None;
-            if self.flush_in_flight.is_none() && self.flushed_offset < self.log_end_offset {
+            // A flush behind a truncation would not reach its offset. The deadline is set again after the truncation.
+            if self.flush_in_flight.is_none() && !self.is_truncating() && self.flushed_offset < self.log_end_offset {
                 self.flush(effects);
             }
         }

@@ -51,6 +51,7 @@ impl Replica {
     ) -> Advance {
         if self.reopening.take() == Some(ReopenReason::Truncation) {
             self.on_truncated(state, events);
+            self.flush_if_due(now, effects);
         } else if state.log_end_offset != self.log_end_offset {
             let detail = format!(
                 "{}: the log end offset is {} after a failed append, but should be {}",

@@ -1,5 +1,6 @@
 //! The follower side of replication.
 
+use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -13,6 +14,7 @@ use proptest::prelude::*;
 use super::{Harness, ME, NOW, empty_log, hosted};
 use crate::effect::Effect;
 use crate::event::Events;
+use crate::time::Now;
 
 const OTHER: NodeId = NodeId::new(2);
 
@@ -119,6 +121,20 @@ fn a_log_that_ends_within_a_batch_is_truncated_to_the_start_of_the_batch() {
         let [Effect::Disk(DiskJob::Truncate(_, to))] = &b.effects[..] else { panic!("{:?}", b.effects) };
         assert_eq!(to.get(), expected);
     }
+}
+
+#[test]
+fn flush_timer_waits_for_a_truncation() {
+    let mut b = follower(log_of(&[1, 1, 1]));
+    Arc::make_mut(&mut b.replica.config.log).flush_ms = Some(100);
+    b.replica.flush_if_due(NOW, &mut b.effects);
+    let due = Now { mono: b.replica.flush_due().unwrap(), ..NOW };
+    b.replica.truncate(Offset::new(2), &mut b.effects);
+    b.replica.on_flush_timer(due, &mut b.effects);
+    assert_eq!(b.flushes(), [0; 0]);
+    b.truncated_to(0, 2);
+    b.replica.on_flush_timer(due, &mut b.effects);
+    assert_eq!(b.flushes(), [2]);
 }
 
 #[test]
