@@ -89,9 +89,9 @@ impl Raft {
             Some(ResponseBody::Fetch(body)) => self.on_fetch_response(now, id, Some(body), effects)?,
             Some(ResponseBody::FetchSnapshot(body)) => self.on_fetch_snapshot_response(now, id, Some(body), effects)?,
             Some(ResponseBody::ApiVersions(body)) => self.on_probe_response(now, id, Some(&body), effects),
-            Some(
-                ResponseBody::AddRaftVoter(_) | ResponseBody::RemoveRaftVoter(_) | ResponseBody::UpdateRaftVoter(_),
-            ) => self.on_voter_response(now, id, true),
+            Some(ResponseBody::AddRaftVoter(body)) => self.on_voter_response(now, id, body.error_code == 0),
+            Some(ResponseBody::RemoveRaftVoter(body)) => self.on_voter_response(now, id, body.error_code == 0),
+            Some(ResponseBody::UpdateRaftVoter(body)) => self.on_voter_response(now, id, body.error_code == 0),
             Some(_) | None => {
                 self.on_probe_response(now, id, None, effects);
                 self.on_voter_response(now, id, false);

@@ -69,6 +69,8 @@ pub(super) struct Cluster {
     pub(super) blocked_links: BTreeSet<(i32, i32)>,
     /// One in this many messages is lost; 0 disables loss.
     pub(super) loss: u64,
+    /// Whether the leader rejects voter changes, as it does until its controller is active.
+    pub(super) rejects_voter_changes: bool,
     /// One in this many disk jobs stalls for up to four seconds; 0 disables stalls.
     pub(super) stalls: u64,
     leaders: BTreeMap<i32, i32>,
@@ -109,6 +111,7 @@ impl Cluster {
             requesters: BTreeMap::new(),
             blocked_links: BTreeSet::new(),
             loss: 0,
+            rejects_voter_changes: false,
             stalls: 0,
             leaders: BTreeMap::new(),
             committed: BTreeMap::new(),
@@ -284,7 +287,7 @@ impl Cluster {
                 let request = RequestId(self.last);
                 self.requesters.insert(request, (from, peer_incarnation, call, id));
                 if let Some(change) = VoterChange::from_request(&body) {
-                    if member.leader_epoch.is_some() {
+                    if member.leader_epoch.is_some() && !self.rejects_voter_changes {
                         raft.change_voters(now, self.last, change, &mut effects);
                         self.execute_effects(id, effects);
                     } else {

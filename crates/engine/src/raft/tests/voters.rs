@@ -119,6 +119,18 @@ fn static_quorum_can_change_voters_after_kraft_version_upgrade() {
     }
 }
 
+/// A new leader serves fetches before its controller is active.
+#[test]
+fn static_voter_repeats_a_rejected_update() {
+    let mut cluster = Cluster::new(0, 0);
+    cluster.rejects_voter_changes = true;
+    cluster.advance(10_000);
+    let leader = cluster.leader().unwrap();
+    assert!(!cluster.knows_static_voters(leader));
+    cluster.rejects_voter_changes = false;
+    cluster.run_until(10_000, |cluster| cluster.knows_static_voters(leader));
+}
+
 #[test]
 fn leader_hands_over_promptly_on_shutdown() {
     for seed in 0..30 {
