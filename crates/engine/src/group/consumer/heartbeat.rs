@@ -32,7 +32,7 @@ impl ConsumerGroup {
         new_uuid: &mut dyn FnMut() -> Uuid,
         out: &mut Outcome,
     ) {
-        let before = self.state();
+        let before = self.stable_epoch();
         let result = validate(caller.version, request, cx.settings).and_then(|()| match request.member_epoch {
             ..0 => self.leave(request, cx, out),
             0.. => self.join_or_heartbeat(caller, request, cx, new_uuid, out),

@@ -249,10 +249,16 @@ impl ConsumerGroup {
         out.records.push(record);
     }
 
-    /// Reports `Change::Stable` if this step made the group stable. `before` is the state before the step.
-    fn report_if_stable(&self, before: State, out: &mut Outcome) {
-        if before != State::Stable && self.state() == State::Stable {
-            out.changes.push(Change::Stable { epoch: self.durable.assignment_epoch });
+    /// Returns the epoch of the assignment if the group is stable.
+    fn stable_epoch(&self) -> Option<i32> {
+        (self.state() == State::Stable).then_some(self.durable.assignment_epoch)
+    }
+
+    /// Reports `Change::Stable` if this step completed a rebalance, which it may also have begun. `before` is the
+    /// stable epoch before the step.
+    fn report_if_stable(&self, before: Option<i32>, out: &mut Outcome) {
+        if let Some(epoch) = self.stable_epoch().filter(|epoch| before != Some(*epoch)) {
+            out.changes.push(Change::Stable { epoch });
         }
     }
 }

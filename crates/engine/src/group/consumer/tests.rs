@@ -38,6 +38,17 @@ fn first_member_is_assigned_all_partitions_immediately() {
 }
 
 #[test]
+fn rebalance_within_one_heartbeat_is_reported_as_complete() {
+    let mut harness = Harness::new(&[("a", 1)]);
+    harness.join("m1", &["a"]);
+    harness.advance(1_000);
+    harness.set_topics(&[("a", 2)]);
+    harness.changes();
+    harness.heartbeat("m1", 2, None);
+    assert_eq!(harness.changes().last(), Some(&Change::Stable { epoch: 3 }));
+}
+
+#[test]
 fn unchanged_heartbeat_writes_no_records_and_omits_the_assignment() {
     let mut harness = Harness::new(&[("a", 3)]);
     harness.join("m1", &["a"]);

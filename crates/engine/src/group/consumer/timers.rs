@@ -29,7 +29,7 @@ impl ConsumerGroup {
 
     /// Removes every member whose timer has expired, with a single epoch bump.
     pub fn tick(&mut self, cx: &Context<'_>, out: &mut Outcome) {
-        let before = self.state();
+        let before = self.stable_epoch();
         let mut gone = Vec::new();
         while let Some(timer) = self.timers.pop_due(cx.now.mono) {
             let (member_id, reason) = match timer {

@@ -32,7 +32,7 @@ impl ConsumerGroup {
         new_uuid: &mut dyn FnMut() -> Uuid,
         out: &mut Outcome,
     ) {
-        let before = self.state();
+        let before = self.stable_epoch();
         let response = self.join(caller, request, cx, new_uuid, out);
         out.reply(caller.request, response.unwrap_or_else(|error| error_response(caller.version, error)));
         self.report_if_stable(before, out);

@@ -34,7 +34,7 @@ impl ConsumerGroup {
         cx: &Context<'_>,
         out: &mut Outcome,
     ) {
-        let before = self.state();
+        let before = self.stable_epoch();
         let result = self.check_classic_heartbeat(request, cx, out);
         let error_code = result.err().unwrap_or(ErrorCode::None).code();
         out.reply(caller.request, HeartbeatResponse { error_code, ..HeartbeatResponse::default() });
