@@ -56,21 +56,24 @@ impl Controller {
         self.image.feature_level(ELR_VERSION) > 0
     }
 
-    /// With ELR enabled, copies `min.insync.replicas` from `server.properties` to the cluster level unless it is
-    /// already set, as Apache Kafka does at bootstrap.
+    /// With ELR enabled, makes `min.insync.replicas` the same on all brokers, as Apache Kafka does: removes
+    /// broker-level overrides, and copies the `server.properties` value to the cluster level unless that is set.
     pub(super) fn ensure_cluster_min_insync_replicas(&mut self) {
-        let is_set = self.image.configs.get(&ConfigResource::cluster()).contains_key(MIN_INSYNC_REPLICAS);
-        if !self.has_eligible_leader_replicas() || is_set {
+        if !self.has_eligible_leader_replicas() {
             return;
         }
-        let key = broker::find(MIN_INSYNC_REPLICAS).expect("the key is in the table of broker properties");
-        let none = ConfigMap::new();
-        let configured = Layers { broker: &none, cluster: &none, properties: &self.config.properties };
-        let value = configured.effective(key, None).map(|(value, _)| format_value(key, &value));
-        self.set_min_insync_replicas(&ConfigResource::cluster(), value);
-        let local_broker = ConfigResource::broker(self.node());
-        if self.image.configs.get(&local_broker).contains_key(MIN_INSYNC_REPLICAS) {
-            self.set_min_insync_replicas(&local_broker, None);
+        if !self.image.configs.get(&ConfigResource::cluster()).contains_key(MIN_INSYNC_REPLICAS) {
+            let key = broker::find(MIN_INSYNC_REPLICAS).expect("the key is in the table of broker properties");
+            let none = ConfigMap::new();
+            let configured = Layers { broker: &none, cluster: &none, properties: &self.config.properties };
+            let value = configured.effective(key, None).map(|(value, _)| format_value(key, &value));
+            self.set_min_insync_replicas(&ConfigResource::cluster(), value);
+        }
+        let is_broker = |resource: &ConfigResource| resource.kind == ResourceType::Broker && !resource.name.is_empty();
+        let overrides =
+            self.image.configs.iter().filter(|(it, values)| is_broker(it) && values.contains_key(MIN_INSYNC_REPLICAS));
+        for broker in overrides.map(|(resource, _)| resource.clone()).collect::<Vec<_>>() {
+            self.set_min_insync_replicas(&broker, None);
         }
     }
 

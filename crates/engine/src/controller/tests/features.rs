@@ -4,11 +4,15 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::update_features_request::{FeatureUpdateKey, UpdateFeaturesRequest};
 use ottla_protocol::messages::update_features_response::UpdateFeaturesResponse;
-use ottla_protocol::messages::{BrokerRegistrationRequest, MetadataRecord, ResponseBody};
+use ottla_protocol::messages::{
+    BrokerRegistrationRequest, IncrementalAlterConfigsRequest, MetadataRecord, ResponseBody,
+};
 
 use super::cluster::Cluster;
+use crate::metadata::image::ResourceType;
 
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
@@ -114,4 +118,26 @@ fn version_0_uses_the_allow_downgrade_field() {
     down.feature_updates[0].allow_downgrade = true;
     assert_eq!(update_features(&mut cluster, 0, down).error_code, 0);
     assert_eq!(written(&mut cluster), [("group.version".into(), 0)]);
+}
+
+#[test]
+fn enabling_elr_removes_every_override_of_min_insync_replicas() {
+    const ELR: &str = "eligible.leader.replicas.version";
+    const KEY: &str = "min.insync.replicas";
+    let mut cluster = Cluster::new(&[2]);
+    assert_eq!(rejection_reason(&mut cluster, ELR, 0, SAFE_DOWNGRADE), "");
+    let set = |broker: &str| AlterConfigsResource {
+        resource_type: ResourceType::Broker.code(),
+        resource_name: broker.into(),
+        configs: [AlterableConfig { name: KEY.into(), value: Some("2".into()), ..Default::default() }].into(),
+        ..Default::default()
+    };
+    cluster.request(IncrementalAlterConfigsRequest { resources: ["1", "2"].map(set).into(), ..Default::default() });
+    let configured = |cluster: &Cluster| -> Vec<String> {
+        let configs = cluster.node.image().configs.iter();
+        configs.filter(|(_, values)| values.contains_key(KEY)).map(|(resource, _)| resource.name.clone()).collect()
+    };
+    assert_eq!(configured(&cluster), ["", "1", "2"]);
+    assert_eq!(rejection_reason(&mut cluster, ELR, 1, UPGRADE), "");
+    assert_eq!(configured(&cluster), [""]);
 }
