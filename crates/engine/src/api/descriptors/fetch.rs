@@ -56,7 +56,8 @@ fn split(mut request: FetchRequest, options: SplitOptions) -> Plan {
         return Plan::reject(&request, options, &ErrorCode::FetchSessionIdNotFound.into());
     }
     let budget = Remaining {
-        bytes: u64::try_from(request.max_bytes).unwrap_or(0),
+        // At least 1, because even a limit of 0 returns the first batch.
+        bytes: u64::try_from(request.max_bytes).unwrap_or(0).max(1),
         wait_ms: request.max_wait_ms.min(MAX_WAIT_MS),
     };
     request.forgotten_topics_data = Vec::new();

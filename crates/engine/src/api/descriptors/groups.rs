@@ -82,8 +82,10 @@ impl Api for LeaveGroupRequest {
         cost: |request| request.members.len(),
         split: |request, _| {
             Plan::serve(by_item(request, |it| &mut it.members, |_| 1), |whole, part, _| {
-                // The group may have moved to another coordinator since the previous part.
-                whole.error_code = part.error_code;
+                // A group-level error in any part applies to the whole request.
+                if whole.error_code == 0 {
+                    whole.error_code = part.error_code;
+                }
                 whole.members.extend(part.members);
             })
         },

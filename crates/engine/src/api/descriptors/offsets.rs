@@ -55,8 +55,10 @@ impl Api for OffsetDeleteRequest {
         split: |request, _| {
             let parts = by_partition(request, |it| &mut it.topics, |topic| &mut topic.partitions);
             Plan::serve(parts, |whole, part, continues| {
-                // A group-level error applies to the whole request.
-                whole.error_code = part.error_code;
+                // A group-level error in any part applies to the whole request.
+                if whole.error_code == 0 {
+                    whole.error_code = part.error_code;
+                }
                 append_topics(&mut whole.topics, part.topics, continues, |topic| &mut topic.partitions);
             })
         },

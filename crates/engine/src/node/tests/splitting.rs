@@ -19,9 +19,11 @@ use ottla_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use ottla_protocol::messages::describe_producers_request::TopicRequest;
 use ottla_protocol::messages::describe_topic_partitions_request::{self, Cursor};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use ottla_protocol::messages::leave_group_request::MemberIdentity;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use ottla_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use ottla_protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
@@ -35,9 +37,9 @@ use ottla_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, CreateTopicsRequest, DeleteGroupsRequest,
     DeleteRecordsRequest, DeleteTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest, DescribeLogDirsRequest,
     DescribeProducersRequest, DescribeTopicPartitionsRequest, DescribeTransactionsRequest, FetchRequest,
-    FindCoordinatorRequest, ListConfigResourcesRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest,
-    OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest, ProduceResponse, RequestBody, ResponseBody,
-    TxnOffsetCommitRequest,
+    FindCoordinatorRequest, LeaveGroupRequest, LeaveGroupResponse, ListConfigResourcesRequest, ListOffsetsRequest,
+    MetadataRequest, OffsetCommitRequest, OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest,
+    OffsetForLeaderEpochRequest, ProduceRequest, ProduceResponse, RequestBody, ResponseBody, TxnOffsetCommitRequest,
 };
 
 use super::consumer_groups::join_heartbeat_request;
@@ -236,6 +238,7 @@ fn produce_and_fetch_requests_are_split() {
     let response = fetched(assert_matches_unsplit(&mut m, 12, request.clone()));
     let found = partitions(&response).into_iter().filter(|data| data.records.as_ref().unwrap().size_bytes() > 0);
     assert_eq!(found.count(), 2);
+    assert_matches_unsplit(&mut m, 12, FetchRequest { max_bytes: 0, ..request.clone() });
     // A split fetch blocks other split requests, so only its last part waits, and only briefly.
     let mut parts = in_parts(12, FetchRequest { max_wait_ms: i32::MAX, ..request.clone() });
     let mut waits = Vec::new();
@@ -450,6 +453,28 @@ fn group_requests_are_split() {
     groups.sort_unstable();
     groups.dedup();
     assert_matches_unsplit(&mut m, 2, DeleteGroupsRequest { groups_names: groups, ..Default::default() });
+}
+
+#[test]
+fn group_error_in_an_earlier_part_is_kept() {
+    let error_code = ErrorCode::CoordinatorLoadInProgress.code();
+    let merged = |version, request: RequestBody, failed: ResponseBody, succeeded: ResponseBody| {
+        let (mut parts, mut failed) = (in_parts(version, request), Some(failed));
+        while parts.next_part().is_some() {
+            parts.add_response(Response::Body(failed.take().unwrap_or_else(|| succeeded.clone()).into()));
+        }
+        let Response::Body(body) = parts.into_response() else { panic!("the request should get a response body") };
+        *body
+    };
+    let leave =
+        LeaveGroupRequest { members: vec![MemberIdentity::default(); 2 * ENTRIES_PER_STEP], ..Default::default() };
+    let failed = ResponseBody::from(LeaveGroupResponse { error_code, ..Default::default() });
+    assert_eq!(merged(5, leave.into(), failed.clone(), LeaveGroupResponse::default().into()), failed);
+    let partitions = vec![OffsetDeleteRequestPartition::default(); 2 * ENTRIES_PER_STEP];
+    let topics = vec![OffsetDeleteRequestTopic { partitions, ..Default::default() }];
+    let delete = OffsetDeleteRequest { topics, ..Default::default() };
+    let failed = ResponseBody::from(OffsetDeleteResponse { error_code, ..Default::default() });
+    assert_eq!(merged(0, delete.into(), failed.clone(), OffsetDeleteResponse::default().into()), failed);
 }
 
 #[test]
