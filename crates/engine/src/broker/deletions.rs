@@ -38,6 +38,11 @@ impl Deletions {
         true
     }
 
+    /// Returns whether the deletion of `log` has been requested and has not completed.
+    pub(super) fn is_pending(&self, log: LogId) -> bool {
+        self.names.contains_key(&log)
+    }
+
     /// Completes a deletion, successful or not. Returns the log that was waiting for the name.
     pub(super) fn end(&mut self, log: LogId) -> Option<LogId> {
         let name = self.names.remove(&log)?;

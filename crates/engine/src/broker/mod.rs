@@ -239,7 +239,7 @@ impl Broker {
     pub(crate) fn forget(&mut self, id: RequestId, cx: &mut Context<'_>) {
         self.groups.cancel_request(id, cx);
         self.fetches.forget(id, cx);
-        self.queries.forget(id);
+        self.queries.forget(id, cx);
         self.auto_create.forget(id);
         self.awaiting_producer_id.retain(|waiting| *waiting != id);
         self.delayed_responses.retain(|reply| reply.request != id);

@@ -34,6 +34,14 @@ impl Broker {
     pub(crate) fn on_disk_report(&mut self, report: DiskReport, cx: &mut Context<'_>) {
         let mut errors = Vec::new();
         match report {
+            // These jobs preceded the log's deletion. If a reassignment has added the replica again since, their
+            // results must not reach the new replica.
+            DiskReport::Opened(log, _)
+            | DiskReport::Appended(log, _)
+            | DiskReport::Flushed(log, _)
+            | DiskReport::LogStartAdvanced(log, _)
+            | DiskReport::RetentionApplied(log, _)
+                if self.deletions.is_pending(log) && self.replicas.get(log).is_some() => {}
             DiskReport::Opened(log, result) => self.on_log_opened(log, result, cx),
             DiskReport::Appended(log, result) => self.on_appended(log, result, cx),
             DiskReport::Flushed(log, result) => self.on_flushed(log, result, cx),

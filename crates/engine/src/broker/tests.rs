@@ -282,3 +282,18 @@ fn replica_added_by_reassignment_leaves_isr_when_it_lags() {
     }
     assert_eq!(cluster.state("orders", 0).1, [1]);
 }
+
+#[test]
+fn replica_that_is_added_again_waits_for_its_own_log() {
+    let mut cluster = Cluster::new(&[2, 3]);
+    let log = LogId { topic_id: cluster.create("orders", &[&[2, 3]]), partition: PartitionId::new(0) };
+    (cluster.node.holds_logs, cluster.node.holds_deletions) = (true, true);
+    for replicas in [Some(vec![2, 3, 1]), None, Some(vec![2, 3, 1])] {
+        assert_eq!(cluster.reassign("orders", replicas), 0);
+    }
+    let mut f = Fixture { cluster, log };
+    f.opened();
+    f.cluster.node.jobs.clear();
+    f.report(DiskReport::Deleted(log, Ok(())));
+    assert!(f.has_job(|job| matches!(job, DiskJob::Open(open) if open.log == log)));
+}

@@ -18,7 +18,7 @@ use ottla_protocol::messages::delete_records_response::{DeleteRecordsPartitionRe
 use ottla_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse, ResponseBody};
 
 use super::{Queries, ResponseIndex};
-use crate::context::{Context, Timer};
+use crate::context::Context;
 use crate::effect::Effect;
 use crate::input::RequestId;
 use crate::metadata::{TopicRef, is_internal, locate};
@@ -86,10 +86,7 @@ impl Queries {
             }
             response.topics.push(result);
         }
-        if remaining > 0 {
-            cx.timers.set(deadline, Timer::DeleteRecords(id));
-        }
-        self.wait(id, ResponseBody::DeleteRecords(response), remaining, cx);
+        self.wait(id, ResponseBody::DeleteRecords(response), remaining, Some(deadline), cx);
     }
 
     /// Completes the deletions up to `lowest`, the partition's current low watermark.

@@ -111,7 +111,7 @@ impl Queries {
             }
             response.topics.push(topic_response);
         }
-        self.wait(id, ResponseBody::ListOffsets(response), remaining, cx);
+        self.wait(id, ResponseBody::ListOffsets(response), remaining, None, cx);
     }
 }
 

@@ -18,9 +18,10 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogDirUsage, LogId, StorageError, Ticket, TimestampAndOffset};
 use ottla_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, ResponseBody};
 
-use crate::context::Context;
+use crate::context::{Context, Timer};
 use crate::input::RequestId;
 use crate::replica::Replicas;
+use crate::time::Mono;
 
 pub(crate) use leader_epoch::{DEBUGGING_REPLICA_ID, offset_for_leader_epoch};
 pub(crate) use producers::describe_producers;
@@ -34,6 +35,8 @@ struct PendingQuery {
     body: ResponseBody,
     /// The number of partitions that have no result yet.
     remaining: usize,
+    /// When the timer of a DeleteRecords request fires.
+    deadline: Option<Mono>,
 }
 
 /// A request that needs the state of the log directories.
@@ -142,24 +145,43 @@ impl Queries {
     }
 
     /// Drops the request of a disconnected client.
-    pub(crate) fn forget(&mut self, id: RequestId) {
-        self.waiting.remove(&id);
+    pub(crate) fn forget(&mut self, id: RequestId, cx: &mut Context<'_>) {
+        self.take(id, cx);
     }
 
     /// Parks a response until `remaining` partitions have a result. Responds immediately if there are none.
-    fn wait(&mut self, id: RequestId, body: ResponseBody, remaining: usize, cx: &mut Context<'_>) {
+    fn wait(
+        &mut self,
+        id: RequestId,
+        body: ResponseBody,
+        remaining: usize,
+        deadline: Option<Mono>,
+        cx: &mut Context<'_>,
+    ) {
         if remaining == 0 {
             cx.respond(id, body);
         } else {
-            self.waiting.insert(id, PendingQuery { body, remaining });
+            self.waiting.insert(id, PendingQuery { body, remaining, deadline });
+            if let Some(deadline) = deadline {
+                cx.timers.set(deadline, Timer::DeleteRecords(id));
+            }
         }
+    }
+
+    /// Removes a parked response and cancels its timer.
+    fn take(&mut self, id: RequestId, cx: &mut Context<'_>) -> Option<ResponseBody> {
+        let query = self.waiting.remove(&id)?;
+        if let Some(deadline) = query.deadline {
+            cx.timers.cancel(deadline, Timer::DeleteRecords(id));
+        }
+        Some(query.body)
     }
 
     fn complete_partition(&mut self, id: RequestId, cx: &mut Context<'_>) {
         let Some(waiting) = self.waiting.get_mut(&id) else { return };
         waiting.remaining -= 1;
         if waiting.remaining == 0
-            && let Some(PendingQuery { body, .. }) = self.waiting.remove(&id)
+            && let Some(body) = self.take(id, cx)
         {
             cx.respond(id, body);
         }

@@ -55,6 +55,8 @@ pub(crate) struct Node {
     held_logs: Vec<Input>,
     /// Delays the `Appended` reports of partition logs until [`Node::release_appends`].
     pub(crate) holds_appends: bool,
+    /// Leaves it to the test to report the deletion of a partition log.
+    pub(crate) holds_deletions: bool,
     held_appends: Vec<Input>,
     millis: u64,
     incarnation: u128,
@@ -99,6 +101,7 @@ impl Node {
             holds_logs: false,
             held_logs: Vec::new(),
             holds_appends: false,
+            holds_deletions: false,
             held_appends: Vec::new(),
             millis: 0,
             incarnation: 1,
@@ -198,6 +201,7 @@ impl Node {
                 self.jobs.push(job);
                 None
             }
+            Effect::Disk(DiskJob::Delete(_)) if self.holds_deletions => None,
             Effect::Disk(job) => {
                 let is_opened = matches!(&job, DiskJob::Open(open) if open.log != LogId::METADATA);
                 let report = Input::Disk(self.do_job(job)?);
