@@ -6,9 +6,9 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "part of the real disk's implementation")]
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
-pub(super) use linux::{preallocate, start_writeback};
+pub(super) use linux::{lock, preallocate, start_writeback};
 #[cfg(any(not(target_os = "linux"), ottla_portable))]
-pub(super) use portable::{preallocate, start_writeback};
+pub(super) use portable::{lock, preallocate, start_writeback};
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
 mod linux {
@@ -19,6 +19,22 @@ mod linux {
 
     use rustix::fs::{FallocateFlags, fallocate};
     use rustix::io::Errno;
+
+    /// Locks a file exclusively until it is closed. Fails with `WouldBlock` if it is locked.
+    ///
+    /// Apache Kafka takes an `fcntl` lock, which `flock` ignores on Linux. An open file description lock conflicts with
+    /// Kafka's lock, and also with another node's in this process.
+    #[allow(unsafe_code, reason = "rustix does not wrap open file description locks")]
+    pub(in crate::disk) fn lock(file: &File) -> io::Result<()> {
+        // SAFETY: `flock` consists of integers. A zero start and length select the whole file.
+        let mut whole_file: libc::flock = unsafe { std::mem::zeroed() };
+        whole_file.l_type = libc::F_WRLCK.try_into().map_err(io::Error::other)?;
+        // SAFETY: the call only reads `whole_file`, and the descriptor stays open while `file` is borrowed.
+        match unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const whole_file) } {
+            0 => Ok(()),
+            _ => Err(io::Error::last_os_error()),
+        }
+    }
 
     /// Allocates blocks for the first `len_bytes` without changing the file's length, if the file system supports it.
     pub(in crate::disk) fn preallocate(file: &File, len_bytes: u64) -> io::Result<()> {
@@ -37,13 +53,20 @@ mod linux {
     }
 }
 
-/// Both calls do nothing. Neither changes a file's content, but without preallocation a full disk is detected only when
-/// the data is written.
+/// Preallocation and writeback do nothing. Neither changes a file's content, but without preallocation a full disk is
+/// detected only when the data is written.
 #[cfg(any(test, not(target_os = "linux"), ottla_portable))]
 mod portable {
     use std::fs::File;
     use std::io;
     use std::ops::Range;
+
+    use rustix::fs::{FlockOperation, flock};
+
+    /// On macOS and the BSDs, `flock` conflicts with Apache Kafka's `fcntl` lock.
+    pub(in crate::disk) fn lock(file: &File) -> io::Result<()> {
+        Ok(flock(file, FlockOperation::NonBlockingLockExclusive)?)
+    }
 
     pub(in crate::disk) const fn preallocate(_file: &File, _len_bytes: u64) -> io::Result<()> {
         Ok(())
@@ -73,6 +96,24 @@ mod tests {
         start_writeback(&file, &(0..1 << 20));
         file.sync_data().unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"records");
+        fs::remove_file(&path).unwrap();
+    }
+
+    #[test]
+    fn a_lock_excludes_other_nodes_and_apache_kafka() {
+        let path = std::env::temp_dir().join(format!("ottla-lock-{}", std::process::id()));
+        let open = || File::create(&path).unwrap();
+        for lock in [platform::lock, portable::lock] {
+            let held = open();
+            lock(&held).unwrap();
+            assert_eq!(lock(&open()).unwrap_err().kind(), io::ErrorKind::WouldBlock);
+        }
+        #[cfg(not(ottla_portable))]
+        {
+            let kafka = open();
+            rustix::fs::fcntl_lock(&kafka, rustix::fs::FlockOperation::NonBlockingLockExclusive).unwrap();
+            assert_eq!(platform::lock(&open()).unwrap_err().kind(), io::ErrorKind::WouldBlock);
+        }
         fs::remove_file(&path).unwrap();
     }
 

@@ -12,7 +12,6 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use ottla_protocol::ids::Timestamp;
-use rustix::fs::FlockOperation;
 
 use super::{Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, Job, background, platform, writeback};
 
@@ -46,7 +45,9 @@ impl Disk for RealDisk {
         for entry in fs::read_dir(path)? {
             let entry = entry?;
             if let Ok(name) = entry.file_name().into_string() {
-                entries.push(Entry { name, is_dir: entry.file_type()?.is_dir() });
+                // Operators move a partition to another disk and leave a symbolic link, which Apache Kafka follows.
+                let kind = entry.file_type()?;
+                entries.push(Entry { name, is_dir: kind.is_dir() || (kind.is_symlink() && entry.path().is_dir()) });
             }
         }
         entries.sort_unstable();
@@ -91,7 +92,7 @@ impl Disk for RealDisk {
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn DiskLock>> {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
-        rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
+        platform::lock(&file)?;
         Ok(Box::new(RealLock { _file: file }))
     }
 
@@ -201,4 +202,20 @@ fn write_some(file: &File, bufs: &[IoSlice<'_>], position: u64) -> io::Result<us
 fn to_timestamp(time: SystemTime) -> Timestamp {
     let millis = time.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis());
     Timestamp::new(i64::try_from(millis).unwrap_or(i64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn link_to_a_directory_is_listed_as_a_directory() {
+        let root = std::env::temp_dir().join(format!("ottla-links-{}", std::process::id()));
+        fs::create_dir_all(root.join("a")).unwrap();
+        std::os::unix::fs::symlink("a", root.join("b")).unwrap();
+        std::os::unix::fs::symlink("missing", root.join("c")).unwrap();
+        let listed: Vec<bool> = RealDisk.list(&root).unwrap().iter().map(|entry| entry.is_dir).collect();
+        fs::remove_dir_all(&root).unwrap();
+        assert_eq!(listed, [true, true, false]);
+    }
 }
