@@ -55,7 +55,11 @@ impl Log {
         // Take the batches and the aborted transactions from the same segments. Once retention or compaction has
         // removed aborted records, the log's current segments no longer list their transaction.
         let (offsets, segments) = self.offsets_and_segments_from(|_| read.from);
-        let (segment, range) = match self.locate(read, offsets.end, &segments)? {
+        // If the offset was deleted after the read was issued, later batches would hide that from the reader. Its next
+        // fetch gets `OFFSET_OUT_OF_RANGE` instead.
+        let is_deleted = read.from < offsets.start;
+        let located = if is_deleted { Located::Nothing(None) } else { self.locate(read, offsets.end, &segments)? };
+        let (segment, range) = match located {
             Located::Batches(segment, range) => (segment, range),
             Located::Gap(next_offset) => {
                 let records = Records::Memory(gap_batch(read.from, next_offset));

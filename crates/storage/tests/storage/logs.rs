@@ -256,6 +256,7 @@ fn retention_deletes_the_oldest_segments(harness: &Harness) {
     assert!((3000..4000).contains(&size), "{size}");
     let start = removed[0].log_start_offset;
     assert_eq!(all(&node, start.get()).first(), Some(&start.get()));
+    assert_eq!(read(&node, 0, end, 1000), (vec![], 0), "a read that was issued before the deletion skips nothing");
     // By record timestamp.
     node.configure(LOG, Arc::new(LogConfig { retention_ms: Some(100), ..config() }));
     let removed = node.apply_retention(LOG, Timestamp::new(980)).unwrap();
