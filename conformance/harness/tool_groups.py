@@ -4,6 +4,7 @@ import json
 import re
 
 from .tools import batch
+from .topics import wait_until
 from .wire import UUID
 
 GROUP, TOPIC = "tools.groups", "tools.groups.topic"
@@ -45,12 +46,16 @@ def join(s, group, topic, count):
         session_timeout_ms=20000,
         heartbeat_interval_ms=300,
     )
-    read = 0
-    while read < count:
+    records = []
+
+    def has_read_all():
         view = member_call(s, "view")
         if view["error"]:
             raise RuntimeError(view["error"])
-        read += len(view["records"])
+        records.extend(view["records"])
+        return len(records) >= count
+
+    wait_until(has_read_all, lambda: f"the member has read {len(records)} of {count} records")
     member_call(s, "commit")
 
 

@@ -482,10 +482,11 @@ def init_producer_id(s):
     def mask_id(response):
         return {**response, "producerId": "ID" if response["producerId"] >= 0 else -1}
 
-    while (
-        s.raw("INIT_PRODUCER_ID", 5, {"transactionalId": None})["response"]["errorCode"] == COORDINATOR_LOAD_IN_PROGRESS
-    ):
-        time.sleep(0.1)
+    def has_producer_ids():
+        response = s.raw("INIT_PRODUCER_ID", 5, {"transactionalId": None})["response"]
+        return response["errorCode"] != COORDINATOR_LOAD_IN_PROGRESS
+
+    topics.wait_until(has_producer_ids, lambda: "the broker has no producer ids")
     s.request(
         "idempotent",
         "INIT_PRODUCER_ID",

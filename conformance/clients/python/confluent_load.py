@@ -6,6 +6,7 @@ import random
 import sys
 import threading
 import time
+import traceback
 from collections import Counter
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -173,12 +174,19 @@ def read_all():
     client.close()
 
 
+def exit_on_failure(failure):
+    """Ends the process if any thread fails. Otherwise the run would pass with part of its load missing."""
+    traceback.print_exception(failure.exc_value)
+    os._exit(1)
+
+
 def start(action, *arguments):
     thread = threading.Thread(target=action, args=arguments, daemon=True)
     thread.start()
     return thread
 
 
+threading.excepthook = exit_on_failure
 names = [f"{PLAN['name']}-{i}" for i in range(PLAN["count"])]
 producers = [start(produce, name) for name in names]
 readers = [
