@@ -12,6 +12,7 @@ use super::log_dir::LogDir;
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::checkpoint::{self, HIGH_WATERMARKS, LOG_STARTS, Offsets, RECOVERY_POINTS};
 use crate::files::clean_shutdown;
+use crate::files::partition_metadata;
 
 /// A file or directory that is deleted after a delay.
 #[derive(Debug)]
@@ -88,14 +89,7 @@ impl LogManager {
     /// Writes a log directory's recovery point, high watermark and log start offset checkpoints if they are dirty.
     /// Entries of unopened logs are preserved.
     pub(super) fn write_checkpoints(&self, log_dir: &LogDir) -> Result<(), StorageError> {
-        log_dir.checkpoints.persist(|| {
-            let stale = log_dir.take_stale();
-            let written = self.write_checkpoints_now(log_dir);
-            if written.is_err() {
-                log_dir.restore_stale(stale);
-            }
-            written
-        })
+        log_dir.checkpoints.persist(|| log_dir.drop_stale_checkpoints(|| self.write_checkpoints_now(log_dir)))
     }
 
     fn write_checkpoints_now(&self, log_dir: &LogDir) -> Result<(), StorageError> {
@@ -110,6 +104,9 @@ impl LogManager {
             let start = log.start_to_save();
             if start > Offset::ZERO {
                 starts.insert(key(), start);
+            } else {
+                // A log that has just been opened can still be listed as unopened.
+                starts.remove(&key());
             }
         }
         // Write the log start offsets last. If another write followed and failed, a caller that advances a log start
@@ -158,6 +155,14 @@ impl LogManager {
         outcome.into_inner()
     }
 
+    /// Returns whether a log has not been opened since startup. A directory without a topic id is never served, so it
+    /// does not count.
+    fn has_unopened_log(&self, log_dir: &LogDir) -> bool {
+        let has_no_id =
+            |name| matches!(partition_metadata::read(self.disk.as_ref(), &log_dir.path.join(name)), Ok(None));
+        !log_dir.unopened.lock().keys().all(has_no_id)
+    }
+
     fn close_log_dir(&self, log_dir: &LogDir, broker_epoch: i64) -> Result<(), StorageError> {
         self.close_logs(log_dir)?;
         log_dir.journal.close().map_err(into_fatal).context("drain the journal in", &log_dir.path)?;
@@ -165,7 +170,7 @@ impl LogManager {
         self.write_checkpoints(log_dir)?;
         // If the previous shutdown was unclean, a log that has not been opened since still needs recovery, so the clean
         // shutdown marker must not be written.
-        if log_dir.clean_shutdown.is_some() || log_dir.unopened.lock().is_empty() {
+        if log_dir.clean_shutdown.is_some() || !self.has_unopened_log(log_dir) {
             clean_shutdown::write(self.disk.as_ref(), &log_dir.path, broker_epoch)
                 .context("write the clean shutdown marker in", &log_dir.path)?;
         }

@@ -39,6 +39,15 @@ pub(super) struct Checkpoints {
     pub(super) high_watermarks: Offsets,
 }
 
+/// The names of removed partition directories.
+#[derive(Debug, Default)]
+struct StaleNames {
+    /// No checkpoint write has started since these were removed.
+    waiting: BTreeSet<String>,
+    /// The checkpoint write in progress drops the entries of these.
+    being_dropped: BTreeSet<String>,
+}
+
 /// One of the directories in `log.dirs`.
 #[derive(Debug)]
 pub(super) struct LogDir {
@@ -62,7 +71,7 @@ pub(super) struct LogDir {
     pub(super) case_insensitive_creation: Option<Mutex<()>>,
     /// Removed partition directories that may still have entries in the checkpoint files. A new log with the same name
     /// must not inherit those entries.
-    stale: Mutex<BTreeSet<String>>,
+    stale: Mutex<StaleNames>,
     /// Tracks changes to the recovery point, log start offset and high watermark checkpoints.
     pub(super) checkpoints: DirtyTracker,
     /// The number of open logs. It is cached because counting them again whenever a log is created would take quadratic
@@ -139,15 +148,25 @@ impl LogDir {
         // Treat an unreadable checkpoint as empty. Without recovery points, recovery after an unclean shutdown scans
         // each log from the start.
         let read = |name| checkpoint::read_offsets(disk, &path.join(name)).unwrap_or_default();
-        let recovery_points: Offsets = read(RECOVERY_POINTS);
-        let loaded = recovery_points.keys().map(|(topic, partition)| names::partition_dir(topic, *partition));
-        let stale = loaded.filter(|name| !unopened.contains_key(name)).collect();
+        let loaded = Checkpoints {
+            recovery_points: read(RECOVERY_POINTS),
+            starts: read(LOG_STARTS),
+            high_watermarks: read(HIGH_WATERMARKS),
+        };
+        // The files are written one after another, so after a crash they can list different logs.
+        let keys =
+            [&loaded.recovery_points, &loaded.starts, &loaded.high_watermarks].into_iter().flat_map(Offsets::keys);
+        let listed = keys.map(|(topic, partition)| names::partition_dir(topic, *partition));
+        let stale = StaleNames {
+            waiting: listed.filter(|name| !unopened.contains_key(name)).collect(),
+            ..StaleNames::default()
+        };
         Ok(Self {
             path: path.to_owned(),
             id,
             offline: Mutex::new(None),
             _lock: Some(lock),
-            loaded: Checkpoints { recovery_points, starts: read(LOG_STARTS), high_watermarks: read(HIGH_WATERMARKS) },
+            loaded,
             cleaned: Mutex::new(read(CLEANER_OFFSETS)),
             clean_shutdown,
             unopened: Mutex::new(unopened),
@@ -242,22 +261,28 @@ impl LogDir {
 
     /// Records that the partition directory `name` was removed.
     pub(super) fn mark_checkpoint_stale(&self, name: String) {
-        self.stale.lock().insert(name);
+        self.stale.lock().waiting.insert(name);
     }
 
     /// Returns whether the checkpoint files may have entries for a removed directory with this name.
     pub(super) fn has_stale_checkpoint(&self, name: &str) -> bool {
-        self.stale.lock().contains(name)
+        let stale = self.stale.lock();
+        stale.waiting.contains(name) || stale.being_dropped.contains(name)
     }
 
-    /// Takes the names of the removed partition directories, just before a checkpoint write that drops their entries.
-    pub(super) fn take_stale(&self) -> BTreeSet<String> {
-        std::mem::take(&mut *self.stale.lock())
-    }
-
-    /// Puts back the names returned by `take_stale` after the checkpoint write has failed.
-    pub(super) fn restore_stale(&self, names: BTreeSet<String>) {
-        self.stale.lock().extend(names);
+    /// Runs `write`, which rewrites the checkpoint files without the entries of removed partition directories. Those
+    /// directories count as stale until it has succeeded. Calls must not overlap.
+    pub(super) fn drop_stale_checkpoints(
+        &self,
+        write: impl FnOnce() -> Result<(), StorageError>,
+    ) -> Result<(), StorageError> {
+        {
+            let StaleNames { waiting, being_dropped } = &mut *self.stale.lock();
+            being_dropped.append(waiting);
+        }
+        write()?;
+        self.stale.lock().being_dropped.clear();
+        Ok(())
     }
 
     pub(super) fn mark_checkpoints_dirty(&self) {

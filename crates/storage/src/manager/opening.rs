@@ -114,8 +114,6 @@ impl LogManager {
         let log_dir = self.select_log_dir(open, &name)?;
         let opened = log_dir.check_online().and_then(|()| self.open_in(&log_dir, open, &name));
         let opened = opened.map_err(|error| self.handle_error(&log_dir, error))?;
-        log_dir.unopened.lock().remove(&name);
-        log_dir.mark_checkpoints_dirty();
         let log = Arc::new(opened.log);
         let state = LogState {
             created: opened.created,
@@ -126,6 +124,9 @@ impl LogManager {
         if self.logs.write().insert(open.log, (Arc::clone(&log_dir), log)).is_none() {
             log_dir.open_logs.fetch_add(1, Ordering::Relaxed);
         }
+        // Only now, because a concurrent checkpoint write omits a log that is neither open nor unopened.
+        log_dir.unopened.lock().remove(&name);
+        log_dir.mark_checkpoints_dirty();
         let is_stale = state.lost_below.is_some() || log_dir.has_stale_checkpoint(&name);
         if is_stale && let Err(error) = self.write_checkpoints(&log_dir) {
             let error = self.handle_error(&log_dir, error);

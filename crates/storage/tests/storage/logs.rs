@@ -4,6 +4,7 @@ use ottla_protocol::ids::{LeaderEpoch, PartitionId, ProducerId, Timestamp, Uuid}
 use ottla_protocol::log::{CleanupPolicy, LogConfig, LogId, LogRead, OffsetQuery, RemovalReason, StorageErrorKind};
 use ottla_protocol::records::{BatchBuilder, BatchView, Compression, Records, TransactionResult};
 use ottla_storage::FileMode;
+use std::io::IoSlice;
 use std::sync::Arc;
 
 use crate::support::*;
@@ -24,6 +25,8 @@ on_both_disks!(
     a_replica_can_be_removed_repeatedly,
     open_log_marked_stray_keeps_its_records,
     dir_without_topic_id_is_never_served,
+    dir_without_topic_id_does_not_prevent_a_clean_shutdown,
+    new_log_does_not_inherit_a_leftover_log_start_offset,
     unrelated_dir_named_like_a_partition_is_kept_as_stray,
     recreated_log_opens_while_the_old_log_is_marked_stray,
     logs_are_balanced_across_log_dirs,
@@ -396,6 +399,31 @@ fn stray_log_is_renamed_and_not_loaded(harness: &Harness) {
 
 /// A power loss can lose the topic id of an unflushed log. Its records could then belong to a deleted topic with the
 /// same name.
+fn dir_without_topic_id_does_not_prevent_a_clean_shutdown(harness: &Harness) {
+    drop(harness.start());
+    harness.disk.create_dir_all(&harness.root.join("d0/backup-1")).unwrap();
+    let node = harness.start();
+    node.scan().unwrap();
+    node.stop(7).unwrap();
+    drop(node);
+    assert_eq!(harness.start().scan().unwrap().clean_broker_epoch, Some(7));
+}
+
+/// A crash between the checkpoint writes can leave a deleted log in the last file only.
+fn new_log_does_not_inherit_a_leftover_log_start_offset(harness: &Harness) {
+    drop(harness.start());
+    let path = harness.root.join("d0/log-start-offset-checkpoint");
+    let file = harness.disk.open(&path, FileMode::CreateEmpty).unwrap();
+    file.write_at(0, &[IoSlice::new(b"0\n1\nt 0 500\n")]).unwrap();
+    let node = harness.start();
+    open(&node, config());
+    let end = fill(&node, 0, 3);
+    node.flush(LOG, at(end)).unwrap();
+    drop(node);
+    let state = open(&harness.start(), config());
+    assert_eq!((state.log_start_offset, state.log_end_offset), (at(0), at(end)));
+}
+
 fn dir_without_topic_id_is_never_served(harness: &Harness) {
     let strays = || harness.names("d0").into_iter().filter(|name| name.ends_with("-stray")).count();
     let lose_topic_id = || {
