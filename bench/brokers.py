@@ -26,7 +26,7 @@ PORTS = iter(random.sample(range(20000, 32768), 12768))
 def free_port():
     """Returns a free port below the ephemeral range, which starts at 32768 on Linux.
 
-    An outgoing connection could take an ephemeral port while its node is restarting.
+    If a node listened on an ephemeral port, an outgoing connection could take that port while the node restarts.
     """
     for port in PORTS:
         with socket.socket() as listener:

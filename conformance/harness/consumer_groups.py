@@ -292,7 +292,8 @@ def resume(s):
 def reset_latest(s):
     """Checks that a reset to "latest" skips old records.
 
-    Keeps producing until the member has consumed a record, because a late reset also skips the first new records.
+    The member may look up the latest offset only after the first new records are written, and then skips those too.
+    The scenario therefore keeps producing until the member has consumed a record.
     """
     s.create()
     s.write_records(5)

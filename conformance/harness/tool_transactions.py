@@ -42,7 +42,8 @@ def kafka_transactions(s):
     for transactional_id in (committed.transactional_id, aborted.transactional_id, "tools.absent"):
         run("describe", "--transactional-id", transactional_id)
     run("describe-producers", *partition)
-    # The records' timestamps are old, so the tool checks both open transactions with the coordinator.
+    # The tool checks an open transaction with the coordinator only if its last record is older than the maximum
+    # transaction timeout. These records have old timestamps, so it checks both open transactions.
     run("find-hanging", "--topic", TOPIC)
     run("abort", *partition, "--start-offset", 4)
     run("abort", *partition, "--start-offset", 3)

@@ -36,7 +36,8 @@ def commit_and_abort(s):
     producer.begin_and_produce([record("open"), record("open", partition=1)])
     s.produce([record("not transactional")])
     s.consume(8, partitions=(0, 1), isolation=UNCOMMITTED)
-    # Offset 3 holds the aborted record, and the open transaction blocks everything after the abort marker.
+    # This read must return nothing: offset 3 holds the aborted record, and the open transaction blocks everything after
+    # the abort marker.
     s.consume(1, origin=3, timeout_ms=700, isolation=COMMITTED)
     producer.call("commit_transaction")
     s.consume(6, partitions=(0, 1), isolation=COMMITTED)

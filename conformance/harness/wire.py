@@ -218,8 +218,8 @@ def produce_idempotent(s):
 def produce_misnumbered(s):
     """Produces records whose offset deltas are not 0, 1, 2, ..., which the broker must renumber.
 
-    Apache Kafka stores uncompressed records unchanged, so its consumers see the wrong offsets. For the uncompressed
-    topic, only the batch headers are compared.
+    Unlike Ottla, Apache Kafka does not renumber uncompressed records, so its consumers see the wrong offsets. For the
+    uncompressed topic, only the batch headers are therefore compared.
     """
     for topic, settings, hidden in (
         ("wire.misnumbered", {}, ["records"]),

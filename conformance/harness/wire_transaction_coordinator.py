@@ -49,7 +49,8 @@ def init_producer_id(s):
 
         # KIP-360: the producer names its current ID and epoch.
         for state, (epoch, delta) in itertools.product(STATES, EPOCH_DELTAS.items()):
-            # Kafka lets a producer with a wrong epoch abort the open transaction. See docs/compatibility.md.
+            # Not compared: Kafka lets a producer with a wrong epoch abort the open transaction, and Ottla does not.
+            # See docs/transactions.md.
             if state == "Ongoing" and delta != 0:
                 continue
             producer = producer_in(s, state)

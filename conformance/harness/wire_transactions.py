@@ -13,8 +13,8 @@ TRANSIENT_ERRORS = {*NOT_READY, NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS}
 TRANSACTION_KEY_TYPE = 1
 TIMEOUT_MS = 600_000  # no transaction times out during its case
 ABSENT_PRODUCER_ID = 1 << 40
-# Records have old timestamps and markers have current ones. With the default `segment.ms`, a marker would therefore
-# roll the segment, and a fetch does not read past the end of a segment.
+# Keeps each log in one segment, so that a fetch, which stops at the end of a segment, can return all of it. With the
+# default `segment.ms`, a marker would roll the segment, because records have old timestamps and markers current ones.
 ONE_SEGMENT = {"segment_ms": 1 << 60}
 # The first version of each API that selects `transaction.version=2` (KIP-890). Lower ones select the original protocol.
 PRODUCE_V2, END_TXN_V2, TXN_OFFSET_COMMIT_V2 = 12, 5, 5

@@ -1,6 +1,6 @@
 //! Fuzzes the decoding of requests, responses and metadata records.
 //!
-//! Input: one byte that selects the kind, followed by one of:
+//! Input: one byte that selects the decoder, followed by one of:
 //!
 //! - a request frame without its length prefix
 //! - an API key, a version and a response frame without its length prefix

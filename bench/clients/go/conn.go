@@ -63,7 +63,8 @@ func (l *syncConn) call(request kmsg.Request, response kmsg.Response) error {
 func (l *syncConn) send(requests ...kmsg.Request) error {
 	l.buffer = l.buffer[:0]
 	for _, request := range requests {
-		l.frame = l.format.AppendRequest(l.frame[:0], request, 0) // writes the size at the start of the slice
+		// `AppendRequest` writes the frame size at index 0, so it cannot append to a buffer that holds earlier requests.
+		l.frame = l.format.AppendRequest(l.frame[:0], request, 0)
 		l.buffer = append(l.buffer, l.frame...)
 	}
 	_, err := l.conn.Write(l.buffer)

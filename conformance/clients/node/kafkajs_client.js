@@ -132,7 +132,7 @@ async function consume(request) {
       for (const { partitions: parts } of response.responses) {
         for (const part of parts) {
           const { partition } = part;
-          // Batch removes markers, aborted records and records below the fetch offset.
+          // kafkajs's `Batch` class removes markers, aborted records and records below the fetch offset.
           const batch = new Batch(request.topic, String(next.get(partition)), part);
           for (const m of batch.messages.slice(0, request.count - rows.length)) {
             rows.push([
@@ -202,7 +202,8 @@ async function offsets(request) {
 }
 
 const transactionOperations = {
-  // kafkajs sends InitProducerId when the first transaction begins. Ending an empty transaction sends nothing.
+  // kafkajs sends InitProducerId only when the first transaction begins, so begin one and abort it. Aborting an empty
+  // transaction sends no request.
   init_transactions: async (r) => {
     const client = kafka.producer({ transactionalId: r.transactional_id, idempotent: true, maxInFlightRequests: 1 });
     producers.set(r.producer, client);

@@ -21,7 +21,7 @@ class Copier(Application):
     cluster, Ottla and Apache Kafka write markers for each other.
     """
 
-    # A copier exits when it has copied the records that existed at its start.
+    # A copier exits when it has copied the records that existed at its start, so a large backlog keeps it running.
     backlog = 10_000
 
     def __init__(self, runner):
@@ -50,7 +50,7 @@ class Copier(Application):
             "--output-topic": "output",
             "--transactional-id": self.ids[stream],
             "--consumer-group": self.groups[stream],
-            "--transaction-size": 50,  # two batches
+            "--transaction-size": 50,  # records; enough for two of the copier's small producer batches
         }
         command = brokers.jvm_command("org.apache.kafka.tools.TransactionalMessageCopier", heap="128m")
         self.spawn(self.ids[stream], [*command, *itertools.chain(*options.items()), "--enable-random-aborts"])

@@ -17,9 +17,10 @@ from ..agents import java_program
 from ..cluster.nodes import ClusterFailure
 from .output import STREAMS, Output
 
-# Records added to each stream per check, so that a transaction is open most of the time.
+# Records added to each stream per `Load.check` call, so that a transaction is open most of the time.
 RECORDS_PER_CHECK = 10
-# The input pauses this many records ahead of the slowest stream, so that the application can catch up quickly.
+# The input pauses when it is this many records ahead of the slowest stream's output, so that the application can catch
+# up quickly. An application's `backlog` overrides this limit.
 MAX_LAG = 200
 FINAL_READ_TIMEOUT = 120  # seconds
 

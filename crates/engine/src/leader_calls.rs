@@ -20,7 +20,7 @@ use crate::peer::{Call, CallId, Endpoint, Link};
 /// Something that the leader of a partition must handle. Handling it twice must be harmless.
 pub(crate) trait CallItem: Sized {
     const LINK: Link;
-    /// The timer on which the owner calls [`LeaderCalls::on_timer`].
+    /// The timer that `LeaderCalls` sets. When it fires, [`LeaderCalls::on_timer`] must be called.
     const TIMER: Timer;
     const TIMEOUT_MS: i64;
 
@@ -30,7 +30,7 @@ pub(crate) trait CallItem: Sized {
     /// Returns the partition whose leader gets the item, or `None` if it does not exist.
     fn log(&self, image: &Image) -> Option<LogId>;
 
-    /// Removes the items for one request, at least one, from a broker's queue.
+    /// Takes the items for the next request from a broker's queue. Must take at least one item.
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self>;
 
     fn request(batch: &[Self]) -> RequestBody;

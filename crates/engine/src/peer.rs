@@ -51,7 +51,7 @@ pub enum Link {
     Forwarding,
     /// To the leader of a partition that this node follows: Fetch.
     Replicas,
-    /// To a broker whose heartbeat connection has closed: ApiVersions, to check whether it is still listening.
+    /// From the controller to a broker that may have crashed: ApiVersions, to check whether it is still listening.
     Liveness,
     /// From the controller to a replica of a leaderless partition: OffsetForLeaderEpoch, for unclean recovery.
     Recovery,

@@ -1,8 +1,8 @@
 //! Verifies with the transaction coordinator that a partition belongs to a producer's transaction (KIP-890).
 //!
-//! A leader does this before it appends the transaction's first records. Otherwise a write that arrives after the
-//! transaction's marker would open a transaction that no coordinator ever ends. With `transaction.version` 2, the same
-//! request adds the partition to the transaction.
+//! The partition's leader does this before it appends the transaction's first records. Otherwise a write that arrives
+//! after the transaction's marker would open a transaction that no coordinator ever ends. With `transaction.version` 2,
+//! the same request adds the partition to the transaction.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::{String, ToString as _};
@@ -200,7 +200,8 @@ impl CallItem for Verification {
         coordinator_log(image, TRANSACTION_TOPIC, &self.transactional_id)
     }
 
-    /// A response identifies transactions by transactional id, so a request has each id at most once.
+    /// A response identifies transactions by transactional id, so a request has each id at most once. Further
+    /// verifications for the same id stay queued.
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
         let (mut batch, mut ids, mut partitions) = (Vec::new(), BTreeSet::new(), 0);
         for verification in core::mem::take(queue) {

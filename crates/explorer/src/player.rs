@@ -129,7 +129,7 @@ impl Player {
         }
     }
 
-    /// Repeats a move until it no longer returns early.
+    /// Repeats a move until it returns something other than `StopReason::Busy`.
     pub fn move_until_done(&mut self, to: &Move) -> StopReason {
         std::iter::repeat_with(|| self.move_to(to))
             .find(|stopped| *stopped != StopReason::Busy)

@@ -20,8 +20,8 @@ pub struct Tp {
     pub topic: Arc<str>,
     /// The partition index.
     pub partition: i32,
-    /// The topic id. `None` if the request used only the name and that name does not identify exactly one incarnation
-    /// (see [`History::resolve_topic_ids`]).
+    /// The topic id. `None` if the request used only the name and that name does not identify exactly one topic
+    /// incarnation (see [`History::resolve_topic_ids`]).
     pub id: Option<TopicId>,
 }
 
@@ -333,8 +333,8 @@ pub enum MachineFault {
     Down,
     /// The node was paused, or its network links were partitioned or slow.
     Isolated,
-    /// The node led a partition according to its own metadata, while newer metadata had replaced it. This can outlast
-    /// any fault of the node itself, because no node gets metadata while the quorum has no leader.
+    /// The node led a partition according to its own metadata, although newer metadata had taken that leadership away.
+    /// This can outlast any fault of the node itself, because no node gets metadata while the quorum has no leader.
     Deposed,
 }
 

@@ -53,7 +53,7 @@ export function Progress(props: ProgressProps) {
   ];
   const axis = layoutAxis({ x, slots, pitch: Math.floor(availableWidth / slots) }, leo, marks);
   const isGap = compactedOn(leaderOf(partition));
-  // After a backward seek, redelivered records lie below the committed offset.
+  // After a backward seek, also highlight the redelivered records, which lie below the committed offset.
   const highlighted = axis.offsets.filter(
     (offset) => isHighlighted && (offset >= base || (reached < base && offset < reached && props.again?.(offset))),
   );

@@ -1,4 +1,4 @@
-// The area below the brokers: controllers, the group coordinator, and components that are not implemented yet.
+// The area below the brokers: controllers, the group coordinator, and components that are not simulated yet.
 
 import type { Id, State } from "../contract";
 import { Selectable } from "../marks/drawing";

@@ -86,7 +86,7 @@ export function shop({
   };
 }
 
-/** Followers leave the ISR before the producer's request times out, so that figures need not explain retries. */
+/** Makes a stalled follower leave the ISR before the producer's request times out, so that figures show no retries. */
 export const SHORT_LAG_TIME: Config = { "replica.lag.time.max.ms": "5000" };
 
 export const send = (count: number, partition?: number): Command => ({

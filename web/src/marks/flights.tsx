@@ -26,8 +26,8 @@ const RECENT_US = 400_000;
 const MAX_IN_BATCH = 4;
 
 /**
- * Moves a small shape along a path for each new event for which `route` returns one. Render this component last so that
- * it is on top.
+ * Calls `route` for each new event, and animates the `Flight` that it returns, if any. Render this component last so
+ * that it is on top.
  */
 export function Flights({
   view,

@@ -59,7 +59,7 @@ export class Player {
   private isTicking = false;
   private holdUntil = 0;
   private lastSeek: Move | null = null;
-  /** The starting position of each recent step, so that stepping back reverses it exactly. */
+  /** The position before each recent call of `step`, so that `back` can return to it exactly. */
   private stepOrigins: Move[] = [];
 
   constructor(readonly playback: PlaybackConfig = {}) {

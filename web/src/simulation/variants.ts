@@ -54,7 +54,7 @@ export function comparisonVariantsOf(setup: Setup | null): ComparisonVariant[] {
   return otherVariants;
 }
 
-/** Runs the compared variant in a second simulation, in step with the first. */
+/** Runs the compared variant in a second simulation, and keeps it at the same time as the user's run. */
 export class ComparisonRunner {
   private readonly sim = new Simulation();
 
@@ -64,7 +64,7 @@ export class ComparisonRunner {
       await this.sim.begin(otherVariant.run);
     const other = await goTo(this.sim.sendRequest, { t_us });
     if (other.t_us < t_us) throw new Error("The other run has reached its limit.");
-    // The first simulation may be positioned between two events with the same timestamp.
+    // `now` may lie between two events with the same timestamp, so peek at the frame after the last of them.
     const [own, soon] = await Promise.all([peek(first, now, t_us), peek(this.sim, other, t_us + LOOKAHEAD_US)]);
     return { otherVariant, own, other, otherShortlyAfter: soon.state };
   }

@@ -23,8 +23,8 @@ impl ListenerType {
         Route::of(self, api).is_some()
     }
 
-    /// Returns the versions of `api` that this listener type supports, or `None` if it does not support the API. These
-    /// are all stable versions in Apache Kafka 4.4.
+    /// Returns the versions of `api` that this listener type supports, or `None` if it does not support the API. The
+    /// range covers every version that is stable in Apache Kafka 4.4.
     #[must_use]
     pub const fn supported_versions(self, api: ApiKey) -> Option<RangeInclusive<i16>> {
         if self.supports(api) { Some(api.stable_versions()) } else { None }

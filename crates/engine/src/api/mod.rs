@@ -53,7 +53,7 @@ pub(crate) trait Api: Request {
     /// Builds the response that fails the whole request with `error`. It must be encodable at `version`.
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response;
 
-    /// Removes repeated entries that would let a small request produce a huge response.
+    /// Removes repeated or excess entries that would make a request needlessly expensive or its response huge.
     fn normalize(&mut self) {}
 }
 

@@ -11,8 +11,9 @@ use crate::context::Context;
 use crate::event::{Cause, EventKind};
 use crate::replica::DiskFull;
 
-/// The full log directories, each with the size in bytes of its largest failed write since the last retention check. A
-/// smaller append that still fits does not prove that space was freed.
+/// The full log directories, each with the size in bytes of its largest failed write since the last retention check.
+/// Only a successful append of at least that size marks the directory as writable again, because a smaller one can fit
+/// even if no space was freed.
 #[derive(Debug, Default)]
 pub(super) struct FullLogDirs(BTreeMap<Uuid, u64>);
 

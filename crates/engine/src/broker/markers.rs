@@ -19,8 +19,8 @@ use crate::metadata::{OFFSETS_TOPIC, TopicRef, locate};
 use crate::replica::{Acks, Marker, MarkerSlot, Waiter};
 use crate::time::Mono;
 
-/// How long a request waits for its markers to be replicated. A coordinator sends this broker no other markers in the
-/// meantime.
+/// How long a request waits for its markers to be replicated. The timeout is short because the coordinator sends this
+/// broker no other markers until it has the response.
 const TIMEOUT_MS: i64 = 5_000;
 
 /// A request in progress. Each partition in `response` is set to REQUEST_TIMED_OUT until its result arrives.

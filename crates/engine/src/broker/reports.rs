@@ -171,7 +171,8 @@ impl Broker {
             }
         });
         self.serve_early_followers(log, cx);
-        // A coordinator may be waiting for records that were truncated.
+        // A coordinator that is loading this partition may be waiting for records that the truncation removed, so let
+        // it check again.
         self.continue_loading_shard(log, cx);
     }
 

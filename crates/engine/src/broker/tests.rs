@@ -190,7 +190,8 @@ fn truncation_is_retried_after_disk_full() {
     assert!(matches!(f.call().body, RequestBody::Fetch(_)));
 }
 
-/// The leader cannot track the follower's progress until the follower fetches with the new epoch.
+/// The leader cannot track the follower's progress until the follower fetches with the new epoch, so the fetch with the
+/// old epoch must fail immediately instead of being parked.
 #[test]
 fn fetch_is_fenced_if_leader_epoch_changes_during_its_disk_read() {
     let mut f = Fixture::new(&[1, 2, 3]);

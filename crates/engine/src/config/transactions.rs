@@ -11,7 +11,8 @@ pub struct TransactionsConfig {
     pub id_expiration_ms: i64,
     /// `transaction.partition.verification.enable`.
     pub is_verification_enabled: bool,
-    /// `add.partitions.to.txn.retry.backoff.max.ms`.
+    /// `add.partitions.to.txn.retry.backoff.max.ms`: how long a request may wait for a concurrent operation on its
+    /// transactional id, such as the end of the previous transaction.
     pub concurrent_wait_ms: i64,
     /// `add.partitions.to.txn.retry.backoff.ms`.
     pub concurrent_retry_backoff_ms: i64,

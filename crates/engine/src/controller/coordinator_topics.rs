@@ -58,7 +58,8 @@ impl Controller {
                 let Some(next) = self.next_replica(&replicas, &brokers, id.get().unsigned_abs()) else { break };
                 replicas.push(next);
             }
-            // Rotate the preferred leader, so that every broker coordinates some keys after a leader rebalance.
+            // Rotate the preferred leader, so that every broker coordinates some groups or transactional ids after a
+            // leader rebalance.
             replicas.sort_unstable();
             let rotation = usize::try_from(id.get()).unwrap_or(0) % replicas.len();
             replicas.rotate_left(rotation);

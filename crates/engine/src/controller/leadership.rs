@@ -39,10 +39,10 @@ impl Controller {
     /// Empties each ISR that consists of `node` and one unconfirmed broker, which is a broker that has not sent this
     /// controller a heartbeat yet. Does nothing unless ELR is enabled.
     ///
-    /// After a crash of the whole cluster, the ISR still lists brokers that are down. As the only ISR member, such a
-    /// broker would count as the only complete replica, and the partition would depend on its return. So that broker
-    /// leaves the ISR together with `node`. If it turns out to be alive, it is elected from the ELR at its first
-    /// heartbeat.
+    /// After a crash of the whole cluster, the ISR still lists brokers that are down. If only `node` left the ISR, the
+    /// unconfirmed broker would count as the only complete replica, and the partition would depend on its return. So
+    /// that broker leaves the ISR together with `node`. If it turns out to be alive, it is elected from the ELR at its
+    /// first heartbeat.
     pub(super) fn remove_from_isrs_with_unconfirmed(&mut self, node: NodeId, is_unclean: bool) {
         let may_be_down = |other: &NodeId| *other != node && !self.is_running(*other);
         let unconfirmed: Vec<NodeId> = self.image.brokers.keys().copied().filter(may_be_down).collect();

@@ -80,7 +80,8 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
 /// Returns the last known ELR: the replicas that left the ISR or the ELR because of an unclean shutdown, provided that
 /// nothing has been committed since.
 fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<NodeId> {
-    // The list may be stale, because Apache Kafka's controller does not clear it when the ISR grows.
+    // Discard the previous list if the partition could commit records. Such a stale list can come from Apache Kafka's
+    // controller, which does not clear it when the ISR grows.
     let could_commit = before.leader.is_some() && before.isr.len() >= min_isr(before, rules);
     let mut known = if could_commit { Vec::new() } else { before.last_known_elr.clone() };
     let was_complete = |node: &NodeId| before.isr.contains(node) || before.eligible_leader_replicas.contains(node);

@@ -2,7 +2,8 @@
 //!
 //! Writes are appended in rounds. A round starts when nothing is in flight, so the writes that arrive while one round
 //! is being replicated are appended together in the next round. If the log rejects a batch, all queued writes fail as
-//! well, because they may depend on the lost records.
+//! well, because they may depend on the lost records. The exception is a batch that is rejected because of its
+//! producer's transaction (`is_producer_error`).
 
 use alloc::vec::Vec;
 
@@ -38,7 +39,8 @@ impl<S: Shard> Runtime<S> {
         }
     }
 
-    /// Handles the result of a batch. Does nothing if another coordinator appended it.
+    /// Handles the result of a batch. The broker passes each result to both the group and the transaction coordinator,
+    /// and the one that did not append the batch ignores it.
     pub(crate) fn on_append_complete(
         &mut self,
         log: LogId,

@@ -122,7 +122,8 @@ impl<S: Shard> Runtime<S> {
         }
     }
 
-    /// Handles a completed read. Does nothing if another coordinator issued the read.
+    /// Handles a completed read. The broker passes each result to both the group and the transaction coordinator, and
+    /// the one that did not issue the read ignores it.
     pub(crate) fn on_records_loaded(
         &mut self,
         log: LogId,

@@ -143,8 +143,8 @@ impl EventKind {
             | Self::FetchCompleted { .. }
             | Self::OffsetCommitted { .. }
             | Self::Metadata(MetadataEventKind::RecordCommitted { .. }) => Level::Trace,
-            // A leaderless partition is not an alarm, since partitions are leaderless at every startup. A failed
-            // replica reports a separate event.
+            // `LeaderChanged` is not an alarm even if the partition loses its leader, which happens at every startup. A
+            // failed replica reports `PartitionOffline`, which is an alarm.
             Self::Metadata(
                 MetadataEventKind::TopicNotCreated { .. }
                 | MetadataEventKind::MinInsyncReplicasOverridden { .. }

@@ -352,7 +352,7 @@ pub enum EventKind {
         /// The load time, in microseconds.
         took_us: u64,
     },
-    /// A transactional id changed.
+    /// The state of a transactional id changed.
     Transaction {
         /// The transactional id.
         id: Arc<str>,

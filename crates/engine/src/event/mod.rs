@@ -61,7 +61,8 @@ pub enum Cause {
     Timer,
     /// A storage error.
     Storage,
-    /// The metadata record at this offset. Every node applies it; the controller's own event identifies the requester.
+    /// The metadata record at this offset. Every node applies the record, but only the event on the active controller
+    /// names the request that caused it.
     Record(Offset),
     /// A fetch response from this partition leader.
     Leader(NodeId),

@@ -15,7 +15,7 @@ const FENCED: &str = "another producer initialized the same transactional.id. Th
 const TIMED_OUT: &str =
     "the transaction was open for longer than the producer's transaction.timeout.ms, and is aborted";
 
-/// A change of a transactional id.
+/// A change in the state of a transactional id.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TransactionChange {
     /// A new state is committed to `__transaction_state` (`txn.state`).

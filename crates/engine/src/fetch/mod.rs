@@ -4,8 +4,8 @@
 //! - A `Reading` request completes if the read returns `min_bytes` or an error, if `max_wait_ms` has elapsed, or if the
 //!   read was marked as final when it started.
 //! - If the read returns too little, the request becomes `Parked`, or reads again if the log has grown.
-//! - A `Parked` request does a final read or completes when enough bytes are available, `max_wait_ms` elapses, or a
-//!   partition changes.
+//! - A `Parked` request wakes when enough bytes are available, `max_wait_ms` elapses, or a partition changes. It then
+//!   does a final read, or completes immediately if there is nothing to read.
 //! - A `Parked` request is handled as a new request when this node's metadata catches up with the follower's, or the
 //!   log that the follower waits for has opened ([`early_followers`]).
 //!

@@ -179,7 +179,8 @@ impl Fetch {
 fn check_follower(follower: Follower, request: &PartitionRequest, log: LogId, image: &Image) -> Result<(), ErrorCode> {
     let partition = image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
     if !partition.is_some_and(|partition| partition.replicas.contains(&follower.node)) {
-        // The follower may have learned that it is a replica before this node has.
+        // The follower may have learned that it is a replica before this node has. `UNKNOWN_LEADER_EPOCH` signals that
+        // this node's metadata may be behind, so the fetch waits or is retried.
         let has_epoch = request.current_leader_epoch.is_some();
         return Err(if has_epoch { ErrorCode::UnknownLeaderEpoch } else { ErrorCode::NotLeaderOrFollower });
     }

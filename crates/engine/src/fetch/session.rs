@@ -64,7 +64,8 @@ type PartitionKey = (TopicKey, i32);
 #[derive(Debug)]
 struct CachedPartition {
     request: PartitionRequest,
-    /// `None` after an error or a diverging epoch, which forces the partition into the next response.
+    /// `None` forces the partition into the next response. That is the case for a new partition, and after an error, a
+    /// diverging epoch or `try_omit`.
     high_watermark: Option<i64>,
     log_start_offset: i64,
 }

@@ -19,7 +19,8 @@ pub(crate) struct ConfigEntry {
     pub(crate) doc: &'static str,
 }
 
-/// Builds the entry for one config key.
+/// Builds the entry for one config key. `own` holds the overrides of the topic, group or client-metrics subscription,
+/// with their source. It is `None` for a broker property.
 pub(super) fn entry(key: &'static ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Source)>) -> ConfigEntry {
     let effective = layers.effective(key, own);
     let source = effective.as_ref().map_or(Source::Default, |(_, source)| *source);

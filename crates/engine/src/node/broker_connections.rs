@@ -27,7 +27,8 @@ use crate::time::Mono;
 
 /// The timeout for one probe.
 const TIMEOUT_MS: i64 = 1000;
-/// The delay after a failed probe. A dying process may close its connections before it stops listening.
+/// The delay after a probe that failed without being refused. It is short because a dying process may close its
+/// connections just before it stops listening, in which case the next probe is refused.
 const RETRY_BACKOFF_MS: i64 = 20;
 /// The delay after a successful probe. The broker is alive and should send a heartbeat soon.
 const PROBE_INTERVAL_MS: i64 = 500;

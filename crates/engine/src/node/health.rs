@@ -3,7 +3,8 @@
 use super::Node;
 use crate::metadata::Broker;
 
-/// Counts of cluster-wide problems. The active controller reports them, because no partition leader can.
+/// Counts of cluster-wide problems. The active controller reports them, because a leaderless partition or a fenced
+/// broker cannot be relied on to report itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ClusterHealth {
     /// Partitions without a leader (Kafka's `OfflinePartitionsCount`).

@@ -155,8 +155,8 @@ impl Node {
         self.step_all(now, &mut core::iter::once(input), effects, observer);
     }
 
-    /// Handles several inputs in order. The coordinators' and the controller's writes for all of them are
-    /// batched.
+    /// Handles several inputs in order. The coordinators batch their writes across all the inputs, and the controller's
+    /// records for all the inputs share one flush of the metadata log.
     pub fn step_all(
         &mut self,
         now: Now,

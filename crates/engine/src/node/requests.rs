@@ -50,7 +50,8 @@ impl Node {
     /// way, so checks that apply to all APIs belong here.
     fn dispatch(&mut self, request: Box<Request>, from: Requester, io: &mut Io<'_>) -> Result<(), Fatal> {
         let api = request.body.api_key();
-        // A forwarded request was sent to a broker listener originally.
+        // A forwarded request arrives on the controller listener, but is routed as if it had arrived on a broker
+        // listener, because that is where the client sent it.
         let listener = if matches!(from, Requester::Peer(_)) { ListenerType::Controller } else { ListenerType::Broker };
         match (from, Route::of(listener, api)) {
             (Requester::Client(_), Some(_)) if self.broker.is_stopping() => {
@@ -96,7 +97,7 @@ impl Node {
         } else {
             None
         };
-        // What remains is a Fetch of a log other than the metadata log.
+        // `response` is `None` for a Fetch of a log other than the metadata log, which this listener does not serve.
         let invalid = || api::error_response(&request.body, request.version, &ErrorCode::InvalidRequest.into());
         let response = response.or_else(invalid).expect("an API with a route has a descriptor");
         self.broker(io).1.respond(request.id, response);

@@ -77,7 +77,7 @@ struct PendingProduce {
     producer: Option<ProducerIdAndEpoch>,
     arrived: Mono,
     slots: Vec<Slot>,
-    /// The slots whose batches are being checked, in the order of the jobs.
+    /// For each validation job in the request's `CheckRecords` effect, the index of its partition in `slots`.
     jobs: Vec<usize>,
     open_slots: usize,
     /// The first error. With `acks=0`, it is logged as the reason for closing the connection.

@@ -38,8 +38,8 @@ pub(super) fn respond(
         if replica.log_dir() == Some(target.id) {
             return Ok(());
         }
-        // The response has no field for an error message, so log the explanation. Kafka returns the same code for a
-        // cordoned directory (KIP-1066).
+        // The replica would have to move. The response has no field for an error message, so log the explanation. Kafka
+        // also returns `INVALID_REPLICA_ASSIGNMENT` when it rejects a move to a cordoned directory (KIP-1066).
         let event = || EventKind::ReplicaMoveRejected { part: replica.name.clone(), log_dir: path.into() };
         cx.events.report(Cause::Request(id), event);
         Err(ErrorCode::InvalidReplicaAssignment)

@@ -106,8 +106,9 @@ impl Queries {
         self.awaiting_followers.contains_key(&log)
     }
 
-    /// Times out the partitions that are waiting for followers. Partitions that are waiting for the leader's own disk
-    /// keep waiting for that, because Apache Kafka advances its own log start offset regardless of the timeout.
+    /// Times out the partitions that are waiting for followers. A partition whose disk job on the leader is still in
+    /// flight gets its result when that job completes. As in Apache Kafka, the timeout limits only the wait for
+    /// followers.
     pub(crate) fn on_delete_records_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
         let mut late = Vec::new();
         self.awaiting_followers.retain(|_, awaiting_followers| {

@@ -20,8 +20,8 @@ type EpochEnd = (Option<LeaderEpoch>, Option<Offset>);
 ///
 /// Unlike in Apache Kafka, the replicas of a leaderless partition serve requests from [`DEBUGGING_REPLICA_ID`], to
 /// support unclean recovery. Such a request gets `LOG_DIR_NOT_FOUND` if `is_lost` reports that the replica's log
-/// directory is missing. It never gets `NOT_LEADER_OR_FOLLOWER`, because the controller uses that error to recognize an
-/// Apache Kafka broker.
+/// directory is missing. While the partition is leaderless, the request never gets `NOT_LEADER_OR_FOLLOWER`, because
+/// the controller uses that error to recognize an Apache Kafka broker.
 pub(crate) fn offset_for_leader_epoch(
     body: OffsetForLeaderEpochRequest,
     replicas: &Replicas,

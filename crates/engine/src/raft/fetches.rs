@@ -146,7 +146,8 @@ impl Raft {
     ) {
         let part = messages::parse_fetch_snapshot_request(body);
         let (id, position, epoch) = part.unwrap_or((SnapshotId { end_offset: Offset::ZERO, epoch: 0 }, 0, 0));
-        // The previous snapshot is retained for replicas that are still downloading it.
+        // Accept a request for an older snapshot too, because the snapshot before the newest is retained for replicas
+        // that are still downloading it.
         let is_known = self.snapshots.newest().is_some_and(|newest| id.end_offset <= newest.end_offset);
         let error_code = if part.is_none() {
             Some(ErrorCode::UnknownTopicOrPartition)

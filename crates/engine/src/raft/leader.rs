@@ -172,7 +172,8 @@ impl Raft {
         let me = self.me();
         let Role::Leader(leader) = &mut self.role else { return };
         let voters = self.voters.current();
-        // Static voters were tracked without directory ids, so re-key them.
+        // Static voters are tracked without directory ids. After an upgrade to `kraft.version` 1, move their progress
+        // to the keys in the new voter set, which include those ids.
         let named = |key: ReplicaKey| voters.iter().find(|voter| key.matches(voter.key)).map_or(key, |voter| voter.key);
         leader.replicas = core::mem::take(&mut leader.replicas).into_iter().map(|(key, it)| (named(key), it)).collect();
         for (key, replica) in &mut leader.replicas {
@@ -315,7 +316,7 @@ impl Raft {
     /// Advances the high watermark to the offset that a majority of the voters has flushed.
     ///
     /// Records of earlier epochs commit only together with a record of this epoch; otherwise a later leader might lack
-    /// them. A sole voter is exempt from this rule, because no other node can have been leader. For records of this
+    /// them. A sole voter is exempt from this rule, because no other node can become the leader. For records of this
     /// epoch, the leader counts itself toward the majority only once the epoch is persisted in `quorum-state`.
     pub(super) fn advance_high_watermark(&mut self, effects: &mut Effects) {
         let (me, majority) = (self.me(), self.majority());

@@ -182,7 +182,8 @@ pub struct Raft {
     dead_leader: Option<NodeId>,
     /// The earliest time at which this member may start an election.
     no_election_before: Mono,
-    /// Whether this member has been a voter since the process started.
+    /// Whether this member has been a voter at any time since the process started. If so, it does not auto-join after
+    /// it is removed.
     was_voter: bool,
     /// Whether this member has lost its log and must not vote or count toward commits yet ([`recovery`]).
     is_recovering: bool,

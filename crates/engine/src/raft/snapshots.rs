@@ -141,7 +141,7 @@ impl Raft {
     /// Handles a durable snapshot and trims the log up to the previous snapshot.
     pub(super) fn on_snapshot_written(&mut self, now: Now, effects: &mut Effects) {
         if let Some(id) = self.snapshots.being_written.take() {
-            // A newer snapshot may have been fetched during the write.
+            // If a newer snapshot was fetched during the write, it remains the newest and the log is not trimmed.
             let before = self.snapshots.newest.filter(|newest| newest.end_offset < id.end_offset);
             if before.is_some() || self.snapshots.newest.is_none() {
                 self.snapshots.newest = Some(id);

@@ -22,7 +22,8 @@ impl Raft {
         if self.setup.is_controller { RequestState::Due(now.mono) } else { RequestState::Done }
     }
 
-    /// Sends the request if it is due and this member has caught up and registered.
+    /// Sends the request that this member needs, if any, once the request is due and the member has caught up and
+    /// registered.
     pub(super) fn maybe_send_voter_request(&mut self, now: Now) {
         let Role::Follower(it) = &self.role else { return };
         if !it.voter_request.is_due(now.mono) {

@@ -104,12 +104,12 @@ impl VoterHistory {
         Self { static_voters, in_log: Vec::new() }
     }
 
-    /// Returns the latest state in the log.
+    /// Returns the latest `kraft.version` and voter set in the log.
     pub(super) fn latest(&self) -> Voters {
         self.in_log.last().map_or_else(Voters::default, |(_, voters)| voters.clone())
     }
 
-    /// Returns the state that results from the records below `offset`.
+    /// Returns the `kraft.version` and voter set that result from the records below `offset`.
     pub(super) fn before(&self, offset: Offset) -> Voters {
         let found = self.in_log.iter().rev().find(|(from, _)| *from < offset);
         found.map_or_else(Voters::default, |(_, voters)| voters.clone())

@@ -24,8 +24,8 @@ const SIZE_LIMIT_BYTES: usize = 128 * 1024;
 /// run time, especially for patterns like `.*a.{240}c`.
 pub(crate) const GROWTH_LIMIT_BYTES: usize = 768 * 1024;
 
-/// The maximum number of alternatives (`|`, `?` and so on) in a pattern. Each may be followed for every input byte, a
-/// cost that the growth limit does not capture.
+/// The maximum number of alternatives (`|`, `?` and so on) in a pattern. The DFA may have to explore every alternative
+/// for each input byte, and the growth limit does not bound that cost.
 const CHOICES_LIMIT: usize = 500;
 
 /// The maximum nesting depth of a pattern.

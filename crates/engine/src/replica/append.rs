@@ -93,10 +93,10 @@ impl Replica {
                 self.wait(end, acks, waiter, Ok(acked));
                 self.acknowledge(done);
             }
-            // The batch is a duplicate, but too old for its offset to be remembered. A producer can resend such a batch
-            // only after a leader change, by sending to the new leader while the old one is unresponsive. If the
-            // current leader epoch starts at offset 0, no earlier leader wrote the batch, so the request is a client
-            // bug and gets the same error as in Apache Kafka.
+            // The batch is a duplicate, but too old for its offset to be remembered. This happens only after a leader
+            // change: the producer sends later batches to the new leader while this batch is still in flight to the
+            // unresponsive old leader, and then retries it. If the current leader epoch starts at offset 0, no earlier
+            // leader wrote the batch, so the request is a client bug and gets the same error as in Apache Kafka.
             SequenceCheck::OldDuplicate { .. } if self.leader_epoch_start == Offset::ZERO => {
                 return Err(ErrorCode::OutOfOrderSequenceNumber);
             }

@@ -64,9 +64,9 @@ pub(super) struct Verifications {
 #[derive(Debug)]
 struct Verification {
     guard: Guard,
-    /// The lowest base sequence among the batches that have waited for this verification. An unknown producer may start
-    /// at any sequence. Without this field, a later batch could therefore overtake an earlier batch that the producer
-    /// is retrying after a failed verification.
+    /// The lowest base sequence among the batches that have waited for this verification. The first batch of an unknown
+    /// producer must not start above it. The sequence check alone lets an unknown producer start at any sequence, so a
+    /// later batch could overtake an earlier one that is being retried because the coordinator was unavailable.
     lowest_sequence: Option<Sequence>,
     since: Mono,
 }
@@ -80,7 +80,8 @@ impl Verifications {
     pub(super) fn on_appended(&mut self, batch: &BatchSummary, check: &TransactionCheck) {
         let Some(producer) = batch.producer.filter(|_| batch.is_transactional) else { return };
         let last_epoch = match check {
-            // The marker's own epoch is that of the next transaction, which the producer may have begun already.
+            // The marker's own epoch is that of the next transaction, which the producer may have begun already, so
+            // keep the verification for that epoch.
             TransactionCheck::Marker(marker) if marker.has_bumped_epoch => producer.epoch.get().saturating_sub(1),
             TransactionCheck::Marker(_) => i16::MAX,
             TransactionCheck::None | TransactionCheck::Verified { .. } => producer.epoch.get(),

@@ -39,7 +39,7 @@ pub(super) enum Action {
         partitions: Partitions,
         version: i16,
     },
-    /// Checks that the partitions in the reply are part of the open transaction (KIP-890).
+    /// Checks that the request's partitions are part of the open transaction (KIP-890).
     Verify {
         producer: ProducerIdAndEpoch,
     },
@@ -53,14 +53,14 @@ pub(super) enum Action {
 /// What to do once the record of a transition is committed.
 #[derive(Debug)]
 pub(crate) enum Completion {
-    /// Send a successful response with this id and epoch.
+    /// Send a successful response with this producer id and epoch.
     Respond(Reply, ProducerIdAndEpoch),
     /// Run this InitProducerId again, now that it has aborted the open transaction.
     Repeat(Arc<str>, Box<Operation>),
 }
 
 impl Action {
-    /// Returns the id and epoch that the request claims to hold.
+    /// Returns the producer id and epoch that the request claims to hold.
     const fn producer(&self) -> Option<ProducerIdAndEpoch> {
         match self {
             Self::Init { own, .. } => *own,

@@ -183,7 +183,7 @@ fn addition(transaction: &AddPartitionsToTxnTransaction, request_version: i16) -
 }
 
 impl Shared {
-    /// Sends the result of an operation: the id and epoch that the producer continues with, or an error.
+    /// Sends the result of an operation: the producer id and epoch that the producer continues with, or an error.
     pub(super) fn respond(
         &mut self,
         reply: Reply,

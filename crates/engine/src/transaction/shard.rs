@@ -44,10 +44,10 @@ pub(crate) struct TransactionShard {
 pub(super) struct Entry {
     /// The state according to the committed records. `None` until the id's first record is committed.
     pub(super) committed: Option<Transaction>,
-    /// Whether a record for this id is being written. At most one such write is pending at a time. `CompleteCommit` and
-    /// `CompleteAbort` records do not count.
+    /// Whether a record other than `CompleteCommit` or `CompleteAbort` is being written for this id. At most one such
+    /// write is pending at a time.
     pub(super) is_writing: bool,
-    /// The markers of the prepared transaction that are not acknowledged yet.
+    /// How many markers of the prepared transaction are not acknowledged yet.
     pub(super) unwritten_markers: usize,
     /// The operations that wait for a write or for markers, oldest first, each with its deadline.
     pub(super) parked: VecDeque<(Mono, Operation)>,
@@ -255,8 +255,8 @@ impl Entry {
     /// Returns the `CompleteCommit` or `CompleteAbort` state if the transaction is prepared and all its markers are
     /// acknowledged.
     ///
-    /// Operations act on that state before its record is committed. This is safe because the record only saves a new
-    /// coordinator from sending the markers again, and any later record replaces it.
+    /// Operations act on that state before its record is committed. This is safe: if the record is lost, a new
+    /// coordinator merely sends the markers again, and any later record for the id supersedes it.
     pub(super) fn completed(&self, now: Timestamp) -> Option<Transaction> {
         let prepared = self.committed.as_ref().filter(|it| it.state.prepared_result().is_some());
         prepared.filter(|_| self.unwritten_markers == 0).map(|prepared| prepared.complete(now))

@@ -211,7 +211,8 @@ impl Transaction {
         if has_ended && self.version >= EPOCH_BUMP_VERSION && (was_bumped || was_replaced) {
             return self.retry_end(result);
         }
-        // The producer may end an empty transaction while the markers of the previous one are still being written.
+        // The producer may end an empty transaction while the markers of the previous one are still being written. This
+        // check then returns CONCURRENT_TRANSACTIONS, so the request waits for the markers.
         self.check_writer(producer)?;
         if self.state != TransactionState::Ongoing && result == TransactionResult::Commit {
             return Err(ErrorCode::InvalidTxnState);
@@ -239,7 +240,8 @@ impl Transaction {
     pub(super) fn fence(&self, env: &mut Environment<'_>) -> Self {
         let next = self.prepare(TransactionResult::Abort, env.now).with_bumped_epoch();
         // With KIP-890, the producer can learn its new id and epoch from an EndTxn response and continue with them, so
-        // exhausted epochs require a new producer id now. If no id is available, the next InitProducerId assigns one.
+        // if this bump exhausts the epochs, the new producer id is needed now. If no id is available, the next
+        // InitProducerId assigns one.
         let needs_id = env.cluster_version >= EPOCH_BUMP_VERSION && next.producer.epoch > MAX_PRODUCER_EPOCH;
         let next_producer_id = if needs_id { env.producer_id().ok() } else { None };
         Self { next_producer_id, version: env.cluster_version, ..next }

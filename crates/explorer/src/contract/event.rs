@@ -136,7 +136,7 @@ details! {
     /// The leader recognized a duplicate batch by its sequence number and did not append it.
     "log.deduplicated" Notice Deduplicated { part: Part, broker: i32, base: i64 }
 
-    /// The leader appended records. `twice` counts those that were already in its log.
+    /// The leader appended records. `twice` counts those that were already in its log and are now stored twice.
     "log.appended" Info Appended { part: Part, broker: i32, base: i64, leo: i64, epoch: i32, twice: usize }
     /// A follower replicated records. `gaps` lists the offsets that compaction has removed.
     "log.copied" Info Copied { part: Part, broker: i32, from: i32, base: i64, leo: i64, epoch: i32, gaps: Box<[i64]> }

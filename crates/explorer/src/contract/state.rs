@@ -175,7 +175,7 @@ pub struct Producer {
     /// The producer id, if the producer is idempotent.
     pub pid: Option<i64>,
     pub epoch: Option<i16>,
-    /// The next sequence number for each partition under `pid`. Missing entries are 0.
+    /// The next sequence number of producer id `pid`, indexed by partition. Missing entries are 0.
     pub sequences: Vec<usize>,
     pub faults: Vec<ActiveFault>,
     /// Open and in-flight batches, oldest first.
@@ -231,7 +231,8 @@ pub struct Group {
     pub commits: Vec<CommitRecord>,
     /// The total lag over all partitions. `None` if unknown, which happens only for the live cluster.
     pub lag: Option<i64>,
-    /// The sum of the per-second lag samples, excluding records that were processed but not yet committed.
+    /// The sum of the lag samples, which are taken once per second, excluding records that were processed but not yet
+    /// committed.
     pub lag_area: i64,
     /// The number of members without a partition.
     pub idle: usize,
@@ -245,9 +246,9 @@ pub struct Group {
     pub absorbed: usize,
     /// Records that were committed but never processed because their consumer stopped.
     pub skipped: usize,
-    /// Records that were processed after a later record with the same key.
+    /// Records that were processed after a record with the same key that was sent later.
     pub out_of_order: usize,
-    /// Records that were processed after a later record from another partition.
+    /// Records that were processed after a record from another partition that was sent later.
     pub overtaken: usize,
     pub rebalances: usize,
     /// The latest rebalance.

@@ -70,7 +70,7 @@ impl Observer {
         }
     }
 
-    /// Records the losses detected since the previous call.
+    /// Checks for lost records, and adds a `Lost` event to the recording for each new loss.
     pub(crate) fn find_losses(&mut self, sim: &ManualSimulation, recording: &mut Recording) {
         let now = recording.now;
         for (part, since) in std::mem::take(&mut self.acknowledgements.unverified) {

@@ -81,7 +81,7 @@ impl Observer {
     }
 }
 
-/// Records the end of a rebalance once the consumers have also converged.
+/// Records the end of a rebalance once both the coordinator and the consumers have reached the final assignment.
 pub(crate) fn finish_rebalance(id: &Name, recording: &mut Recording) -> Option<()> {
     let group = recording.state().group(id).filter(|group| is_converged(group))?;
     let rebalance = group.rebalance.as_ref().filter(|it| it.ended_us.is_none())?;

@@ -106,8 +106,8 @@ impl Observer {
         Some(())
     }
 
-    /// Samples the leader state for which the engine emits no events. `started_at` is the simulation time at which the
-    /// run started.
+    /// Samples the leader state for which the engine emits no events. `started_at` is the time on `sim`'s clock at
+    /// which setup ended and the run started.
     pub(crate) fn sample_leaders(&self, sim: &ManualSimulation, started_at: u64, recording: &mut Recording) {
         let led: Vec<_> = recording.state().partitions().filter_map(|(part, it)| Some((part, it.leader?))).collect();
         for (part, leader) in led {

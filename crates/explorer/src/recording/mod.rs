@@ -16,7 +16,7 @@ const CHECKPOINT_EVERY: Seq = 4096;
 pub(crate) struct Recording {
     /// The timestamp for new events, in µs. It stays 0 during setup.
     pub(crate) now: u64,
-    /// The command being executed. It is the default cause of events that have no other.
+    /// The event of the command being executed. It becomes the cause of new events that have no other cause.
     pub(crate) command: Option<Seq>,
     events: Vec<Event>,
     /// The running digest after each event.
@@ -159,8 +159,8 @@ impl Recording {
     }
 
     /// Returns the last event of the controller decision that contains `seq`, or `seq` if it belongs to none. A
-    /// decision is a run of consecutive metadata changes with the same timestamp. Nodes apply a decision atomically, so
-    /// the state must not show a partly applied decision.
+    /// decision is a series of consecutive metadata changes with the same timestamp. Nodes apply a decision atomically,
+    /// so the state must not show a partly applied decision.
     fn end_of_decision(&self, seq: Seq) -> Seq {
         let rest = self.events.get(index(seq)..).unwrap_or_default();
         let decision = rest.iter().take_while(|it| it.is_part_of_decision() && it.t_us == rest[0].t_us);

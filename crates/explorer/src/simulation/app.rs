@@ -18,8 +18,8 @@ pub(super) trait ClientApp {
 
     fn client(&mut self) -> &mut dyn Client;
 
-    /// Does all currently possible work and records the client's events. Returns the simulation time of the
-    /// application's next wakeup, if any. This excludes the client's own deadlines.
+    /// Does all currently possible work and records the client's events. Returns the time of the application's next
+    /// wakeup, if any, on the clock of `cx.now.mono_us`. This excludes the client's own deadlines.
     fn work(&mut self, cx: &mut Context<'_>) -> Option<u64>;
 
     fn has_exited(&self) -> bool;

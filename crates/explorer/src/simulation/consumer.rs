@@ -86,7 +86,8 @@ impl ConsumerApp {
         !self.unprocessed.is_empty()
     }
 
-    /// Returns the records that are committed but not yet processed. They are skipped if the consumer dies.
+    /// Returns the unprocessed records that lie below the group's committed offset. They are skipped if the consumer
+    /// dies.
     pub(super) fn committed_unprocessed(&self, state: &State) -> Vec<Rec> {
         let committed = |part: &Part| state.group(&self.group)?.offset(part.partition)?.committed;
         self.unprocessed
@@ -171,8 +172,9 @@ impl ConsumerApp {
         true
     }
 
-    /// Returns whether the loop blocks on its commit. A commit cannot complete during a cooperative rebalance, so in
-    /// sync mode the application keeps polling and commits the new records afterwards.
+    /// Returns whether the loop blocks on the commit in flight. In manual mode it never does. In sync mode it does not
+    /// during a cooperative rebalance, when the commit cannot complete: the application keeps polling, and commits the
+    /// newly polled records after the rebalance.
     fn awaits_commit(&self) -> bool {
         let keeps_polling = self.mode == CommitMode::Sync && self.consumer.is_joining() && self.after_stop.is_none();
         self.commit.is_some() && self.mode != CommitMode::Manual && !keeps_polling

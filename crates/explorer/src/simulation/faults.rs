@@ -69,8 +69,8 @@ impl Simulation {
         }
     }
 
-    /// Returns the entities within `all`, including `all` itself, that have an active fault or are nodes that have
-    /// exited.
+    /// Returns the entities within `all`, including `all` itself, that need healing: those with an active fault, and
+    /// nodes whose process has exited.
     pub(super) fn faulty(&self, all: &Id) -> BTreeSet<Id> {
         let state = self.recording.state();
         let exited =

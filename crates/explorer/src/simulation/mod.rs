@@ -39,8 +39,8 @@ const SAMPLE_US: u64 = 1_000_000;
 const WORK_MAX: u64 = 3_000_000;
 /// Maximum total size of a run's disks. They are in memory, and a retrying producer can fill them quickly.
 const STORED_BYTES_MAX: usize = 16 << 20;
-/// The overhead that each segment adds to `stored_bytes`, on top of its batches. It is never subtracted, because the
-/// in-memory disk retains deleted files.
+/// The overhead that each segment adds to `stored_bytes`, on top of its batches. Deleting a segment does not reduce
+/// `stored_bytes`, because the in-memory disk retains deleted files.
 const SEGMENT_BYTES: usize = 2 << 10;
 /// Maximum number of pending producer batches, because every frame includes them.
 const BATCHES_MAX: usize = 5_000;
@@ -60,7 +60,7 @@ pub(crate) struct Simulation {
     sinks: BTreeMap<Name, Sink>,
     /// Machines whose faults were cleared while they were shutting down. Each restarts once its shutdown completes.
     restarts: BTreeSet<usize>,
-    /// The simulation time at which the run started; `None` during setup.
+    /// The time on `sim`'s clock at which setup ended and the run started; `None` during setup.
     started_at: Option<u64>,
     tick_at: u64,
     /// Commands scheduled for a later time.
@@ -147,7 +147,7 @@ impl Simulation {
         }
     }
 
-    /// Processes one scheduled event if one is due by simulation time `until`. Returns whether it did.
+    /// Processes one scheduled event if one is due by `until`, a time on `sim`'s clock. Returns whether it did.
     fn step(&mut self, until: u64) -> bool {
         let has_stepped = self.sim.step(until);
         self.recording.now = self.started_at.map_or(0, |started_at| self.sim.now() - started_at);

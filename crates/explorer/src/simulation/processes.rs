@@ -58,7 +58,8 @@ impl Processes {
         client.or_else(|| (process == ADMIN_PROCESS).then(|| self.admin.id()))
     }
 
-    /// Returns the current process of a producer. Earlier processes may still be waiting for responses.
+    /// Returns the newest process of a producer. After a restart, its older processes may still be running while they
+    /// wait for responses.
     pub(super) fn producer(&self, name: &str) -> Option<(usize, &ProducerApp)> {
         self.producers.iter().rfind(|(_, it)| &*it.spec().id == name).map(|(process, it)| (*process, it))
     }

@@ -65,9 +65,9 @@ pub struct LogState {
     pub created: bool,
     /// The number of bytes that recovery truncated from a torn tail. Zero after a clean shutdown.
     pub truncated_bytes: u64,
-    /// The checkpointed recovery point, if the log ends below it. The records from the log end offset up to this offset
-    /// were lost, for example because the device acknowledged flushes without performing them or because files were
-    /// deleted by hand.
+    /// The checkpointed recovery point, if the log ends below it. The records from the log end offset up to that
+    /// recovery point were lost, for example because the device acknowledged flushes without performing them or because
+    /// files were deleted by hand.
     pub lost_below: Option<Offset>,
 }
 
@@ -269,7 +269,7 @@ pub struct LogDirUsage {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StorageErrorKind {
     /// The disk is full or a quota is exceeded. The job can be retried once space is available. It changed no records,
-    /// except that a full truncation may already have emptied the log. After a failed append or truncation, the log
+    /// except that a `TruncateFully` job may already have emptied the log. After a failed append or truncation, the log
     /// rejects appends until it is opened again or the truncation succeeds.
     Full,
     /// The device or file system failed.

@@ -110,8 +110,8 @@ impl ProducerTable {
         self.producers.insert(id, state);
     }
 
-    /// Rolls back batches at or above `end` that were applied but did not end up in the log. `before` holds the
-    /// previous state of each affected producer, or `None` if the producer was unknown.
+    /// Rolls back the batches at or above offset `end`, which were applied to this table but did not end up in the log.
+    /// `before` holds the previous state of each affected producer, or `None` if the producer was unknown.
     pub fn undo(&mut self, end: Offset, before: impl IntoIterator<Item = (ProducerId, Option<ProducerState>)>) {
         for (id, state) in before {
             match state {

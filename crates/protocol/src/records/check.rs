@@ -252,7 +252,7 @@ fn recompress(
             break;
         }
         to.write(chunk.get(..count).unwrap_or_default());
-        // Check after every chunk, because the final size may be far above the limit.
+        // Check after every chunk, to stop before the output grows far beyond `max.message.bytes`.
         check_size(to.size_bytes(), rules)?;
     }
     let mut batch = to.finish();

@@ -3,8 +3,8 @@
 //! The cost of validation is unknown until the batch is decompressed. Unless the request is large, each batch is
 //! therefore first checked inline with a small limit on its decompressed size. A batch that exceeds it is retried on
 //! the light pool with a larger limit, and finally on the heavy pool with only the limit from its validation rules. A
-//! decompression bomb thus mainly delays other requests that need the heavy pool. Each failed attempt wastes only the
-//! work of decompressing up to its own limit.
+//! decompression bomb thus mainly delays other requests that need the heavy pool. A failed attempt wastes the work of
+//! decompressing up to its own limit, or to the end of the codec's block in which it reaches that limit.
 
 use std::sync::Arc;
 

@@ -30,8 +30,8 @@ impl Clock {
         Mono::from_micros(u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX))
     }
 
-    /// Converts a monotonic time to a tokio instant, capped at one day ahead. The timer rechecks its deadline when it
-    /// wakes.
+    /// Converts a monotonic time to a tokio instant, capped at one day ahead. The cap is harmless, because the timer
+    /// rechecks its deadline when it wakes.
     #[must_use]
     pub fn instant(&self, at: Mono) -> tokio::time::Instant {
         const DAY: Duration = Duration::from_secs(86_400);

@@ -108,7 +108,8 @@ pub struct Driver {
     housekeeper: Housekeeper,
     /// Runs jobs that are too slow for a network thread.
     jobs: Pool,
-    /// Runs compaction, which takes much longer than other disk jobs. The core limits the number of concurrent rounds.
+    /// Runs compaction, which takes much longer than other disk jobs. This pool has no limit of its own, because the
+    /// core limits the number of concurrent compaction rounds.
     cleaner_pool: Pool,
     peers: Peers,
     state: watch::Sender<NodeState>,
@@ -500,8 +501,8 @@ impl Driver {
             self.flusher.request(self, log, up_to);
             return None;
         }
-        // Warn about new stray logs after the jobs that can create them. A node's first job opens the metadata log, so
-        // the stray logs left by earlier runs are reported too.
+        // Warn about new stray logs after the jobs that can create them. The stray logs found at startup count as new
+        // too, and are reported after the node's first job, which opens the metadata log.
         let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_));
         let report = self.storage.execute(job);
         if may_add_strays {

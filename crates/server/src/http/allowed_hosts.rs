@@ -52,7 +52,8 @@ impl AllowedHosts {
         }
         let Ok(authority) = Authority::try_from(host) else { return false };
         let host = authority.host();
-        // A name without a dot, such as a Compose service, is not resolved by the public DNS.
+        // An attacker cannot rebind an IP address or a name without a dot, such as a Compose service, because the
+        // public DNS resolves neither.
         if !host.contains('.') || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() {
             return true;
         }

@@ -57,7 +57,7 @@ pub(super) fn to_prometheus_text(open_metrics: &str) -> String {
     let mut help = None;
     for line in open_metrics.lines() {
         if let Some(rest) = line.strip_prefix("# HELP ") {
-            // The name depends on the type, which is on the next line.
+            // Hold this line back, because the family's name depends on its type, which is on the next line.
             help = rest.split_once(' ');
         } else if let Some((name, kind)) = line.strip_prefix("# TYPE ").and_then(|rest| rest.split_once(' ')) {
             let suffix = if kind == "counter" { "_total" } else { "" };

@@ -320,7 +320,7 @@ impl NodeCollector {
             "Transactions that this node coordinates and that have begun but are not complete",
             report.open as u64,
         )?;
-        // The start time may come from another node's clock.
+        // The start time may come from another node's clock, so the age is clamped to 0.
         let age_ms = report.oldest_started_at.map_or(0, |at| now.get().saturating_sub(at.get()).max(0));
         out.seconds(
             "transactions_open_max_age",
@@ -369,7 +369,7 @@ impl NodeCollector {
         out.family("group_members", "Members of a consumer group; reported by the group's coordinator", None, members)?;
         let memory = groups.iter().map(|group| ([("group", group.id.to_string())], group.held_bytes as f64));
         out.family("group_memory_bytes", "Coordinator memory used by the members of a consumer group", None, memory)?;
-        // A group may have moved to another coordinator since it was measured.
+        // Skip the groups that have moved to another coordinator since they were measured.
         let measured = self.lag.coordinated();
         let measured = || measured.iter().filter(|lag| groups.binary_search_by(|it| it.id.cmp(&lag.group.id)).is_ok());
         let unknown = measured().map(|group| {

@@ -36,7 +36,7 @@ pub(super) async fn list(session: &mut Session, broker: NodeId, metadata: &Metad
         return None;
     }
     let (mut classic, mut consumer) = (Vec::new(), Vec::new());
-    // A former coordinator may still list a group.
+    // Skip the groups that another broker coordinates now, because a former coordinator may still list them.
     for group in response.groups.into_iter().filter(|group| metadata.coordinator(&group.group_id) == Some(broker)) {
         match &*group.group_type.to_ascii_lowercase() {
             "classic" => classic.push(group.group_id),

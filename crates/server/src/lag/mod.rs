@@ -169,7 +169,8 @@ impl LagMonitor {
 }
 
 impl Measurement {
-    /// Whether every coordinator listed its groups. If not, groups that this node has never seen may be missing.
+    /// Whether every coordinator listed its groups. If not, groups may be missing, but only those that no earlier
+    /// measurement found. The others are kept, with unknown lag.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.metadata.coordinators().all(|broker| broker.is_some_and(|broker| self.listed.contains(&broker)))

@@ -1,7 +1,7 @@
 //! Reads a log from a group's position up to the first batch that a consumer would receive.
 //!
-//! Only Fetch shows what an offset holds, and it returns whole batches. The work per call is therefore bounded, and
-//! callers cache the results.
+//! Only Fetch shows what an offset holds, and it is expensive because it returns whole batches. `run` therefore limits
+//! the bytes and the time that it spends on each leader, and its callers cache the results.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -34,7 +34,8 @@ pub(super) type Position = (LogId, Offset);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Scan {
     pub(super) position: Position,
-    /// The offsets from the position up to this one hold only markers and aborted records.
+    /// Where the scan continues. The offsets from `position` up to, but not including, this one hold only markers and
+    /// aborted records.
     pub(super) offset: Offset,
     /// Whether the batch at `offset` was read, and has records to consume.
     pub(super) has_found_records: bool,

@@ -45,7 +45,7 @@ impl Timestamps {
     pub(super) fn fill(&self, groups: &mut [GroupLag], now: Timestamp) {
         for lag in groups.iter_mut().flat_map(|group| &mut group.partitions) {
             if let Some(Some(timestamp)) = lag.next_record().and_then(|position| self.known.get(&position)) {
-                // Producers set timestamps, and their clocks may be ahead.
+                // Producers set timestamps and their clocks may be ahead, so the age is clamped to 0.
                 lag.age_ms = Some(now.get().saturating_sub(timestamp.get()).max(0));
             }
         }

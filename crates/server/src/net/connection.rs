@@ -226,7 +226,7 @@ impl Connection {
 
     /// Whether a request may be submitted now. Most requests must wait for earlier requests to complete, in order to
     /// observe their effects. Requests also wait while the client is not reading its responses, because each response
-    /// holds memory or open files.
+    /// holds memory or open files. Always false for an expensive request, which `wait` submits once it has a permit.
     fn may_submit(&self, frame: &Frame) -> bool {
         let outbox = &self.registration.peer.outbox;
         let has_capacity = outbox.in_flight() < MAX_IN_FLIGHT && self.writer.is_empty();
@@ -272,7 +272,8 @@ impl Connection {
 
     /// Reads available bytes. Returns whether more may be available.
     fn read(&mut self) -> Result<bool, CloseReason> {
-        // Always release the permit, so that a connection waiting for something else does not block the others.
+        // Take the permit out of `self`, so that it is released even if nothing is read. Otherwise this connection
+        // would block the large reads of others while it waits for something else.
         let permit = self.read_permit.take();
         // Submit a complete frame before reading more, so that later requests wait in the socket buffer instead of in
         // memory.
@@ -283,8 +284,8 @@ impl Connection {
         let (bytes, capacity) = reader.fill(|buffer| {
             let capacity = buffer.remaining_mut();
             let read = std::pin::pin!(stream.read_buf(buffer));
-            // Unlike `try_read_buf`, `read_buf` clears readiness after a short read, which saves a system call. `wait`
-            // registers the task's waker.
+            // Unlike `try_read_buf`, `read_buf` clears readiness after a short read, which saves a system call. A no-op
+            // waker is enough here, because `wait` registers the task's waker.
             match read.poll(&mut Context::from_waker(Waker::noop())) {
                 Poll::Ready(result) => result.map(|bytes| (Some(bytes), capacity)),
                 Poll::Pending => Ok((None, capacity)),
@@ -333,7 +334,8 @@ impl Connection {
         let semaphore = self.expensive_semaphore();
         let is_expensive = semaphore.is_some();
         let (stream, peer, net) = (self.stream.as_ref(), &self.registration.peer, &self.net);
-        // If the task is only waiting for responses, other threads may send them directly.
+        // Other threads may send responses directly, unless the task has unsent bytes or must act once a response is
+        // sent, by submitting the deferred frame or closing the connection.
         let may_send = self.writer.is_empty() && self.deferred.is_none() && self.draining.is_none();
         let mut permit = None;
         tokio::select! {

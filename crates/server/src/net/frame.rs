@@ -171,7 +171,8 @@ impl FrameReader {
         self.expected = total.max(self.expected / 4 * 3).min(MAX_PREALLOCATED);
         let bytes = self.buffer.take(PREFIX, size, MAX_COPIED_FRAME);
         let charge = if self.buffer.is_empty() {
-            // The frame keeps the whole allocation.
+            // Drop the empty buffer, so that its allocation does not outlive the frame. The frame takes the whole
+            // charge.
             self.buffer = Buffer::default();
             mem::replace(&mut self.charge, Charge::empty(Arc::clone(&self.budget), SizeClass::Small))
         } else {

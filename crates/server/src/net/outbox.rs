@@ -3,9 +3,10 @@
 //! A response is *due* once all earlier requests have completed. What happens next depends on the connection's task:
 //!
 //! - If the task is running, the response stays here until the task polls for it.
-//! - If the task is waiting only for responses, the thread that completes the request sends the response, which is
-//!   faster than waking the task. A Fetch response is never sent this way and always wakes the task.
-//! - If the task is also waiting for something else, the response wakes it.
+//! - If the task is waiting, has no unsent bytes or deferred frame and is not draining, the thread that completes the
+//!   request sends the response, which is faster than waking the task. A Fetch response is never sent this way and
+//!   always wakes the task.
+//! - If the task is waiting in any other state, the response wakes it.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;

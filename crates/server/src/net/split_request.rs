@@ -63,8 +63,8 @@ pub(super) async fn serve(net: Arc<Net>, mut request: Box<SplitRequest>) {
             Ok(Slice::Expired(rest)) => (rest, None),
             Ok(Slice::Pending(rest, receiver)) => match receiver.await {
                 Ok(response) => (rest, Some(response)),
-                // The connection has closed. Freeing hundreds of thousands of names is slow, so do it on a blocking
-                // thread.
+                // The connection has closed. The request may hold hundreds of thousands of strings, which are slow to
+                // free, so drop it on a blocking thread.
                 Err(_) => return drop(tokio::task::spawn_blocking(move || drop(rest))),
             },
             Ok(Slice::Done) | Err(_) => return,

@@ -2,7 +2,7 @@
 //!
 //! An overlap is allowed if one member's coordinator is isolated from the cluster. That coordinator does not know that
 //! it has been replaced and keeps accepting heartbeats, so its members keep partitions that the new coordinator assigns
-//! to other members. The old coordinator's members cannot commit offsets.
+//! to other members. Committed offsets stay safe, because the old coordinator's members cannot commit.
 //!
 //! An overlap is also allowed if the isolated node is the coordinator that made a member's assignment, even if the
 //! member has since moved to the new coordinator. The isolated coordinator misses that member's heartbeats and evicts
@@ -15,7 +15,8 @@ use crate::history::{History, OpKind, Operation};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut owned: BTreeMap<_, Vec<&Operation>> = BTreeMap::new();
-    // A member that was paused past its session timeout receives its assignment too late and never owns the partition.
+    // Skip empty ownership periods. They occur when a member that was paused past its session timeout receives its
+    // assignment too late to own the partition.
     for op in history.operations.iter().filter(|op| op.invoked < op.completed) {
         if let OpKind::Own { group, tp, .. } = &op.kind {
             owned.entry((group, tp)).or_default().push(op);

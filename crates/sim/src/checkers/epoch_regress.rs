@@ -1,7 +1,7 @@
 //! Detects anomaly I32: a group epoch or member epoch decreased.
 //!
-//! A coordinator describes groups from its in-memory state. With replication, part of that state may be uncommitted and
-//! lost on failover. In that case, only the epochs in join and heartbeat responses set a lower bound for later
+//! A coordinator serves ConsumerGroupDescribe from its in-memory state, part of which may be uncommitted and lost on
+//! failover. With replication, therefore, only the epochs in join and heartbeat responses set a lower bound for later
 //! responses.
 
 use std::collections::BTreeMap;

@@ -2,8 +2,9 @@
 //! must be returned until a later one replaces it, and a rejected commit must never be returned. An isolated or
 //! deposed coordinator may return a replaced commit, or none.
 //!
-//! The offsets in a transaction count as committed when the transaction does, and never if it aborts (I30). This holds
-//! from the EndTxn response onward, because the clients of such groups require stable offsets (KIP-447).
+//! The offsets in a transaction count as committed when the transaction does, and never if it aborts (I30 in
+//! `docs/simulator.md`). This holds from the EndTxn response onward, because the members of a group that commits in
+//! transactions send OffsetFetch with `require_stable` (KIP-447).
 
 use std::collections::BTreeMap;
 

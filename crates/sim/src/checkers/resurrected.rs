@@ -22,7 +22,8 @@ fn deleted_records(history: &History) -> Vec<Anomaly> {
         }
     }
     let mut found = Vec::new();
-    // An isolated follower advances its log start offset only after it reconnects to the leader.
+    // Skip polls that may be stale, because an isolated follower advances its log start offset only after it reconnects
+    // to the leader.
     let is_authoritative = |op: &Operation, tp: &Tp| tp.id.is_some() && !history.may_be_stale(op);
     for (op, tp, _, response) in history.polls().filter(|(op, tp, ..)| is_authoritative(op, tp)) {
         let known = bounds.get(tp).into_iter().flatten().filter(|(at, _)| *at < op.invoked);

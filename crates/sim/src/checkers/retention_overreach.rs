@@ -44,7 +44,7 @@ fn deleted_up_to(history: &History, tp: &Tp) -> i64 {
         if let OpKind::DeleteRecords { tp: at, before, low_watermark } = &op.kind
             && at.may_equal(tp)
         {
-            // -1 deletes up to the current high watermark.
+            // `before` = -1 deletes up to the high watermark. Without a response, that could be any offset.
             let all = if *before < 0 && low_watermark.is_none() { i64::MAX } else { *before };
             highest = highest.max(low_watermark.unwrap_or(all));
         }

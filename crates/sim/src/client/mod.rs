@@ -1,7 +1,7 @@
 //! The simulated clients. They use the wire protocol and record their operations in the history.
 //!
-//! Producers, group members and copiers are applications built on `client-core`. The others are raw protocol clients,
-//! which send requests that a normal client would not.
+//! Producers, group members, transactional writers and copiers (which consume, transform and produce) are applications
+//! built on `client-core`. The others are raw protocol clients, which send requests that a normal client would not.
 
 mod admin;
 mod auditor;

@@ -1,6 +1,6 @@
 //! A client that builds its protocol requests directly. It reads each partition in offset order, and occasionally looks
-//! up start offsets, end offsets and timestamps. It must reach the high watermark in the end, even with
-//! `read_committed`.
+//! up start offsets, end offsets and timestamps. In the simulation's final (drain) phase it must read each partition up
+//! to the high watermark, even with `read_committed`.
 
 use std::collections::BTreeMap;
 
@@ -154,8 +154,9 @@ impl Reader {
                     self.positions.insert(tp.clone(), next);
                     response
                 });
-                // A broker with stale metadata resolves a topic name to the deleted predecessor, so the position and
-                // the end offset of a re-created topic may both be wrong.
+                // A broker with stale metadata resolves the name of a re-created topic to its deleted predecessor, so
+                // the saved position and end offset may be the predecessor's. Discard them if the response contradicts
+                // them.
                 let may_be_stale = io.is_writing_done
                     && io
                         .incarnations

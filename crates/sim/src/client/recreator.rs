@@ -238,7 +238,7 @@ impl Recreator {
             incarnation.delete_confirmed_at.get_or_insert(now);
         }
         // As in Apache Kafka, a delayed deletion by name deletes whichever topic has the name when it arrives
-        // (KIP-516).
+        // (KIP-516). If one may still be in flight, the new topic's deletion therefore counts as already requested.
         let delete_requested_at = self.delayed_deletions.get(&self.at).filter(|until| now < **until).map(|_| now);
         io.incarnations.push(TopicIncarnation {
             topic: name,

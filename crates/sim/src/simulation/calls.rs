@@ -30,7 +30,8 @@ impl Simulation {
                     return self.fail_call(from, Input::PeerResponse(call, None), timeout_us);
                 }
                 if self.network_faults.is_blocked(direction, self.now) {
-                    // The caller does not see "connection refused" until the network partition heals.
+                    // "Connection refused" cannot cross a network partition. The call fails without a response when the
+                    // partition heals or the call times out, whichever comes first.
                     let healed = self.network_faults.arrival(direction, self.now, self.now + delay, true) - self.now;
                     return self.fail_call(from, Input::PeerResponse(call, None), healed.min(timeout_us));
                 }

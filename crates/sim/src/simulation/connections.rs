@@ -72,7 +72,8 @@ pub(super) struct Connection {
     pub(super) has_timeout_check: bool,
     /// Whether a `PartitionTimeout` event is scheduled.
     pub(super) has_partition_timeout: bool,
-    /// Whether requests still in flight are dropped, because the caller has disconnected.
+    /// Whether requests still in flight are dropped, because the caller has disconnected or the simulation has broken
+    /// the connection.
     pub(super) drops_requests: bool,
 }
 

@@ -9,7 +9,7 @@ use super::network::{Fault, Host};
 use super::{CLOSED_WITHIN_US, Simulation};
 
 /// The longest time for which the coordinator is down or isolated, in µs. It is more than twice the simulation's
-/// `broker.session.timeout.ms`.
+/// `broker.session.timeout.ms`, so another broker often has time to take over.
 const ABSENCE_MAX_US: u64 = 4_000_000;
 
 /// What happens to the next coordinator that ends a transaction.
@@ -35,8 +35,8 @@ impl Simulation {
         true
     }
 
-    /// Starts the prepared fault if a machine's pending output ends a transaction. Returns the downtime in µs if the
-    /// machine must crash once its remaining output is sent.
+    /// Starts the prepared fault if a machine is about to send a successful EndTxn response. Returns the downtime in µs
+    /// if the machine must crash once it has sent `responses` and the remaining `calls`.
     pub(super) fn interrupt_coordinator(
         &mut self,
         at: usize,

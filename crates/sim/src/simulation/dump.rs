@@ -1,4 +1,4 @@
-//! Reads the batches of a log and checks them (I1, I3, I5, I7, I23).
+//! Reads the batches of a log and checks them against invariants I1, I3, I5, I7 and I23 (see `docs/simulator.md`).
 
 use std::collections::BTreeMap;
 
@@ -52,9 +52,9 @@ pub(super) fn load(manager: &LogManager, log: LogId) -> Bytes {
     all.into()
 }
 
-/// Returns the batch headers and any I1 and I3 anomalies. To compare two logs it is enough to compare their headers,
-/// because a header's CRC covers the records. The CRC does not cover the base offset, so a batch whose base offset goes
-/// backward is reported and omitted.
+/// Returns the batch headers and an anomaly for each batch that is out of order (I1) or corrupt (I3). To compare two
+/// logs it is enough to compare their headers, because a header's CRC covers the records. The CRC does not cover the
+/// base offset, so a batch whose base offset goes backward is reported and omitted.
 pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anomaly>) {
     let mut headers: Vec<BatchHeader> = Vec::new();
     let mut found = Vec::new();
@@ -147,7 +147,8 @@ pub(super) fn compare_state(state: &LogState, log: LogId, headers: &[BatchHeader
         );
         found.push(Anomaly { code: "I7", name: "epochs-differ", detail });
     }
-    // Kafka's snapshot format has one timestamp per producer. After a marker it is the marker's, not the last batch's.
+    // Kafka's snapshot format has one timestamp per producer. After a marker it is the marker's, so the last batch's
+    // own timestamp cannot be recovered and is not compared.
     let summarize = |(id, state): (ProducerId, &ProducerState)| {
         let batch = state.batches.last().map(|batch| AppendedBatch { timestamp: state.last_timestamp, ..*batch });
         (id, state.epoch, batch, state.current_txn_first_offset)

@@ -154,8 +154,8 @@ impl Simulation {
     }
 
     pub(super) fn open_fault_window(&mut self, machine: usize, kind: MachineFault) {
-        // If a window of the same kind is still open, extend it: a log may have been waiting for free space since that
-        // window opened.
+        // If a window of the same kind is still open, extend it to keep its start time. The checkers excuse read errors
+        // on a topic created since a `DiskFull` window started, because its log may still be waiting for free space.
         let now = self.now;
         let mut last = self.fault_windows_mut(machine, kind).filter(|window| window.until >= now);
         if let Some(window) = last.next() {

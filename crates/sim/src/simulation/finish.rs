@@ -90,8 +90,9 @@ impl Simulation {
         });
         let config = self.plan.topic(&topic.name);
         let is_compacted = config.is_some_and(PlannedTopic::is_compacted);
-        // Retention may have advanced the log start offset past any value that a response reported. Compaction does not
-        // change it.
+        // Retention may have advanced the log start offset past any value that a response reported, so also use the
+        // first offset in the files. Not so for a compacted log: compaction removes leading records without advancing
+        // the log start offset.
         let first = if is_compacted { 0 } else { machine.first_offset(topic.id, tp.partition) };
         let start = start.max().unwrap_or(0).max(first);
         records.retain(|record| record.offset >= start);

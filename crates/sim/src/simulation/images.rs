@@ -6,7 +6,7 @@
 //! | I18, I20 | all images at one offset are equal, whether built from the log or from a snapshot |
 //! | I19, I21 | a node's image offset never decreases within one incarnation |
 //! | I22 | producer id blocks never overlap |
-//! | A26 | an acknowledged topic, in full, is in every image from its creation until its deletion is requested |
+//! | A26 | every image has a confirmed topic with all its partitions and configs, until its deletion is requested |
 
 use std::collections::BTreeMap;
 

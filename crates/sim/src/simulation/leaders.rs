@@ -82,8 +82,9 @@ impl Simulation {
         acknowledged: Option<Offset>,
     ) -> Vec<Anomaly> {
         let Leadership { log, isr, .. } = leadership;
-        // If the topic has just been deleted, its last ISR is unknown. The leader's metadata is no substitute, because
-        // the leader also learns of ISR changes from AlterPartition responses (KIP-497).
+        // If the topic has just been deleted, its last ISR is unknown, so skip the checks. The ISR in the leader's
+        // metadata may be out of date, because the leader also learns of ISR changes from AlterPartition responses
+        // (KIP-497).
         let Some(current_isr) = self.metadata.partition(*log).map(|partition| &partition.isr) else {
             return Vec::new();
         };
@@ -102,7 +103,8 @@ impl Simulation {
         let in_sync = current_isr.len().max(isr.len());
         let min_isr = self.min_insync_replicas(log.topic_id);
         // As in Apache Kafka, the ISR size is checked when each partition commits, but the response is sent only after
-        // the request's last partition has committed. The ISR may shrink in between.
+        // the request's last partition has committed. The ISR may shrink in between, so I16 skips offsets that were
+        // committed before the last shrink.
         let is_recent = acknowledged.is_some_and(|offset| !self.metadata.was_committed_before_shrink(*log, offset));
         if is_recent && in_sync < min_isr && !self.metadata.is_applying(at) {
             let now = self.now;

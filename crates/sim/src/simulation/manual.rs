@@ -47,7 +47,7 @@ impl ManualSimulation {
         self.sim.epoch_ms += ms;
     }
 
-    /// Processes the next event and returns true if one is due by `until`. Otherwise advances the clock to `until` and
+    /// If an event is due by `until`, processes it and returns true. Otherwise advances the clock to `until` and
     /// returns false.
     pub fn step(&mut self, until: u64) -> bool {
         if self.sim.queue.next_time().is_some_and(|at| at <= until) {

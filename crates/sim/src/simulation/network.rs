@@ -4,8 +4,8 @@
 //! - On a blocked link, each packet arrives shortly after the link heals, as with TCP retransmission. It is lost if its
 //!   connection breaks first.
 //!
-//! A caller waiting on a blocked link may time out and disconnect. If the link from the caller is blocked, the other
-//! end only notices after it heals.
+//! The caller, which is the end that opened a connection, may time out and disconnect while it waits on a blocked link.
+//! If the link from the caller is blocked, the other end only notices after it heals.
 
 use std::collections::{BTreeMap, BTreeSet};
 

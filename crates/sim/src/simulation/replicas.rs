@@ -85,7 +85,8 @@ impl Simulation {
         if ends.iter().any(|end| *end != leader.end_of(log)) {
             return behind(format!("{log}: the replicas {:?} end at {ends:?}", partition.replicas));
         }
-        // A follower does not read its log, so corruption in the middle of it can go unnoticed.
+        // A follower does not read its log, so it may never notice that a dropped fsync corrupted the middle of it. Its
+        // log may then differ from the leader's, so skip the comparison.
         if replicas().any(|machine| machine.has_fsync_loss(log)) {
             return None;
         }

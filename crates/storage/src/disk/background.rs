@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 use super::Job;
 
-/// Number of background workers. Two keep the disk busy while one job is blocked.
+/// Number of background workers. With two, one can keep the disk busy while the other is blocked.
 const WORKERS: usize = 2;
 /// Maximum number of threads in [`run_all`]. Journaling file systems commit concurrent fsyncs together, so a hundred
 /// fsyncs take little longer than one.

@@ -45,7 +45,7 @@ impl OffsetIndex {
         self.entries.push(encode(relative, position))
     }
 
-    /// Returns the position of the last entry at or below `target`, or 0 if there is none.
+    /// Returns the batch position from the last entry whose offset is at or below `target`, or 0 if there is none.
     pub(crate) fn floor(&self, target: Offset) -> io::Result<u64> {
         let relative = target.get() - self.base.get();
         let entries = self.entries.snapshot()?;

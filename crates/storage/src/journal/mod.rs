@@ -43,8 +43,8 @@ const NAME: &str = "ottla.journal";
 const TMP_NAME: &str = "ottla.journal.tmp";
 /// Maximum number of segment files with entries in one area. Appends to further files bypass the journal.
 const MAX_FILES_PER_AREA: usize = 500;
-/// Minimum and maximum preallocation step for a segment file. The step doubles with the file's length, because
-/// thousands of files may barely grow.
+/// Minimum and maximum preallocation step for a segment file. The step starts small and grows with the file's length,
+/// so that thousands of nearly idle files do not each reserve the maximum.
 const RESERVED_BYTES: [u64; 2] = [64 << 10, 4 << 20];
 /// The journal is created only if the free space is at least this many times the journal's size.
 const FREE_SPACE_SHARE: u64 = 8;

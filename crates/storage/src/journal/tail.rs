@@ -28,13 +28,13 @@ pub(crate) struct Tail {
     state: RwLock<State>,
     /// Tracks changes that only an fsync of the segment file itself makes durable.
     pub(crate) unsynced: DirtyTracker,
-    /// The sequence number of the file's last journal entry.
+    /// The version that `Journal::entries` assigned to the file's last journal entry.
     pub(super) last_entry: AtomicU64,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// Set while the journal has live entries for the file.
+    /// Set while the journal has live entries for the file, that is, entries that are neither evicted nor invalidated.
     binding: Option<Binding>,
     /// The undrained data, contiguous and in order.
     extents: VecDeque<Extent>,

@@ -97,8 +97,8 @@ impl Log {
         now: Timestamp,
     ) -> Result<bool, StorageError> {
         if overflows_relative_offset(active.base, batch) {
-            // Roll even if the segment is empty: if the leader's log is compacted, the first batch that a follower
-            // receives may be too far beyond the segment's base offset for the indexes.
+            // Roll even if the segment is empty: if the leader's log is compacted, even the first batch that a follower
+            // receives may have an offset that overflows the indexes' 31-bit relative offsets.
             return Ok(true);
         }
         let size = active.size_bytes();
@@ -145,8 +145,8 @@ impl Log {
         self.sync_dir_entries()?;
         active.seal()?;
         active.complete_indexes()?;
-        // If the recovery checkpoint is already at the new segment, recovery will trust the old segment's indexes, and
-        // no later flush would sync them.
+        // If the recovery checkpoint has already reached `base`, sync the old segment's indexes now: recovery will
+        // trust them, and no later flush would sync them.
         let is_checkpointed = self.checkpoint_offset() >= base;
         if is_checkpointed {
             active.sync_indexes()?;
@@ -185,7 +185,7 @@ fn next_base(active: &Segment, first: &PendingBatch) -> Offset {
     if overflows_relative_offset(end, first) { first.base_offset } else { end }
 }
 
-/// Returns whether the batch's last offset is too large for the indexes of a segment that starts at `base`.
+/// Returns whether the batch's last offset, relative to the segment base offset `base`, does not fit in an index entry.
 fn overflows_relative_offset(base: Offset, batch: &PendingBatch) -> bool {
     let last_offset = batch.base_offset.get() + i64::from(batch.summary.offset_count) - 1;
     last_offset - base.get() > MAX_RELATIVE_OFFSET

@@ -88,7 +88,7 @@ pub(crate) struct Log {
 #[derive(Debug, Default)]
 struct Writer {
     /// Set when an append or truncation fails on a full disk. Cleared by `resume_appends` or by a successful
-    /// truncation, when the caller learns the current log end offset.
+    /// truncation, because in both cases the caller learns the current log end offset.
     rejects_appends: bool,
 }
 

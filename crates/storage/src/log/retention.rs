@@ -133,7 +133,8 @@ impl Log {
             Err(error) if error.kind == StorageErrorKind::Full => false,
             other => other.map(|()| true)?,
         };
-        // Advance the log start offset before renaming the files. A reader that then finds a file missing will retry.
+        // Advance the log start offset before the files are renamed to `.deleted`. A reader that then finds a file
+        // missing will retry.
         let removed: Vec<Arc<Segment>> = {
             let mut segments = self.segments.write();
             let removed = segments.drain(..count).collect();

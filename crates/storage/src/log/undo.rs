@@ -62,7 +62,8 @@ impl Log {
         Ok(())
     }
 
-    /// Accepts appends again after a disk-full error. The caller must have learned the log end offset.
+    /// Accepts appends again after a disk-full error. The caller must assign further offsets from the current log end
+    /// offset, because the failed appends were not written.
     pub(crate) fn resume_appends(&self) {
         self.writer.lock().rejects_appends = false;
     }

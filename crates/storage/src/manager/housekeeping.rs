@@ -69,8 +69,8 @@ impl LogManager {
             || self.logs.read().values().any(|(log_dir, log)| log_dir.is_online() && log.is_checkpoint_behind())
     }
 
-    /// Deletes the files and directories whose delay has expired. If a deletion fails, the next startup finds the path
-    /// by its suffix.
+    /// Deletes the files and directories whose delay has expired. Errors are ignored: the next startup recognizes a
+    /// leftover path by its suffix (`.deleted` or `-delete`) and tries again.
     fn run_due_deletions(&self, now: Timestamp) {
         let mut due = Vec::new();
         self.pending_deletions.lock().retain_mut(|item| {

@@ -63,8 +63,8 @@ pub(super) struct LogDir {
     pub(super) clean_shutdown: Option<Option<i64>>,
     /// Partition directories found at startup that have not been opened yet.
     pub(super) unopened: Mutex<BTreeMap<String, ()>>,
-    /// Held from reading the topic id of a directory in `unopened` until that directory has been renamed, because a new
-    /// log may take the directory's name at any time.
+    /// Held from reading the topic id of a directory in `unopened` until that directory has been renamed. Otherwise a
+    /// new log could take the directory's name in between, and be renamed in its place.
     pub(super) renaming: Mutex<()>,
     /// Present if the file system ignores case, as macOS does by default. Held while a log is created, because topics
     /// such as `Orders` and `orders` would map to the same directories.
@@ -114,7 +114,8 @@ impl LogDir {
                  cluster; otherwise set node.id={owner} or configure a different directory for this node"
             )));
         }
-        // Formatting the directory again would give a voter a new identity, and could change the cluster id.
+        // A `quorum-state` file shows that the directory was formatted before. Formatting it again would give a voter a
+        // new directory id, and could change the cluster id.
         let quorum_state =
             path.join(names::partition_dir(names::METADATA_TOPIC, PartitionId::new(0))).join(names::QUORUM_STATE);
         if found.is_none() && disk.file_len(&quorum_state).is_ok() {
@@ -134,7 +135,7 @@ impl LogDir {
         journal_config: JournalConfig,
         salt: u32,
     ) -> io::Result<Self> {
-        // The segment rewrite and the journal replay must both finish before any log is read.
+        // Before any log is read, rewrite the segments that a failed fsync may have affected, and replay the journal.
         failed_flush::rewrite_unflushed_segments(disk.as_ref(), path)?;
         let journal = Journal::start(disk, path, journal_config, salt)?;
         let disk = disk.as_ref();

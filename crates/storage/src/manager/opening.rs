@@ -138,9 +138,9 @@ impl LogManager {
         Ok(state)
     }
 
-    /// Selects the log directory for a log, in this order of preference: the directory that has the log, the requested
-    /// directory, a directory that has another topic's log under the same name, and the online directory with the
-    /// fewest logs.
+    /// Selects the log directory for a log, in this order of preference: the directory that has the log, the assigned
+    /// directory (`open.log_dir`), a directory that has another topic's log under the same name, and the online
+    /// directory with the fewest logs.
     fn select_log_dir(&self, open: &LogOpen, name: &str) -> Result<Arc<LogDir>, StorageError> {
         if open.log == LogId::METADATA {
             return Ok(Arc::clone(self.metadata_log_dir()));
@@ -178,7 +178,7 @@ impl LogManager {
     /// The new log is empty and would permanently hide the old log's records. Re-creation is therefore allowed only if
     /// another node leads the partition, so that this replica can fetch the records again.
     fn check_may_recreate(&self, log_dir: Uuid, open: &LogOpen) -> Result<(), StorageError> {
-        // The assigned directory may be an offline one whose id could not be read.
+        // Fail while any log directory is offline: its id may have been unreadable, so it could be the assigned one.
         self.log_dirs.iter().try_for_each(|log_dir| log_dir.check_online())?;
         if open.has_remote_leader {
             return Ok(());
@@ -216,8 +216,8 @@ impl LogManager {
                     partition_metadata::write(self.disk.as_ref(), &path, open.log.topic_id)
                         .context("write to", &path)?;
                 }
-                // A power loss has left the directory without a topic id, so it could belong to this topic or to a
-                // deleted one. A checkpointed recovery point means that flushed data was lost.
+                // A power loss has left the directory without a topic id. It could belong to a deleted topic, so it
+                // must not be served. If a recovery point was checkpointed for it, report the flushed data as lost.
                 None => {
                     self.clear_dir_without_topic_id(log_dir, name)?;
                     lost_below = log_dir.checkpointed(&key).recovery_point.filter(|reached| *reached > Offset::ZERO);

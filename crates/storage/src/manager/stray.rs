@@ -63,7 +63,8 @@ impl LogManager {
 
     /// Renames a partition directory, incrementing `id` until the new name is unused. Returns the new path.
     ///
-    /// The topic id alone is not unique: a replica can be removed from a broker several times.
+    /// `id` is normally the topic id, which alone does not make the name unique: the same replica can be removed from a
+    /// broker several times.
     pub(super) fn rename_uniquely(
         &self,
         log_dir: &LogDir,

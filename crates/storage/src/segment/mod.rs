@@ -65,7 +65,8 @@ pub(crate) struct SegmentState {
     /// timestamps cannot be used.
     pub(crate) created_at: Option<Timestamp>,
     bytes_since_index_entry: u64,
-    /// Batches that end at or below this offset need no new index entry.
+    /// The offset of the last offset index entry that `rewind` kept. Batches that end at or below it are not indexed
+    /// again when recovery re-adds them.
     indexed_to: Option<Offset>,
 }
 

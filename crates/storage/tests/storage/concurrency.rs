@@ -13,7 +13,8 @@ use ottla_storage::{CrashKind, Disk, DiskFile, DiskLock, DiskSpace, Entry, FileM
 
 use crate::support::*;
 
-/// Limits how long `SlowDisk` pauses a sync, because the other thread may be blocked until that sync ends.
+/// Limits how long `SlowDisk` pauses a sync. The pause normally ends when the test's truncation is done, but the
+/// truncation may itself be waiting for the paused job.
 const MAX_YIELDS: u32 = 20_000;
 
 /// A disk that pauses during the sync of a chosen file, so that another thread can run.
@@ -184,7 +185,8 @@ fn flush_does_not_cover_batches_appended_after_a_concurrent_truncation() {
         let end = node.truncate(LOG, at(70)).unwrap().log_end_offset.get();
         fill(node, end, 5);
     };
-    // The leader epoch checkpoint is synced after the batches.
+    // A flush syncs the leader epoch checkpoint after the batches, so pausing there starts the truncation after the
+    // batches are synced but before the recovery point advances.
     truncate_during("leader-epoch", &LogConfig { segment_bytes: 1 << 20, ..config() }, flush, truncate);
 }
 

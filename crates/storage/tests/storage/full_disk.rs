@@ -30,7 +30,7 @@ fn full_disk_loses_no_acknowledged_append_and_recovers_once_there_is_space() {
         assert!(error.detail.contains(" bytes are free): cannot "), "{error}");
         assert!(node.describe_log_dirs()[0].is_online);
         assert_eq!(all(&node, 0), (0..end).step_by(2).collect::<Vec<_>>());
-        // An append that was in flight behind the failed one would leave a hole.
+        // An append that was in flight behind the failed one must be rejected, because it would leave a hole.
         assert_eq!(append(&node, vec![batch(end + 2, &[1])]).unwrap_err().kind, StorageErrorKind::Full);
         disk.set_faults(FaultPlan::default());
         assert_eq!(

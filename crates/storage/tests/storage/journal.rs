@@ -190,7 +190,8 @@ fn recreated_topic_keeps_its_records_at_any_journal_position() {
     }
 }
 
-/// The kernel reports a failed fsync only once, possibly to the background job that evicts the next journal area.
+/// The kernel reports a failed fsync only once, possibly to the background job that evicts the next journal area. A
+/// retry would falsely succeed, and the area would be overwritten while it has the only durable copy of the records.
 #[test]
 fn failed_background_flush_is_not_retried() {
     let other = LogId { topic_id: Uuid::from_u128(79), partition: PartitionId::new(0) };

@@ -81,7 +81,8 @@ fn check(node: &LogManager, state: &LogState) {
     assert_eq!(find(OffsetQuery::AtOrAfter(Timestamp::new(T + 400))), Some((5, T + 500)));
     assert_eq!(find(OffsetQuery::AtOrAfter(Timestamp::new(T + 2001))), Some((16, T + 2001)));
     assert_eq!(find(OffsetQuery::AtOrAfter(Timestamp::new(T + WEEK))), Some((20, T + WEEK)));
-    // Transaction markers have the coordinator's wall-clock timestamp.
+    // Transaction markers have the coordinator's wall-clock timestamp, which is later than the records' fixed
+    // timestamps, so the lookup finds the last marker.
     assert_eq!(find(OffsetQuery::MaxTimestamp).unwrap().0, 38);
 }
 

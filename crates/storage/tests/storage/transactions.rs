@@ -144,7 +144,7 @@ impl Fixture {
         self.node.clean(&LogClean { log: LOG, now: Timestamp::new(now), dedupe_buffer_bytes })
     }
 
-    /// Seals the log and runs a round. Returns the remaining batches.
+    /// Calls `seal` and runs a cleaning round. Returns the remaining batches.
     fn compact(&self, now: i64) -> Vec<String> {
         self.seal();
         self.try_clean(now, LARGE_BUFFER_BYTES).unwrap().cleaned.unwrap();

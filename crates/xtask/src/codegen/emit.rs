@@ -274,8 +274,9 @@ impl Emitter<'_> {
             (Type::Bytes, true) => format!("w.nullable_bytes({flexible}, {allowed}, self.{name}.as_ref())?;\n"),
             (Type::Bytes, false) => format!("w.bytes({flexible}, &self.{name})?;\n"),
             (Type::Records, _) => format!("w.records({flexible}, self.{name}.as_ref())?;\n"),
-            // This is also correct for tagged structs that default to null. A null struct is omitted. A non-null struct
-            // starts with the marker 1, which is encoded identically as a byte and as a varint.
+            // Unlike in `read`, a tagged struct that defaults to null needs no case of its own. If it is null, its tag
+            // is omitted. Otherwise it starts with the marker 1, which is encoded identically as a byte (untagged) and
+            // as a varint (tagged).
             (Type::Struct(_), true) => {
                 format!("w.nullable_struct({allowed}, self.{name}.as_ref(), |w, v| v.encode(w, version))?;\n")
             }

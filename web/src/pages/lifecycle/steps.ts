@@ -185,8 +185,8 @@ export const isOver = (view: View) => eventsOf(view).every(Boolean);
 
 /** Returns the index of the most recently completed step. A retry goes back to the request step. */
 export function currentStep(view: View): number {
-  // After a retry, the produce response can arrive after the consumer's commit, so the latest event is not always the
-  // last step.
+  // Once all steps are complete, stay on the last one. The latest event may belong to an earlier step: after a retry,
+  // the produce response can arrive after the consumer's commit.
   if (isOver(view)) return STEPS.length - 1;
   return (
     view.tracked.map((event) => STEPS.findIndex(({ kind }) => kind === event.kind)).findLast((index) => index >= 0) ?? 0

@@ -190,8 +190,8 @@ function BrokerBox({ broker, left, width, boxHeight, brokerY, isSmall }: Compute
 }
 
 /**
- * Draws the log of a partition's leader, underlining records with the tracked record's key. For in-sync followers,
- * draws only the tracked record.
+ * Draws the log of a partition's leader, and underlines the records that have the same key as the tracked record. For
+ * in-sync followers, draws only the tracked record.
  */
 function Column(layout: ComputedLayout & TopicPartition) {
   const { part, partition, progress, top, column, pitch, slots, columnX, brokerY } = layout;

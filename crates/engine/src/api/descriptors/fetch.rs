@@ -15,7 +15,8 @@ use crate::api::{Api, ApiError, Size};
 /// session's partitions in one step.
 pub(crate) const MAX_SESSION_PARTITIONS: usize = 10_000;
 
-/// Caps the `max_wait_ms` of a split request, because a waiting Fetch blocks other split requests.
+/// Caps the `max_wait_ms` of a split request, because the server serves only a limited number of split requests at a
+/// time, and a waiting Fetch would hold up the others.
 const MAX_WAIT_MS: i32 = 100;
 
 /// The first version with sessions and a top-level error code (KIP-227).

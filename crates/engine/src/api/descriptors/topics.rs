@@ -46,8 +46,9 @@ fn listed_changes(topic: &CreatableTopic) -> usize {
     topic.configs.len() + nested(topic.assignments.iter().map(|assignment| assignment.broker_ids.len()))
 }
 
-/// Splits a request by topic. A duplicated name must produce a single error, at its first position. The part containing
-/// that position therefore lists the name exactly twice, and the other parts omit it.
+/// Splits a request by topic. A duplicated name must produce a single error, at its first position. The controller
+/// detects duplicates only within one part, so the part containing that position lists the name exactly twice, and the
+/// other parts omit it.
 fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Plan {
     if nested(request.topics.iter().map(listed_changes)) > MAX_RECORDS_PER_OPERATION {
         return Plan::reject(&request, options, &too_many_changes());

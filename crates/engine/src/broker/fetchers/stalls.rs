@@ -15,8 +15,8 @@ use crate::time::Mono;
 
 /// How long a fetch waits for the disk jobs triggered by the previous response.
 const GRACE_MS: i64 = 20;
-/// A fetch's `MaxWaitMs` is limited to the duration of the most recent stall, divided by this value. This bounds how
-/// long a stalled partition waits to rejoin the session.
+/// While partitions are stalled, a fetch's `MaxWaitMs` is at most the age of the newest stall (including the grace
+/// period) divided by this value. This bounds how long a partition waits to rejoin the session after its job ends.
 const POLL_DIVISOR: u64 = 8;
 
 /// The pending disk jobs among the partitions of one fetcher.

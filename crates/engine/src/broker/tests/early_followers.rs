@@ -98,7 +98,7 @@ fn follower_fetch_for_unknown_topic_waits() {
     assert_eq!(take_response(&mut f.cluster, id), Some((0, vec![(0, ErrorCode::UnknownTopicId.code(), -1)])));
 }
 
-/// Partition 1 fails immediately with `OFFSET_OUT_OF_RANGE`.
+/// Partition 0 waits for the leader to learn its epoch, while partition 1 fails immediately with `OFFSET_OUT_OF_RANGE`.
 #[test]
 fn waiting_partition_does_not_delay_other_partitions() {
     let mut cluster = Cluster::with(&[2], &[]);

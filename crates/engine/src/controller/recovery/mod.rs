@@ -3,7 +3,7 @@
 //!
 //! A broker that restarts after a crash may have lost the unflushed end of its logs, so it leaves the ISR and the ELR.
 //! Once that has happened to every available replica, the metadata cannot identify a safe leader. The controller then
-//! queries the replicas' logs and elects the best one ([`choice`]).
+//! has each replica report where its log ends, and elects the replica with the best log ([`choice`]).
 //!
 //! | reports | election |
 //! |---|---|
@@ -39,7 +39,7 @@ use queries::{Queries, Query};
 
 /// How long a recovery waits before warning the operator, in ms. Brokers that restart together report sooner than this.
 const WARN_AFTER_MS: i64 = 5000;
-/// Poll interval, in ms, while a recovery waits on a condition that produces no metadata record.
+/// Poll interval, in ms, while a recovery waits for a starting broker or for the metadata log to accept appends again.
 const POLL_MS: i64 = 1000;
 
 /// All recoveries in progress.
@@ -124,7 +124,8 @@ impl Controller {
         }
     }
 
-    /// Scans the whole image for partitions that need recovery. Used when the image was not built record by record.
+    /// Scans the whole image for partitions that need recovery. Used on activation and after a rollback, when the image
+    /// contains changes that `track_recoveries` has not seen.
     pub(super) fn find_recoveries(&mut self) {
         for topic in self.image.topics.iter() {
             for (id, partition) in topic.iter() {

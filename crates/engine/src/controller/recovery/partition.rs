@@ -25,7 +25,8 @@ pub(super) enum Next {
     Wait,
 }
 
-/// The state of one recovery. It is valid for one leader epoch, during which a log changes only if its broker restarts.
+/// The state of one recovery. It is valid for one leader epoch. The partition has no leader in that epoch, so a log
+/// changes only if its broker restarts.
 #[derive(Debug)]
 pub(super) struct PartitionRecovery {
     pub(super) leader_epoch: LeaderEpoch,

@@ -252,7 +252,7 @@ impl Table {
         None
     }
 
-    /// Returns the moves out of `from` that reduce neither locality nor balance.
+    /// Returns the steps that can continue a cycle at `from` without reducing locality or balance.
     fn next_steps(&self, from: usize) -> impl Iterator<Item = Step> {
         let Cohort { counts, .. } = &self.cohorts[from];
         let min_load = self.cohorts[from].min_load();

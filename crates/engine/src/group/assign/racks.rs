@@ -59,7 +59,8 @@ pub(super) fn cohorts(members: &[Subscriber], topics: &BTreeMap<TopicId, i32>, r
             items.push(Item { value: tp, candidates, previous_owner });
         }
     }
-    // Members with the most partitions lose partitions first.
+    // Sort by position in the previous owner's assignment. Earlier items have priority for staying with their owner, so
+    // the members with the most partitions lose partitions first.
     items.sort_by_key(|item| previous_owners.get(&item.value).map_or(usize::MAX, |(nth, _)| *nth));
     let sizes: Vec<usize> = by_subscription_and_rack.values().map(Vec::len).collect();
     let shares = assign_balanced(&sizes, items);

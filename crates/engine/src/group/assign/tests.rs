@@ -143,7 +143,7 @@ fn uniform_prefers_balance_to_racks() {
 
 #[test]
 fn uniform_chains_moves_across_racks() {
-    // Rack `a` can pass a partition to `c` only if `c` passes one to `b`.
+    // Partition 2 is not local to its owner in rack `b`. It can move to `c` only if `c` passes a partition to `b`.
     let mut members = members_in(&["a", "b", "c"], &[0]);
     let racks = racks(&[&["ac", "ac", "ac", "bc", "bc", "ab"]]);
     members[0].target = [(id(0), [0, 1].map(PartitionId::new).into())].into();

@@ -2,8 +2,8 @@
 //!
 //! State transitions:
 //!
-//! - `Empty` to `PreparingRebalance`: the first member joins. The group stays in that state for at least the initial
-//!   rebalance delay.
+//! - `Empty` to `PreparingRebalance`: the first member joins. The group stays in `PreparingRebalance` for at least the
+//!   initial rebalance delay.
 //! - `Stable` or `CompletingRebalance` to `PreparingRebalance`: a member joins, leaves, times out, changes its
 //!   protocols or does not send SyncGroup in time. In `Stable`, a rejoin by the leader also starts a rebalance.
 //! - `PreparingRebalance` to `CompletingRebalance`: all members have joined, or the rebalance times out. If no members
@@ -172,7 +172,7 @@ pub struct ClassicGroup {
     pending: BTreeSet<String>,
     /// The approximate memory used by members and pending ids, in bytes.
     held_bytes: usize,
-    /// The member that had not rejoined yet when the group last checked whether all members had joined.
+    /// The member that `have_all_joined` last found not to have rejoined. Its next search starts there.
     last_missing: MemberKey,
     /// Set during the initial rebalance.
     initial: Option<InitialDelay>,

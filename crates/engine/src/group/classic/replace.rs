@@ -65,7 +65,8 @@ impl ClassicGroup {
     }
 
     /// Completes the new member's join once the replacement is written, or restores the old member if the write failed.
-    /// If a rebalance has started in the meantime, the join completes with that rebalance instead.
+    /// Does nothing if the join is no longer parked, or if a rebalance has started in the meantime. In the second case,
+    /// the join completes with that rebalance.
     pub(super) fn on_replacement_written(
         &mut self,
         replacement: Replacement,

@@ -46,8 +46,8 @@ impl ConsumerGroup {
             revoking: PartitionsWithEpochs::new(),
             ..member.current.clone()
         };
-        // Reset the epoch at which each partition was assigned, so that the member that replaces this one can commit
-        // offsets for these partitions at any epoch.
+        // A commit with a stale epoch is accepted only for partitions that were assigned at or before that epoch
+        // (KIP-1251). The member that replaces this one starts at epoch 0, so record its partitions as assigned at 0.
         current.assigned.values_mut().flat_map(|partitions| partitions.values_mut()).for_each(|epoch| *epoch = 0);
         self.write_current(member_id, Some(&current), out);
         self.timers.cancel(&Timer::Revocation(member_id.clone()));
@@ -78,7 +78,8 @@ impl ConsumerGroup {
         self.update_patterns(cx, out);
         self.bump_epoch(trigger, cx, out);
         if self.is_empty() {
-            // There is nothing to assign. Clearing `assigned_at` lets the next member get its assignment immediately.
+            // There is nothing to assign, so the assignment epoch catches up with the group epoch. Clearing
+            // `assigned_at` lets the next member get its assignment without waiting for the assignment interval.
             self.write_assignment_epoch(self.durable.epoch, Timestamp::new(0), out);
             self.assigned_at = None;
             self.trigger = None;

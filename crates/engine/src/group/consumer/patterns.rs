@@ -16,14 +16,14 @@ use crate::time::Mono;
 /// The minimum time between two rounds of matching all of a group's patterns against all topics.
 const REFRESH_INTERVAL_MS: i64 = 10_000;
 
-/// The cost of compiling a pattern. The regex engine builds its DFA lazily, and that dominates the matching time. One
-/// unit of cost is therefore the time that it takes to grow the DFA by one byte.
+/// The cost of compiling a pattern. Costs in this module estimate CPU time, and one unit is the time that it takes to
+/// grow the regex engine's DFA by one byte. The DFA is built lazily, and building it dominates the matching time.
 const COMPILE_COST_BYTES: usize = GROWTH_LIMIT_BYTES / 8;
 
 /// Scanning this many bytes of topic names costs as much as growing the DFA by one byte.
 const NAME_BYTES_PER_COST: usize = 4;
 
-/// The pause before a round resumes after using up its cost budget.
+/// How long a round pauses once its cost in one step has reached `GROWTH_LIMIT_BYTES`.
 const PAUSE_MS: i64 = 50;
 
 /// The state of matching a group's patterns against the topics.
@@ -129,8 +129,9 @@ impl ConsumerGroup {
         while let Some(pattern) = self.pattern_after(&round.last) {
             if cost_bytes >= GROWTH_LIMIT_BYTES {
                 round.next_at = cx.now.mono.plus_ms(PAUSE_MS);
-                // Before the group was loaded, a paused round may have written changes without bumping the epoch. So if
-                // the first round after loading pauses too, assume that matches changed.
+                // A round writes new matches as it goes, but the epoch is bumped only when it ends. The previous
+                // coordinator may have stopped during a pause, and this round would then find those matches unchanged.
+                // So if the first round after loading needs a pause, assume that matches changed.
                 round.has_changed |= round.is_first;
                 self.patterns.round = Some(round);
                 return false;

@@ -12,8 +12,8 @@ use crate::metadata::image::{Partition, Topic};
 
 impl ConsumerGroup {
     /// Returns whether a change to a member's rack requires a new assignment. That is the case if racks affect the
-    /// assignment now, or if they have just stopped affecting it. The second case is detected by a change of the
-    /// metadata hash.
+    /// assignment now, or if they have just stopped affecting it. The metadata hash covers racks only while they affect
+    /// the assignment, so it changes in the second case.
     pub(super) fn is_rack_aware(&self, cx: &Context<'_>) -> bool {
         !self.racks(&self.subscribed(cx), cx).is_empty() || self.metadata_hash(cx) != self.durable.metadata_hash
     }

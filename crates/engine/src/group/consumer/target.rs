@@ -19,9 +19,10 @@ impl ConsumerGroup {
         settings.assignors.iter().rev().copied().max_by_key(votes).unwrap_or(Assignor::Uniform)
     }
 
-    /// Bumps the group epoch if `trigger` is set or the subscribed topics have changed.
+    /// Bumps the group epoch if `trigger` is set or the metadata hash of the subscribed topics has changed.
     pub(super) fn maybe_bump_epoch(&mut self, trigger: Option<Trigger>, cx: &Context<'_>, out: &mut Outcome) {
-        // The set of subscribed topics is incomplete while patterns are being resolved.
+        // Without a trigger, skip the check if the metadata image is unchanged. Also skip it while patterns are being
+        // resolved, because the set of subscribed topics is incomplete until that finishes.
         if trigger.is_none() && (self.seen_version == Some(cx.version) || self.patterns.is_in_progress()) {
             return;
         }

@@ -153,7 +153,8 @@ impl Groups<'_> {
         Ok(())
     }
 
-    /// Records the group in which a request is parked, unless `replies` contains its response.
+    /// Remembers that `request` is parked in group `id`, so that it can be cancelled if its client disconnects. Does
+    /// nothing if `replies` already contains its response.
     fn park<'a>(
         &mut self,
         request: RequestId,

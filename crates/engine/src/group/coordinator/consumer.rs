@@ -171,7 +171,8 @@ impl Groups<'_> {
         if records.is_empty() && (replies.is_empty() || self.writes.is_idle()) {
             replies.into_iter().for_each(|(request, body)| cx.respond(request, body));
         } else {
-            // The responses may also depend on earlier records that are not committed yet.
+            // Queue the responses even if this step has no records, because they may depend on earlier records that are
+            // not committed yet.
             self.write(id, records, Some(Completion::Responses(replies)), cause, cx);
         }
         if let Some(out) = classic_out {

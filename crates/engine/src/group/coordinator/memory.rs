@@ -46,8 +46,8 @@ impl MemoryBudget {
 }
 
 impl Group {
-    /// Returns the bytes to charge to the budget. An empty group that is kept for its offsets is not charged, since the
-    /// budget does not limit offsets.
+    /// Returns the bytes to charge to the budget. An empty group is not charged if it is at generation 0, or if it is
+    /// kept for its offsets, which the budget does not limit.
     pub(super) fn memory_bytes(&self, id: &str) -> usize {
         let members = self.members.held_bytes();
         if members == 0 && (self.members.generation() == 0 || !self.offsets.is_empty()) {
@@ -153,8 +153,8 @@ impl Groups<'_> {
         // A request from a non-member needs no memory unless it is a join, because the group will reject it.
         let grows_by = grows_by.or((!sent.is_join()).then_some(0));
         let is_allowed = grows_by.is_some_and(|more| more == 0 || held_bytes + more <= max_bytes);
-        // A single oversized request is rejected too, but is not reported unless more than half of the budget is in
-        // use.
+        // With at most half of the budget in use, a rejection means that this one request is too large. Do not report
+        // that as an exhausted budget.
         if !is_allowed && !self.shared.memory.is_full && held_bytes > max_bytes / 2 {
             self.shared.memory.is_full = true;
             cx.events.report(Cause::Request(request.id), || EventKind::GroupMemoryExhausted {

@@ -1,8 +1,8 @@
 //! Keeps uncommitted changes of consumer groups out of responses.
 //!
-//! A response that describes such a group is held until the group's records are committed. If the write fails or times
-//! out, the client gets COORDINATOR_NOT_AVAILABLE for that group instead. Other groups in the response are not
-//! affected.
+//! A response that describes a group with uncommitted changes is held until the group's records are committed. If a
+//! write fails or times out, the client gets COORDINATOR_NOT_AVAILABLE for each such group instead. Groups without
+//! uncommitted changes are not affected.
 
 use alloc::collections::BTreeSet;
 
@@ -44,7 +44,9 @@ impl GroupCoordinator {
         Ok(group)
     }
 
-    /// Sends the response that `build` creates from `groups`, once the current state of those groups is committed.
+    /// Builds a response now, and sends it once the current state of `groups` is committed. If any of them has
+    /// uncommitted changes, `build` is also called with `Visibility::Committed`, for the response to send if a write
+    /// fails.
     pub(super) fn respond_when_committed<'a>(
         &mut self,
         request: RequestId,

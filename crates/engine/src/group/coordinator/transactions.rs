@@ -27,7 +27,8 @@ use crate::input::{Request, RequestId};
 use crate::replica::{Guard, Marker, MarkerSlot, Replicas, TransactionCheck};
 use crate::verifier::{ClientProtocol, Requester, Verdicts, Verification, VerificationError, Verifier};
 
-/// The first TxnOffsetCommit version with which the group coordinator adds its partition to the transaction (KIP-890).
+/// The first TxnOffsetCommit version with which the group coordinator, instead of the producer, adds the group's
+/// `__consumer_offsets` partition to the transaction (KIP-890).
 const FIRST_VERSION_WITH_IMPLICIT_ADD: i16 = 5;
 /// The first TxnOffsetCommit version that identifies topics by id (KIP-1319).
 const FIRST_VERSION_WITH_IDS: i16 = 6;
@@ -156,8 +157,8 @@ impl Groups<'_> {
         Ok(())
     }
 
-    /// Fences a producer whose consumer has lost its partitions (KIP-447). A request without a member id, instance id
-    /// or generation is not checked.
+    /// Fences a producer whose consumer has lost its partitions (KIP-447). A request is not checked if it has no member
+    /// id, no instance id and no generation.
     fn check_transactional_commit(
         &self,
         commit: &OffsetCommitRequest,

@@ -100,11 +100,12 @@ impl Groups<'_> {
                     }
                     self.state.apply_offset(&key, value, offset, transaction, now);
                 } else if let Some(group) = self.state.groups.get_mut(&id).filter(|_| is_last) {
-                    // The group is kept if a member has joined since its deletion.
+                    // A committed tombstone resets a classic group, unless a member has joined during the write.
                     if let (GroupRecord::GroupMetadata(_, None), Members::Classic(it)) = (record, &mut group.members) {
                         it.record_deleted();
                     }
-                    // An offset commit may follow the tombstones. As on replay, it belongs to a new classic group.
+                    // Replace a deleted consumer group with an empty classic group. An offset commit may be queued
+                    // behind the tombstones, and replaying the log would put that offset in a new classic group too.
                     if group.existing_members().is_none() {
                         group.members = Members::empty(&id, now);
                     }

@@ -84,8 +84,8 @@ impl GroupLag {
         self.partitions.iter().map(|lag| lag.age_ms).reduce(|a, b| Some(a?.max(b?)))?
     }
 
-    /// Returns the verdict of the partition with the largest lag, counting unknown lag as the largest. `None` if there
-    /// are no partitions.
+    /// Returns the verdict of the partition with the largest lag, counting unknown lag as the largest. It is `CaughtUp`
+    /// only if every partition is caught up, and `None` if there are no partitions.
     #[must_use]
     pub fn verdict(&self) -> Option<Verdict> {
         let severity = |lag: &&PartitionLag| (lag.verdict != Verdict::CaughtUp, lag.records.unwrap_or(u64::MAX));

@@ -118,7 +118,8 @@ impl Tracked {
         };
         let (start, end) = (bounds.log_start_offset, bounds.high_watermark);
         let position = committed.unwrap_or(start).max(start);
-        // A consumer commits the offset after its last record, so it may never commit past the marker that follows.
+        // A consumer commits the offset after its last record, so it may never commit past a transaction marker that
+        // follows. The lag is therefore 0 if only markers and aborted records are left.
         let next = cluster.next_record_offset(partition.log, position);
         let behind = if next < end { end.distance_from(position) } else { 0 };
         let (ms_since_progress, rebalances_since) = history.record_commit(committed, behind, self.rebalances, now);
@@ -138,7 +139,8 @@ impl Tracked {
             rebalances_since,
             is_growing: trend == Trend::Growing,
         });
-        // Without a usable commit, the position depends on the client's `auto.offset.reset`.
+        // If the committed offset is missing or beyond the end, the position depends on the client's
+        // `auto.offset.reset`. The lag is then unknown, unless the log is empty.
         let records = (committed.is_some_and(|offset| offset <= end) || start >= end).then_some(behind);
         let age_ms = (records == Some(0)).then_some(0);
         let next_offset = committed.map(|_| next);

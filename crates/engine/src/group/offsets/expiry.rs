@@ -12,7 +12,7 @@ use super::{Committed, Offsets, Table};
 /// When the retention period of a group's offsets starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Retention {
-    /// Never: the group has members whose subscriptions are unknown.
+    /// Never: the group is rebalancing, or has members whose subscriptions are unknown.
     Forever,
     /// At each offset's commit time. Offsets of subscribed topics do not expire.
     SinceCommit,
@@ -75,7 +75,8 @@ impl Offsets {
     }
 
     /// Returns whether a partition's committed offset and all its pending offsets satisfy `is_selected`. Only then is a
-    /// tombstone safe: it has no topic id, so it would also remove an offset that belongs to a re-created topic.
+    /// tombstone safe: it identifies the topic by name and removes all of these offsets, including any that belongs to
+    /// a re-created topic.
     fn has_only(&self, topic: &str, partition: PartitionId, is_selected: impl Fn(&Committed) -> bool) -> bool {
         self.tables().filter_map(|table| table.get(topic)?.get(&partition)).all(is_selected)
     }

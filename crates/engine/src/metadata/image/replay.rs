@@ -74,7 +74,7 @@ impl Image {
             }
             R::NoOpRecord(_)
             | R::ZkMigrationStateRecord(_)
-            // `metadata::Publisher` consumes transaction markers before it replays records.
+            // `metadata::Publisher` handles metadata transactions (KIP-868) and does not pass these records on.
             | R::BeginTransactionRecord(_)
             | R::EndTransactionRecord(_)
             | R::AbortTransactionRecord(_) => Ok(()),
@@ -155,8 +155,8 @@ impl Image {
         Ok(())
     }
 
-    /// Clears the ELR of one topic, or of all topics if the name is empty. A change to `min.insync.replicas`
-    /// invalidates the ELR.
+    /// Clears the eligible leader replicas (ELR) of one topic, or of all topics if the name is empty. Apache Kafka's
+    /// controller writes this record when `min.insync.replicas` changes; Ottla's controller never writes it.
     fn clear_elr(&mut self, r: &ClearElrRecord) -> Result {
         if r.topic_name.is_empty() {
             self.topics.clear_all_elr();

@@ -170,8 +170,8 @@ fn normalize(name: &str) -> Option<String> {
 
 /// All topics, indexed by name and by id.
 ///
-/// Topics are shared through `Arc`, because only a few of them differ between the controller's image and the committed
-/// image at any time.
+/// The active controller keeps a copy of the committed image that also includes uncommitted records. The two images
+/// differ in only a few topics at any time, so they share topics through `Arc`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Topics {
     by_name: BTreeMap<Arc<str>, TopicId>,

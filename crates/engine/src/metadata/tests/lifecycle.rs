@@ -303,10 +303,10 @@ fn failed_log_dir_takes_only_its_partitions_offline() {
     node.request(7, create("more", 2));
     let topic = node.image().topics.by_name("more").unwrap().clone();
     assert!(topic.partitions.iter().all(|partition| partition.directories == [LOG_DIR]));
-    // After a restart with the log directory restored, every partition has a leader again.
+    // After a restart with `other` restored, every partition has a leader again.
     node.crash(true);
     assert!(node.hosted().iter().all(|partition| partition.leader == Some(NodeId::new(1))));
-    // After a restart with the log directory offline, only the partitions in the other directory have a leader.
+    // After a restart with `other` offline, only the partitions in `LOG_DIR` have a leader.
     node.log_dirs[1].1 = false;
     node.crash(true);
     let led = node.hosted().into_iter().filter(|partition| partition.leader.is_some());

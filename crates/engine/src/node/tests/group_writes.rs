@@ -229,7 +229,8 @@ fn group_reloaded_during_a_write_is_counted_once() {
     let (member_id, generation) = stable_single_member(&mut m);
     let rejoin = m.send(6, join_of(&member_id));
     assert_eq!(joined(m.response(rejoin)).generation_id, generation + 1);
-    // Lower the topic's batch limit below the member metadata that the coordinator accepts.
+    // Lower the topic's batch limit, so that the coordinator accepts the `large` heartbeat but cannot write its
+    // records. That failure reloads the shard.
     m.configure_topic("__consumer_offsets", "max.message.bytes", "3000");
     m.hold(is_append);
     m.send(8, commit_of("others", 5));
@@ -248,12 +249,13 @@ fn group_reloaded_during_a_write_is_counted_once() {
     assert_eq!(code(response.error_code), ErrorCode::UnknownServerError);
     let ResponseBody::SyncGroup(response) = m.response(sync) else { panic!("unexpected response type") };
     assert_eq!(code(response.error_code), ErrorCode::NotCoordinator);
-    // The coordinator verifies its memory accounting after every load.
+    // Double counting would have panicked by now: the coordinator asserts its memory accounting after every load.
     assert_eq!(committed(&mut m, "others"), Ok(5));
     assert_eq!(m.node.groups().iter().filter(|group| group.members > 0).count(), 1);
 }
 
-/// Each member id is repeated in several records, and these 50 ids add up to more than the size limit of one batch.
+/// The 50 member ids add up to more than the size limit of one batch, and each id is repeated in several records, so
+/// the group's records must be spread over several batches.
 #[test]
 fn group_with_very_long_member_ids_survives_restart() {
     let mut m = test_node(&[]);

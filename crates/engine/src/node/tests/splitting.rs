@@ -547,7 +547,7 @@ fn oversized_offset_fetch_fails_the_whole_group() {
 }
 
 /// A short group id can produce a large description, so a request that repeats an id many times could produce a huge
-/// response.
+/// response. The describe requests therefore keep at most two occurrences of an id, and DeleteGroups keeps one.
 #[test]
 fn repeated_group_ids_are_deduplicated() {
     let mut m = with_records();

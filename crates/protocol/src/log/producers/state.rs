@@ -184,8 +184,8 @@ impl ProducerState {
 
     fn evict_oldest_batch(&mut self) {
         let oldest = self.batches.remove(0);
-        // Restart the count at a gap in the sequences. A follower sees such gaps where its leader had compacted the log
-        // or had expired the producer.
+        // Reset `earlier_sequences` at a gap in the sequences. A follower sees such gaps where its leader had compacted
+        // the log or had expired the producer.
         let next = oldest.last_sequence.advance_wrapping(1);
         self.earlier_sequences = if self.batches.first().is_some_and(|batch| batch.base_sequence() == next) {
             self.earlier_sequences.saturating_add(oldest.offset_delta).saturating_add(1).min(MAX_EARLIER_SEQUENCES)
@@ -199,8 +199,8 @@ impl ProducerState {
         if let Some(found) = self.batches.iter().find(|it| it.base_sequence() == base && it.last_sequence == last) {
             return Some(SequenceCheck::Duplicate { base_offset: found.base_offset(), timestamp: found.timestamp });
         }
-        // A low sequence alone does not prove a duplicate. An unknown producer may start at any sequence, so a batch
-        // that was overtaken by its successors may never have been appended.
+        // A low sequence alone does not prove a duplicate. An unknown producer may start at any sequence, so its later
+        // batches may have been accepted although this one was never appended.
         let oldest = self.batches.first()?;
         let distance = (oldest.base_sequence().get().wrapping_sub(base.get()) & i32::MAX).unsigned_abs();
         let is_appended = (batch.offset_count..=self.earlier_sequences).contains(&distance);

@@ -23,7 +23,8 @@ use crate::client::reads::ReadRecorder;
 use crate::client::{Client, ClientEvent, ClientIo, PROCESS_ID_STEP, value};
 use crate::history::{OpKind, Outcome, Tp, TransactionInput};
 
-/// The `max.poll.interval.ms` of a copier that stalls often. It is far below the longer transaction timeouts.
+/// The `max.poll.interval.ms` of a copier that stalls often. It is shorter than the transaction timeout, so a stalled
+/// copier can leave the group while its transaction is still open.
 const SHORT_POLL_INTERVAL_MS: u32 = 500;
 
 #[derive(Debug)]
@@ -79,7 +80,8 @@ impl Copier {
         let poll_interval_ms = if self.stalls_often { SHORT_POLL_INTERVAL_MS } else { REBALANCE_MS };
         let start = || Process::start(self.number, &self.member_setup, &self.session_setup, poll_interval_ms, io);
         let process = self.process.get_or_insert_with(start);
-        // A static member is fenced if it got its member id from a coordinator that had just been deposed.
+        // A static member is fenced if it got its member id from a coordinator that had just been deposed. Its consumer
+        // then closes, so restart the process.
         if process.consumer.is_closed() {
             return self.end(io);
         }

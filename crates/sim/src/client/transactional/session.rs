@@ -99,7 +99,7 @@ impl Session {
         self.producer.next_deadline()
     }
 
-    /// Returns a duration in µs that is likely to exceed the transaction timeout.
+    /// Returns a duration in µs that is within 25% of the transaction timeout, and exceeds it about half the time.
     pub(super) fn random_stall_us(&self, io: &mut ClientIo<'_>) -> u64 {
         let timeout_us = u64::from(self.producer.config().transaction_timeout_ms) * 1000;
         io.random.between(timeout_us * 3 / 4, timeout_us * 5 / 4)
@@ -194,7 +194,7 @@ impl Session {
                     self.record_init(Outcome::Unknown, Some(error), None, io);
                     return None;
                 };
-                // An EndTxn error rules out only the last commit request. An earlier attempt may have succeeded.
+                // An EndTxn error proves only that the last commit request failed. An earlier one may have succeeded.
                 let is_rejected =
                     matches!(cause, ClientEvent::Frame { body, .. } if matches!(**body, ResponseBody::EndTxn(_)));
                 let may_be_committed = open.commit_requests > u32::from(is_rejected);

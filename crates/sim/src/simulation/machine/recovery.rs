@@ -161,7 +161,8 @@ impl Machine {
         // A dropped fsync can leave corrupt batches in the log, so these checks do not apply.
         if !self.log_history.has_fsync_loss(log) {
             self.anomalies.extend(broken);
-            // A scan cannot rebuild state from records that compaction has removed.
+            // `compare_state` derives the expected state from the batches, so skip it if compaction may have removed
+            // some of them.
             if !self.log_history.cleaned.contains(&log) {
                 self.anomalies.extend(dump::compare_state(state, log, &headers));
             }

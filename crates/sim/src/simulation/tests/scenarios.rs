@@ -248,7 +248,8 @@ fn leader_with_full_disk_resigns_until_space_is_freed() {
     sim.elect_preferred_leaders();
     sim.run_until("the preferred replica leads", |sim| sim.leader() == Some(full));
     sim.await_progress();
-    // The leader's metadata log is on the same full disk, so it does not see the election result.
+    // The leader's metadata log is on the same full disk, so the leader will not learn that another replica has been
+    // elected.
     sim.exhaust_space(full);
     sim.run_until("another replica leads", |sim| sim.leader().is_some_and(|at| at != full));
     sim.await_progress();

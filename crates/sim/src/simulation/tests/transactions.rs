@@ -16,7 +16,7 @@ use crate::simulation::{PlannedTopic, PlannedTransactions};
 const SECOND_US: u64 = 1_000_000;
 
 impl Simulation {
-    /// Returns a healthy cluster in which a copier has committed a transaction.
+    /// Returns a healthy cluster in which a copier (a consume-transform-produce client) has committed a transaction.
     fn transacting(protocols: &'static [TransactionProtocol], late_apis: &'static [ApiKey]) -> Self {
         let configs = vec![("min.insync.replicas", "2".to_owned())];
         let topic = PlannedTopic { name: Arc::from("topic-0"), partitions: 3, replication_factor: 3, configs };

@@ -93,9 +93,9 @@ impl Log {
         let mut mapped = TransactionTracker::default();
         let offset_map = self.build_offset_map(&segments, first_dirty, round.dedupe_buffer_bytes, &mut mapped)?;
         if mapped.has_ongoing() {
-            // A transaction in the mapped range has its marker beyond that range, where it may not be flushed yet. If a
-            // power loss removed the marker, the transaction could still be aborted after its records had replaced
-            // committed ones.
+            // A transaction with records in the range of the offset map has its marker beyond that range. Flush the
+            // marker first. If a power loss removed the marker, the transaction could still be aborted after its
+            // records had replaced committed ones.
             self.flush(self.offsets().high_watermark)?;
         }
         save(first_dirty)?;

@@ -5,9 +5,9 @@
 //! | any `.cleaned` | still being written or renamed | roll back: delete the `.cleaned` and `.swap` files |
 //! | only `.swap` | complete, synced and committed | roll forward: delete the source segments and rename the files |
 //!
-//! The files are the log and, if the segment has aborted transactions, its transaction index. The other indexes are
-//! built after the swap. Apache Kafka uses the same sequence for all indexes. This module also recovers swaps that were
-//! interrupted while Apache Kafka used the directory.
+//! Only the segment's `.log` file and, if it has aborted transactions, its transaction index take these suffixes. The
+//! other indexes are built after the swap. Apache Kafka uses the same sequence for all indexes. This module also
+//! recovers swaps that were interrupted while Apache Kafka used the directory.
 
 use std::io;
 use std::path::Path;
@@ -34,8 +34,8 @@ impl Log {
     ) -> Result<(), StorageError> {
         let Some(base) = group.first().map(|first| first.segment.base) else { return Ok(()) };
         for SealedSegment { segment, .. } in group {
-            // Pinning also invalidates the segment's journal entries, so that replay cannot overwrite the new segment
-            // with old data.
+            // Keep the old files open for current readers. This also invalidates the segment's journal entries, so that
+            // journal replay cannot overwrite the new segment with old data.
             segment.pin_files()?;
         }
         if output.has_dropped_marker {
@@ -73,7 +73,8 @@ impl Log {
     }
 
     /// Durably removes the producer snapshots below `end` that have an open transaction. The swap may remove that
-    /// transaction's marker, and a replay from such a snapshot would then leave the transaction open forever.
+    /// transaction's marker, and rebuilding the producer state from such a snapshot would then leave the transaction
+    /// open forever.
     fn remove_snapshots_with_open_transactions(&self, end: Offset) -> Result<(), StorageError> {
         let offsets = producer_snapshot::list(self.disk(), &self.dir).context("list", &self.dir)?;
         for offset in offsets.into_iter().take_while(|offset| *offset < end) {

@@ -28,7 +28,8 @@ impl Recovery<'_> {
             if !is_indexed && is_trusted {
                 segment.rebuild_indexes(next, self.config.index_interval_bytes)?;
             } else if !is_indexed && self.recovery_point() > *base {
-                // The offset index and the time index are only valid together.
+                // The offset index and the time index are only valid together, and one is missing. An empty offset
+                // index makes recovery scan the whole segment and rebuild both.
                 segment.clear_offset_index()?;
             } else if next.is_none() && self.checkpointed.is_clean {
                 self.find_end(segment)?;
@@ -72,8 +73,8 @@ impl Recovery<'_> {
             return Ok(None);
         }
         let position = segment.offset_index.floor(Offset::new(below.get() - 1)).context("read", path)?;
-        // An indexed batch ends before offset `below`. Without an index entry, the segment may start exactly at that
-        // offset.
+        // A batch found through the index must start before offset `below`. Position 0 means that no entry was found,
+        // and the segment's first batch may start exactly at `below`.
         let max_base = if position == 0 { below } else { Offset::new(below.get() - 1) };
         Ok(match segment.scanner_from(position)?.next_header().context("read", segment.path())? {
             Step::Batch { header, .. } if (segment.base..=max_base).contains(&header.base_offset) => {

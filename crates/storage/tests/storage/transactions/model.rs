@@ -27,7 +27,7 @@ enum Step {
     Replicate {
         lag: usize,
     },
-    /// Runs a round. `crash` stops the disk after a number of mutations.
+    /// Runs a cleaning round. `crash` stops the disk after a number of mutations.
     Clean {
         elapsed_ms: i64,
         buffer_bytes: u64,
@@ -209,7 +209,7 @@ impl Model {
         let all = read_all(&log.node, at(0));
         let mut cleaned: Records = batches(&all).flat_map(|view| records_of(&view.unwrap())).collect();
         let intact_from = end.max(self.interrupted_end);
-        // A full offset map can end a round inside a batch.
+        // A full offset map can end a round inside a batch, so compare only from the next batch boundary.
         let intact = self.records(|batch| batch.offset >= intact_from);
         let next_batch = self.batches.iter().map(|batch| batch.offset).find(|offset| *offset >= intact_from);
         assert_eq!(cleaned.split_off(&next_batch.unwrap_or(i64::MAX)), intact);

@@ -59,8 +59,8 @@ impl ConsumerGroup {
         {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
-        // Do not reject a member that must revoke partitions: it learns of the revocation from the reduced assignment
-        // in this response.
+        // A member that is behind the assignment epoch must rejoin. The exception is a member that must revoke
+        // partitions first: it learns of the revocation from the reduced assignment in this response.
         if member.current.epoch < self.durable.assignment_epoch
             && member.current.state != MemberState::UnrevokedPartitions
         {

@@ -126,7 +126,7 @@ fn patterns_are_resolved_incrementally_with_one_epoch_bump() {
         let epoch = harness.group.durable.members[member_id].current.epoch;
         assert_eq!(harness.heartbeat(member_id, epoch, None).error_code, 0);
     };
-    // The first member's join started a pattern refresh. Let it finish.
+    // The first member's join counts as a refresh of the patterns. Wait until the next refresh is allowed.
     for _ in 0..4 {
         heartbeat(&mut harness, "m0");
         heartbeat(&mut harness, "m1");

@@ -266,9 +266,9 @@ impl Simulation {
         if is_lost {
             client.reported = None;
             if request.topic_partitions.is_some() {
-                // The member reported that it does not own its newly assigned partitions, so the coordinator may have
-                // reassigned them. A real client could still start consuming them before the next response; the
-                // protocol cannot prevent that.
+                // The request listed only `owns`, so the coordinator may have reassigned any partition that the client
+                // was assigned but has not applied yet. Make the client forget those partitions. A real client could
+                // still start consuming them before the next response; the protocol cannot prevent that.
                 client.assigned.clone_from(&client.owns);
             }
             return;

@@ -161,7 +161,8 @@ fn a_marker_that_is_not_committed_times_out() {
     m.release();
 }
 
-/// With overlapping transactions, the last stable offset advances without ever reaching the high watermark.
+/// With overlapping transactions, the last stable offset advances without reaching the high watermark. A parked fetch
+/// must wake up all the same.
 #[test]
 fn a_read_committed_fetch_wakes_when_the_oldest_transaction_ends() {
     let mut m = test_node(&[]);
