@@ -31,6 +31,8 @@ use crate::replica::{FetchIsolation, Replica, Replicas};
 
 /// The replica id of ordinary consumers, which see only records below the high watermark.
 const CONSUMER_REPLICA_ID: i32 = -1;
+/// The replica id of a debugging tool, which may also query a follower.
+const DEBUGGING_REPLICA_ID: i32 = -2;
 
 /// A timestamp lookup in flight on the disk.
 #[derive(Debug)]
@@ -63,7 +65,12 @@ impl Queries {
         cx: &mut Context<'_>,
     ) {
         let isolation = if body.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-        let requester = Requester { version, isolation, reads_uncommitted: body.replica_id != CONSUMER_REPLICA_ID };
+        let requester = Requester {
+            version,
+            isolation,
+            reads_uncommitted: body.replica_id != CONSUMER_REPLICA_ID,
+            is_debugging: body.replica_id == DEBUGGING_REPLICA_ID,
+        };
         let mut response = ListOffsetsResponse::default();
         let mut remaining = 0;
         for (topic_index, topic) in body.topics.into_iter().enumerate() {
@@ -120,6 +127,7 @@ struct Requester {
     isolation: Isolation,
     /// Followers and debugging tools may see offsets above the high watermark.
     reads_uncommitted: bool,
+    is_debugging: bool,
 }
 
 impl Requester {
@@ -136,7 +144,9 @@ impl Requester {
         cx: &Context<'_>,
     ) -> Result<Lookup, ErrorCode> {
         let log = locate(cx.image, TopicRef::Name(topic), partition.partition_index)?;
-        let replica = replicas.get_leader(log, LeaderEpoch::from_wire(partition.current_leader_epoch))?;
+        let epoch = LeaderEpoch::from_wire(partition.current_leader_epoch);
+        let replica =
+            if self.is_debugging { replicas.get_readable(log, epoch) } else { replicas.get_leader(log, epoch) }?;
         let fetch_isolation =
             if self.reads_uncommitted { FetchIsolation::LogEnd } else { FetchIsolation::Committed(self.isolation) };
         let upper = replica.fetch_bound(fetch_isolation);

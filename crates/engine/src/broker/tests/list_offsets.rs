@@ -1,4 +1,4 @@
-//! Timestamp lookups on a leader whose high watermark has not caught up (KIP-207).
+//! ListOffsets on a follower, and on a leader whose high watermark has not caught up (KIP-207).
 
 use alloc::vec;
 
@@ -49,4 +49,18 @@ fn lookup_without_a_committed_match_is_retriable_until_the_high_watermark_catche
     fetch(&mut f, 10);
     assert_eq!(look_up(&mut f, Some(5)), (0, 5));
     assert_eq!(look_up(&mut f, None), (0, -1));
+}
+
+#[test]
+fn only_a_debugging_tool_may_query_a_follower() {
+    let mut f = Fixture::new(&[2, 1]);
+    let not_leader = (ErrorCode::NotLeaderOrFollower.code(), -1);
+    for (replica_id, expected) in [(-2, (0, 10)), (-1, not_leader), (2, not_leader)] {
+        let partitions = vec![ListOffsetsPartition { timestamp: -1, current_leader_epoch: -1, ..Default::default() }];
+        let topics = vec![ListOffsetsTopic { name: "orders".into(), partitions, ..Default::default() }];
+        let request = ListOffsetsRequest { replica_id, topics, ..Default::default() };
+        let ResponseBody::ListOffsets(response) = f.cluster.node.request(7, request) else { panic!() };
+        let partition = &response.topics[0].partitions[0];
+        assert_eq!((partition.error_code, partition.offset), expected);
+    }
 }
