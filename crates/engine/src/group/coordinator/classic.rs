@@ -1,7 +1,5 @@
 //! Routes classic protocol requests to their group.
 
-use alloc::boxed::Box;
-use alloc::string::ToString as _;
 use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode;
@@ -36,8 +34,11 @@ pub(super) fn join(
     let settings = cx.config.groups.classic;
     let is_known = groups.state.groups.contains_key(body.group_id.as_str());
     let timeouts = settings.min_session_timeout_ms..=settings.max_session_timeout_ms;
-    // A member id is always unknown in a group that does not exist, but Kafka reports an invalid session timeout first.
-    if !is_known && !body.member_id.is_empty() && timeouts.contains(&body.session_timeout_ms) {
+    // Checked first, so that the request cannot replace an empty consumer group.
+    if !timeouts.contains(&body.session_timeout_ms) {
+        return Err(ErrorCode::InvalidSessionTimeout);
+    }
+    if !is_known && !body.member_id.is_empty() {
         return Err(ErrorCode::UnknownMemberId);
     }
     if !groups.has_memory_for(&MemberRequest::Join(body), request, cx) {
@@ -51,7 +52,7 @@ pub(super) fn join(
         if consumer.is_empty() && body.member_id.is_empty() {
             // An empty group may switch protocols. It keeps its offsets.
             consumer.delete(&mut consumer_out);
-            group.members = Members::Classic(Box::new(ClassicGroup::new(id.to_string(), cx.now)));
+            group.members = Members::empty(&id, cx.now);
         } else {
             let settings = members::settings(cx, &id);
             consumer.classic_join(&caller, body, &group_context(cx, &settings), &mut new_uuid, &mut consumer_out);

@@ -10,7 +10,7 @@ use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
-    FindCoordinatorRequest, IncrementalAlterConfigsRequest, ListGroupsRequest, ResponseBody,
+    FindCoordinatorRequest, IncrementalAlterConfigsRequest, JoinGroupRequest, ListGroupsRequest, ResponseBody,
 };
 
 use super::driver::TestNode;
@@ -185,6 +185,15 @@ fn an_empty_group_is_deleted_with_all_its_records() {
     assert_eq!(listed(&mut m), []);
     m.restart();
     assert_eq!(listed(&mut m), []);
+}
+
+#[test]
+fn rejected_join_does_not_replace_an_empty_group() {
+    let mut m = test_node();
+    Member::join(&mut m, "a").leave(&mut m);
+    let response = joined(m.request(6, JoinGroupRequest { session_timeout_ms: 1, ..join_of("") }));
+    assert_eq!(response.error_code, ErrorCode::InvalidSessionTimeout.code());
+    assert_eq!(listed(&mut m), [("consumer".into(), "Empty".into())]);
 }
 
 #[test]
