@@ -4,6 +4,7 @@
 //! in production. A killed process leaves the directory for the system's temporary file cleanup.
 
 use std::fs;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::PathBuf;
 
 use anyhow::Context;
@@ -15,12 +16,12 @@ pub(crate) struct TempDir {
 }
 
 impl TempDir {
-    /// Creates an empty directory under the system's temporary directory.
+    /// Creates an empty directory under the system's temporary directory. Only its owner can read it.
     pub(crate) fn create() -> anyhow::Result<Self> {
         let base = std::env::temp_dir();
         for attempt in 0..1000 {
             let path = base.join(format!("ottla-{}-{attempt}", std::process::id()));
-            match fs::create_dir(&path) {
+            match fs::DirBuilder::new().mode(0o700).create(&path) {
                 Ok(()) => return Ok(Self { path }),
                 Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
                 Err(error) => {
