@@ -54,7 +54,7 @@ pub enum DiskJob {
     /// |---|---|
     /// | at or above the log end offset | unchanged |
     /// | on a batch boundary | the truncation offset |
-    /// | inside a batch | that batch's base offset |
+    /// | inside a batch | that batch's base offset, or the log start offset if that is higher |
     /// | below the log start offset | the truncation offset, which also becomes the log start offset |
     ///
     /// If the disk is full, the log is unchanged and rejects appends until a retry of this job, or a [`DiskJob::Open`],

@@ -18,8 +18,9 @@ use super::{Checkpointed, Log, LogOffsets};
 use crate::error::{IoResultExt, failed_midway};
 use crate::segment::{Segment, SegmentState, Step};
 
-/// A callback that durably writes the log directory's checkpoints after this log's checkpointed offsets have been
-/// lowered to the given offset. If the disk is full, the log remains unchanged.
+/// A callback that durably writes the log directory's checkpoint files. It receives the new log end offset. Before
+/// calling it, truncation caps the in-memory high watermark and recovery point at that offset. If the disk is full, the
+/// log remains unchanged.
 pub(crate) type SaveEnd<'a> = &'a dyn Fn(Offset) -> Result<(), StorageError>;
 
 impl Log {
@@ -34,8 +35,9 @@ impl Log {
         self.exclusively(|| {
             let LogOffsets { start, end, .. } = self.offsets();
             if start < at && at <= end {
-                // Truncate first, so that the log ends below `at`. After a crash, recovery discards the whole log only
-                // if the log ends below the checkpointed log start offset.
+                // `reset_to` checkpoints `at` as the log start offset before it deletes the segments. After a crash
+                // between the two, recovery discards the old segments only if they end below `at`, so truncate to
+                // `start` first.
                 self.truncate_to(start, save_end)?;
             }
             self.reset_to(at, save_end)
@@ -166,7 +168,8 @@ impl Log {
         let config = self.config();
         let mut recovery = Recovery::new(&self.shared, &self.dir, &config, Checkpointed::default(), &bases);
         let states = recovery.states_at(producers, &segments, end)?;
-        // The deleted snapshots must not reappear once the log has grown past them. The next flush syncs the directory.
+        // `states_at` deleted the producer snapshots above `end`. A crash must not bring them back once the log has
+        // grown past their offsets. The next flush syncs the directory.
         self.dir_entries.mark_dirty();
         self.derived.update_producers(|producers| producers.undo(end, states));
         self.recovery_checkpoint.lock().set_snapshot(recovery.snapshot);

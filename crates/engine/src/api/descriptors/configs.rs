@@ -21,7 +21,7 @@ use crate::config;
 /// request, but the response can be hundreds of times larger. No tool requests this many entries at once.
 pub(crate) const MAX_DESCRIBED_CONFIGS: usize = 100_000;
 
-/// The cost of describing a resource's configuration, excluding the listed keys.
+/// The base cost of describing one resource. Each key in its `configuration_keys` adds 1.
 const ENTRIES_PER_RESOURCE: usize = 50;
 
 /// Returns the error for resources requested after the response has reached [`MAX_DESCRIBED_CONFIGS`].

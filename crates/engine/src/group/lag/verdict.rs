@@ -4,8 +4,8 @@
 //!
 //! - `unknown`: the coordinator or the partition leader did not respond.
 //! - `partition_offline`: the partition has no available leader.
-//! - `offset_beyond_end`: the committed offset is beyond the log end, for example because the log was truncated or a
-//!   client committed too large an offset.
+//! - `offset_beyond_end`: the committed offset is beyond the high watermark, for example because the log was truncated
+//!   or a client committed too large an offset.
 //! - `caught_up`: only transaction markers and aborted records, if anything, follow the committed offset. Without a
 //!   commit, the whole log counts.
 //! - `no_members`: the group is empty.

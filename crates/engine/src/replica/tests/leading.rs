@@ -300,7 +300,8 @@ fn sole_isr_member_commits_nothing_under_min_isr() {
     assert_eq!(b.high_watermark(), 0);
 }
 
-/// The Java producer keeps sending to a new leader while its request to an unresponsive old leader is still in flight.
+/// The Java producer sends later batches to the new leader while an earlier batch still waits on the unresponsive old
+/// leader. When it retries that batch, the batch may no longer be among the last five that the leader remembers.
 #[test]
 fn late_retry_after_leader_change_is_a_duplicate() {
     let batch = |sequence| {
@@ -323,7 +324,7 @@ fn late_retry_after_leader_change_is_a_duplicate() {
             assert_eq!(b.acked(), [(1000, Err(ErrorCode::OutOfOrderSequenceNumber))]);
             continue;
         }
-        assert_eq!(b.acked(), [], "clients treat the response as an acknowledgement, and nothing is committed yet");
+        assert_eq!(b.acked(), [], "clients treat DUPLICATE_SEQUENCE_NUMBER as success, so it waits for the commit");
         b.fetched(2, i64::from(later) + 1, after(1));
         assert!(b.acked().contains(&(1000, Err(ErrorCode::DuplicateSequenceNumber))));
     }
