@@ -35,8 +35,8 @@ impl Simulation {
         true
     }
 
-    /// Starts the prepared fault if a machine is about to send a successful EndTxn response. Returns the downtime in µs
-    /// if the machine must crash once it has sent `responses` and the remaining `calls`.
+    /// Starts the prepared fault if a machine is about to send a successful EndTxn response. Returns the downtime in
+    /// microseconds if the machine must crash once it has sent `responses` and the remaining `calls`.
     pub(super) fn interrupt_coordinator(
         &mut self,
         at: usize,

@@ -98,7 +98,7 @@ impl MetadataTracker {
                     self.unclean.insert(log);
                 }
                 if before.get(&log).is_some_and(|(_, before)| may_have_shrunk(before, partition)) {
-                    let committed = machines.iter().map(|machine| machine.high_watermark(log)).max();
+                    let committed = machines.iter().map(|machine| machine.node_high_watermark(log)).max();
                     self.committed_at_shrink.insert(log, committed.unwrap_or_default());
                     self.unapplied_shrinks.insert(log, image.end_offset);
                 }
@@ -122,7 +122,7 @@ impl MetadataTracker {
             let is_unapplied = leader.node().is_some_and(|node| node.image().end_offset < *shrunk_at);
             if is_unapplied {
                 let committed = self.committed_at_shrink.entry(*log).or_default();
-                *committed = leader.high_watermark(*log).max(*committed);
+                *committed = leader.node_high_watermark(*log).max(*committed);
             }
             is_unapplied
         });

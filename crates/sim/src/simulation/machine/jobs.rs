@@ -95,7 +95,14 @@ impl Machine {
                 let path = log_dirs.into_iter().find(|log_dir| log_dir.id == state.log_dir).map(|log_dir| log_dir.path);
                 let path = PathBuf::from(path.unwrap_or_default()).join(format!("{}-{}", open.topic, log.partition));
                 let (start, end) = (state.log_start_offset, state.log_end_offset);
-                let opened = OpenedLog { path, log_dir: state.log_dir, start, end, high_watermark: Offset::ZERO };
+                let opened = OpenedLog {
+                    path,
+                    log_dir: state.log_dir,
+                    start,
+                    end,
+                    high_watermark: Offset::ZERO,
+                    node_high_watermark: Offset::ZERO,
+                };
                 // Opening a log that is already open only queries its end offset.
                 if let Entry::Vacant(entry) = process.opened.entry(*log) {
                     entry.insert(opened);

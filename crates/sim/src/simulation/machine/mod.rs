@@ -95,8 +95,10 @@ struct OpenedLog {
     log_dir: Uuid,
     start: Offset,
     end: Offset,
-    /// The last high watermark that the node passed to the storage.
+    /// The last high watermark that has reached the storage.
     high_watermark: Offset,
+    /// The node's own high watermark, which reaches the storage after the log's earlier disk jobs.
+    node_high_watermark: Offset,
 }
 
 pub(crate) struct Machine {
@@ -334,9 +336,14 @@ impl Machine {
         self.opened(log).map(|opened| opened.end)
     }
 
-    /// Returns the last high watermark that the node passed to the storage in this incarnation, or 0.
+    /// Returns the last high watermark that has reached the storage in this incarnation, or 0.
     pub(crate) fn high_watermark(&self, log: LogId) -> Offset {
         self.opened(log).map_or(Offset::ZERO, |opened| opened.high_watermark)
+    }
+
+    /// Like [`Self::high_watermark`], but includes the updates that still wait for the disk.
+    pub(crate) fn node_high_watermark(&self, log: LogId) -> Offset {
+        self.opened(log).map_or(Offset::ZERO, |opened| opened.node_high_watermark)
     }
 
     fn opened(&self, log: LogId) -> Option<&OpenedLog> {
@@ -501,6 +508,9 @@ impl Machine {
                 self.tasks.push((now + self.delays.between(5, 400), Task::Check(ticket, jobs)));
             }
             Effect::Disk(job) => {
+                if let DiskJob::UpdateHighWatermark(log, to) = job {
+                    process.opened.entry(log).and_modify(|opened| opened.node_high_watermark = to);
+                }
                 let delay = self.delays.between(5, 400);
                 let at = match job.ordering_key() {
                     Some(log) => {
