@@ -1,9 +1,11 @@
 //! Builds record batches.
 
+use std::mem;
+
 use bytes::Bytes;
 
 use super::compression::compress;
-use super::header::{Attributes, BatchError, BatchHeader, HEADER_BYTES, write_crc};
+use super::header::{Attributes, BatchError, BatchHeader, HEADER_BYTES, parse_header, write_crc};
 use super::record::RecordHeader;
 use super::varint::{put_varint, put_varlong, varlong_bytes};
 use super::{BatchView, CheckedBatch, Compression, ProducerBatch, TimestampType};
@@ -39,7 +41,8 @@ pub struct BatchBuilder {
     max_timestamp: Timestamp,
     last_offset_delta: i32,
     record_count: i32,
-    body: Vec<u8>,
+    /// Room for the header, followed by the uncompressed records. It is empty until the first record is added.
+    buffer: Vec<u8>,
 }
 
 impl Default for BatchBuilder {
@@ -64,7 +67,7 @@ impl BatchBuilder {
             max_timestamp: Timestamp::new(-1),
             last_offset_delta: -1,
             record_count: 0,
-            body: Vec::new(),
+            buffer: Vec::new(),
         }
     }
 
@@ -148,7 +151,12 @@ impl BatchBuilder {
     /// Returns the current uncompressed size, including the header.
     #[must_use]
     pub const fn size_bytes(&self) -> usize {
-        HEADER_BYTES + self.body.len()
+        if self.buffer.is_empty() { HEADER_BYTES } else { self.buffer.len() }
+    }
+
+    /// Allocates memory for an uncompressed size of `size_bytes`, including the header.
+    pub fn reserve(&mut self, size_bytes: usize) {
+        self.buffer.reserve_exact(size_bytes.saturating_sub(self.buffer.len()));
     }
 
     /// Adds a record at the next offset.
@@ -172,19 +180,20 @@ impl BatchBuilder {
         self.last_offset_delta = offset_delta;
         self.record_count += 1;
         let length = record_bytes(timestamp_delta, offset_delta, record);
-        put_varint(to_i32(length), &mut self.body);
-        let from = self.body.len();
-        self.body.push(0);
-        put_varlong(timestamp_delta, &mut self.body);
-        put_varint(offset_delta, &mut self.body);
-        put_nullable(record.key, &mut self.body);
-        put_nullable(record.value, &mut self.body);
-        put_varint(to_i32(record.headers.len()), &mut self.body);
+        self.buffer.resize(self.size_bytes(), 0);
+        put_varint(to_i32(length), &mut self.buffer);
+        let from = self.buffer.len();
+        self.buffer.push(0);
+        put_varlong(timestamp_delta, &mut self.buffer);
+        put_varint(offset_delta, &mut self.buffer);
+        put_nullable(record.key, &mut self.buffer);
+        put_nullable(record.value, &mut self.buffer);
+        put_varint(to_i32(record.headers.len()), &mut self.buffer);
         for header in record.headers {
-            put_nullable(Some(header.key), &mut self.body);
-            put_nullable(header.value, &mut self.body);
+            put_nullable(Some(header.key), &mut self.buffer);
+            put_nullable(header.value, &mut self.buffer);
         }
-        debug_assert_eq!(self.body.len() - from, length, "the length prefix matches the encoded record");
+        debug_assert_eq!(self.buffer.len() - from, length, "the length prefix matches the encoded record");
     }
 
     /// Sets the last offset delta, which may lie past the last record after compaction.
@@ -199,9 +208,13 @@ impl BatchBuilder {
     /// # Panics
     /// See [`Self::push_at`].
     #[must_use]
-    pub fn build(self) -> Bytes {
-        let mut batch = vec![0; HEADER_BYTES];
-        compress(self.codec, self.level, &self.body, &mut batch);
+    pub fn build(mut self) -> Bytes {
+        self.buffer.resize(self.size_bytes(), 0);
+        let mut batch = self.buffer;
+        if self.codec != Compression::None {
+            let uncompressed = mem::replace(&mut batch, vec![0; HEADER_BYTES]);
+            compress(self.codec, self.level, uncompressed.get(HEADER_BYTES..).unwrap_or_default(), &mut batch);
+        }
         let timestamp_type =
             if self.append_time.is_some() { TimestampType::LogAppendTime } else { TimestampType::CreateTime };
         let header = BatchHeader {
@@ -248,6 +261,18 @@ pub fn empty_batch(header: &BatchHeader) -> Bytes {
     let mut batch = empty.to_bytes();
     write_crc(&mut batch);
     Bytes::copy_from_slice(&batch)
+}
+
+/// Returns a copy of a batch with another producer id, epoch and base sequence. The records are not compressed again.
+///
+/// # Errors
+/// `batch` does not start with a valid header.
+pub fn with_producer(batch: &[u8], producer: ProducerBatch) -> Result<Bytes, BatchError> {
+    let ProducerBatch { id, epoch: producer_epoch, base_sequence } = producer;
+    let header = BatchHeader { producer_id: Some(id), producer_epoch, base_sequence, ..parse_header(batch)? };
+    let mut copy = [&header.to_bytes()[..], batch.get(HEADER_BYTES..).unwrap_or_default()].concat();
+    write_crc(&mut copy);
+    Ok(copy.into())
 }
 
 fn record_bytes(timestamp_delta: i64, offset_delta: i32, record: &NewRecord<'_>) -> usize {

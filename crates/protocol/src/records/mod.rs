@@ -15,7 +15,7 @@ mod summary;
 mod varint;
 
 pub use batch::{BatchView, Batches, batches};
-pub use build::{BatchBuilder, NewRecord, empty_batch};
+pub use build::{BatchBuilder, NewRecord, empty_batch, with_producer};
 pub use check::{MAX_RECORD_ERRORS, check};
 pub use compression::{Compressor, DecompressError, Decompressor, compress, decompress};
 pub use control::{ControlType, TransactionResult, end_txn_batch, end_txn_coordinator_epoch};
