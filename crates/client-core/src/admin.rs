@@ -1,19 +1,49 @@
 //! The admin client, which sends individual requests of any API.
 
-use alloc::collections::VecDeque;
-use core::mem;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::string::String;
+use alloc::sync::Arc;
+use core::{fmt, mem};
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 
-use crate::config::{ClientConfig, ConfigError};
+use crate::config::{ClientConfig, ConfigError, settings};
 use crate::driver::{Client, Effect, Input, Now};
 use crate::metadata::Broker;
 use crate::network::{Call, Network, Peer, has_response};
 
 /// Maximum number of requests waiting for a connection.
 const PENDING_MAX: usize = 1024;
+
+settings! {
+    /// Settings of an admin client that retries its requests, with Kafka's defaults.
+    AdminConfig {
+        /// Settings common to all clients.
+        client: ClientConfig;
+        /// Maximum duration of a call, including its retries (KIP-533).
+        "default.api.timeout.ms" default_api_timeout_ms: u32 = 60_000, at least 1;
+    }
+}
+
+impl AdminConfig {
+    /// Sets a value by its Kafka config name.
+    ///
+    /// # Errors
+    /// See [`ClientConfig::set`].
+    pub fn set(&mut self, key: &str, value: &str) -> Result<(), ConfigError> {
+        self.set_own(key, value).unwrap_or_else(|| self.client.set(key, value))
+    }
+
+    /// Validates the admin-specific settings.
+    ///
+    /// # Errors
+    /// Fails if a value is out of range.
+    pub fn validate(&self) -> Result<(), ConfigError> {
+        self.check_ranges()
+    }
+}
 
 /// The destination of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,11 +71,33 @@ pub struct AdminEvent {
     pub result: Result<ResponseBody, ErrorCode>,
 }
 
+/// A request that is built once its version has been negotiated.
+#[derive(Clone)]
+pub struct VersionedRequest {
+    api: ApiKey,
+    max_version: i16,
+    build: Arc<dyn Fn(i16) -> RequestBody + Send + Sync>,
+}
+
+impl VersionedRequest {
+    /// `build` receives the highest common version up to `max_version`. It must return a request of `api` that has a
+    /// response.
+    pub fn new(api: ApiKey, max_version: i16, build: impl Fn(i16) -> RequestBody + Send + Sync + 'static) -> Self {
+        Self { api, max_version, build: Arc::new(build) }
+    }
+}
+
+impl fmt::Debug for VersionedRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("VersionedRequest").field("api", &self.api).finish_non_exhaustive()
+    }
+}
+
 #[derive(Debug, Clone)]
 struct PendingRequest {
     token: u64,
     target: Target,
-    body: RequestBody,
+    request: VersionedRequest,
     since_us: u64,
 }
 
@@ -69,14 +121,40 @@ impl Admin {
 
     /// Sends a request. Exactly one event with this token follows.
     pub fn send(&mut self, now: Now, token: u64, target: Target, body: RequestBody) {
-        if !has_response(&body) {
+        if has_response(&body) {
+            let request = VersionedRequest::new(body.api_key(), i16::MAX, move |_| body.clone());
+            self.send_versioned(now, token, target, request);
+        } else {
             self.reject(token, ErrorCode::InvalidRequiredAcks);
-        } else if self.pending.len() >= PENDING_MAX {
+            self.step(now, Input::Tick);
+        }
+    }
+
+    /// Like [`Self::send`], for a request whose fields depend on the version.
+    pub fn send_versioned(&mut self, now: Now, token: u64, target: Target, request: VersionedRequest) {
+        if self.pending.len() >= PENDING_MAX {
             self.reject(token, ErrorCode::BrokerNotAvailable);
         } else {
-            self.pending.push_back(PendingRequest { token, target, body, since_us: now.mono_us });
+            self.pending.push_back(PendingRequest { token, target, request, since_us: now.mono_us });
         }
         self.step(now, Input::Tick);
+    }
+
+    /// Withdraws a request that has not been sent, so that it has no event. Returns false if it is too late.
+    pub fn cancel(&mut self, token: u64) -> bool {
+        let index = self.pending.iter().position(|request| request.token == token);
+        index.and_then(|index| self.pending.remove(index)).is_some()
+    }
+
+    /// Closes the connections. Outstanding requests may never complete.
+    pub fn close(&mut self) {
+        self.network.close();
+    }
+
+    /// Returns whether [`Self::close`] was called.
+    #[must_use]
+    pub const fn is_closed(&self) -> bool {
+        self.network.is_closed()
     }
 
     /// Returns the outcome of the next completed request.
@@ -104,7 +182,8 @@ impl Admin {
             Target::Broker(node) => self.network.connect(node).then_some(Peer::Broker(node)),
         };
         let Some(peer) = peer else { return self.pending.push_back(request) };
-        self.network.send(Call::new(peer, request.body.api_key()), request.token, |_| request.body);
+        let VersionedRequest { api, max_version, build } = request.request;
+        self.network.send(Call::new(peer, api).at_most(max_version), request.token, |version| build(version));
     }
 
     fn reject(&mut self, token: u64, error: ErrorCode) {

@@ -1,9 +1,12 @@
 //! The interface between a client and its driver.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_protocol::frame::EncodedFrame;
 use ottla_protocol::ids::Timestamp;
+use ottla_protocol::wire::Chunk;
 
 /// The driver-facing side of a client.
 ///
@@ -69,12 +72,49 @@ pub enum Effect {
     Send {
         /// The connection to write to.
         connection: ConnectionId,
-        /// The frame with its length prefix.
-        frame: Bytes,
+        /// The request.
+        frame: Frame,
     },
     /// Close a connection after writing the frames already queued for it.
     Close {
         /// The connection to close.
         connection: ConnectionId,
     },
+}
+
+impl Effect {
+    /// Returns the number of bytes to write.
+    #[must_use]
+    pub fn size_bytes(&self) -> usize {
+        if let Self::Send { frame, .. } = self { frame.size_bytes() } else { 0 }
+    }
+}
+
+/// A request with its length prefix. It consists of chunks, so that record batches reach the socket without a copy.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Frame(Vec<Bytes>);
+
+impl Frame {
+    pub(crate) fn new(encoded: EncodedFrame) -> Option<Self> {
+        let in_memory = |chunk| if let Chunk::Memory(bytes) = chunk { Some(bytes) } else { None };
+        encoded.chunks.into_iter().map(in_memory).collect::<Option<_>>().map(Self)
+    }
+
+    /// Returns the size of the frame.
+    #[must_use]
+    pub fn size_bytes(&self) -> usize {
+        self.0.iter().map(Bytes::len).sum()
+    }
+
+    /// Returns the chunks in wire order, for a vectored write.
+    #[must_use]
+    pub fn into_chunks(self) -> Vec<Bytes> {
+        self.0
+    }
+
+    /// Returns the frame as one buffer.
+    #[must_use]
+    pub fn to_bytes(&self) -> Bytes {
+        if let [only] = &self.0[..] { only.clone() } else { self.0.concat().into() }
+    }
 }

@@ -5,7 +5,7 @@
 //! platform.
 //!
 //! The clients behave like Apache Kafka's Java clients, and each type documents its differences. SASL, fetch
-//! sessions, client-side throttling, pattern subscriptions and two-phase commit (KIP-939) are not supported.
+//! sessions, pattern subscriptions and two-phase commit (KIP-939) are not supported.
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
@@ -28,13 +28,13 @@ mod producer;
 mod random;
 mod topic;
 
-pub use admin::{Admin, AdminEvent, Target};
+pub use admin::{Admin, AdminConfig, AdminEvent, Target, VersionedRequest};
 pub use config::{Address, ClientConfig, ConfigError};
 pub use consumer::{
     Assignor, AutoOffsetReset, CommitId, Consumer, ConsumerConfig, ConsumerEvent, ConsumerRecord, GroupProtocol,
     IsolationLevel, PositionReason, SeekTo, WantsPoll,
 };
-pub use driver::{Client, ConnectionId, Effect, Input, Now};
+pub use driver::{Client, ConnectionId, Effect, Frame, Input, Now};
 pub use group::{GroupMember, GroupMetadata, PartitionOffset};
 pub use metadata::Broker;
 pub use producer::{

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use ottla_protocol::messages::ApiKey;
 use ottla_protocol::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey};
 
-use crate::clock::Clock;
+use crate::clock::{Clock, add_ms};
 use crate::driver::ConnectionId;
 
 /// A broker that has not responded to an in-flight request for this long is skipped for requests that can go to any
@@ -41,11 +41,35 @@ pub(super) struct Connection<T> {
     /// Oldest first.
     pub(super) in_flight: VecDeque<InFlight<T>>,
     last_response_us: u64,
+    throttled_until_us: u64,
 }
 
 impl<T> Connection<T> {
     pub(super) const fn new(id: ConnectionId) -> Self {
-        Self { id, versions: None, finalized_features: Vec::new(), in_flight: VecDeque::new(), last_response_us: 0 }
+        Self {
+            id,
+            versions: None,
+            finalized_features: Vec::new(),
+            in_flight: VecDeque::new(),
+            last_response_us: 0,
+            throttled_until_us: 0,
+        }
+    }
+
+    /// Returns whether the versions are negotiated and the connection is not throttled.
+    pub(super) fn can_send(&self, clock: &mut Clock) -> bool {
+        self.versions.is_some() && clock.is_due(self.throttled_until_us)
+    }
+
+    /// Pauses the connection. The broker does not read from it during that time, so the requests in flight get that
+    /// much longer to complete.
+    pub(super) fn throttle(&mut self, throttle_time_ms: u32, now_us: u64) {
+        let until_us = add_ms(now_us, throttle_time_ms);
+        let added_us = until_us.saturating_sub(self.throttled_until_us.max(now_us));
+        if added_us > 0 {
+            self.throttled_until_us = until_us;
+            self.in_flight.iter_mut().for_each(|it| it.deadline_us = it.deadline_us.saturating_add(added_us));
+        }
     }
 
     /// Returns the highest version up to `max_version` that both sides support.
@@ -70,8 +94,7 @@ impl<T> Connection<T> {
     }
 
     pub(super) fn is_unresponsive(&self, clock: &mut Clock) -> bool {
-        self.in_flight
-            .front()
-            .is_some_and(|oldest| clock.has_elapsed(oldest.sent_us.max(self.last_response_us), UNRESPONSIVE_MS))
+        let silent_since_us = self.last_response_us.max(self.throttled_until_us);
+        self.in_flight.front().is_some_and(|it| clock.has_elapsed(it.sent_us.max(silent_since_us), UNRESPONSIVE_MS))
     }
 }

@@ -31,15 +31,15 @@ impl<T> Network<T> {
         let connected = peers.iter().filter_map(|peer| {
             let connection = self.connections.get(peer).filter(|it| !it.is_unresponsive(&mut self.clock))?;
             let chosen_us = self.peers.get(peer).and_then(|state| state.chosen_us);
-            Some((connection.versions.is_none(), connection.in_flight.len(), chosen_us, *peer))
+            Some((!connection.can_send(&mut self.clock), connection.in_flight.len(), chosen_us, *peer))
         });
         match connected.min() {
             Some((false, .., peer)) => {
                 self.peers.entry(peer).or_default().chosen_us = Some(self.clock.now_us());
                 return Some(peer);
             }
-            // Wait for a connecting peer only if it has not failed before. Endless reconnects to a dead leader must not
-            // keep the client from trying other brokers.
+            // Wait for a connecting or throttled peer only if it has not failed before. Endless reconnects to a dead
+            // leader must not keep the client from trying other brokers.
             Some((true, .., peer)) if !self.is_failing(peer) => {}
             _ => self.connect_one(peers),
         }

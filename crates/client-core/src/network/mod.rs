@@ -5,6 +5,7 @@
 //! |---|---|---|
 //! | disconnected | the client needs the peer, and the backoff has expired | connecting; ApiVersions is sent |
 //! | connecting | ApiVersions response | ready |
+//! | ready | response with a throttle time | accepts no requests for that time (KIP-219) |
 //! | connecting, ready | connection closed, request timeout or invalid frame | disconnected; in-flight requests fail |
 //!
 //! In each step, a client calls [`Network::begin_step`], drains [`Network::poll_completion`], sends its requests and
@@ -12,6 +13,7 @@
 
 mod connection;
 mod discovery;
+mod throttle;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -27,7 +29,7 @@ use self::discovery::Refresh;
 use crate::clock::Clock;
 use crate::config::{Address, ClientConfig, ConfigError};
 use crate::coordinator::CoordinatorType;
-use crate::driver::{ConnectionId, Effect, Input, Now};
+use crate::driver::{ConnectionId, Effect, Frame, Input, Now};
 use crate::metadata::Metadata;
 use crate::random::Random;
 
@@ -180,7 +182,7 @@ impl<T> Network<T> {
     pub(crate) fn connect(&mut self, node: NodeId) -> bool {
         let peer = Peer::Broker(node);
         if self.is_ready(peer) {
-            return true;
+            return self.can_send(peer);
         }
         let address = self.address_of(peer);
         let is_unresponsive = self.connections.get(&peer).is_some_and(|it| it.is_unresponsive(&mut self.clock));
@@ -201,7 +203,7 @@ impl<T> Network<T> {
             self.send_api_versions(peer, i16::MAX);
             self.clock.schedule_after(connection::UNRESPONSIVE_MS);
         }
-        self.is_ready(peer)
+        self.can_send(peer)
     }
 
     /// Returns whether the peer is connecting or ready.
@@ -279,7 +281,7 @@ impl<T> Network<T> {
             let body = body(version).into();
             let frame =
                 encode_request(&RequestHeader { api_key: api, version, correlation_id, client_id }, &body).ok()?;
-            Some((version, frame.to_bytes(), body))
+            Some((version, Frame::new(frame)?, body))
         });
         let Some((version, frame, body)) = encoded else {
             self.fail_request(purpose, ErrorCode::UnsupportedVersion);
@@ -313,6 +315,9 @@ impl<T> Network<T> {
             return self.fail(peer, ErrorCode::NetworkException);
         };
         let response = decode_response(request.api, request.version, frame).map(|(_, body)| body);
+        if let (Ok(body), Some(connection)) = (&response, self.connections.get_mut(&peer)) {
+            connection.throttle(throttle::throttle_time_ms(body), now_us);
+        }
         match (request.purpose, response) {
             (Purpose::Versions, Ok(ResponseBody::ApiVersions(response))) if response.error_code == 0 => {
                 self.peers.entry(peer).or_default().failures = 0;
@@ -377,6 +382,10 @@ impl<T> Network<T> {
 
     fn is_ready(&self, peer: Peer) -> bool {
         self.connections.get(&peer).is_some_and(|connection| connection.versions.is_some())
+    }
+
+    fn can_send(&mut self, peer: Peer) -> bool {
+        self.connections.get(&peer).is_some_and(|connection| connection.can_send(&mut self.clock))
     }
 
     fn state(&self, peer: Peer) -> PeerState {

@@ -74,7 +74,7 @@ impl<C: Client> Harness<C> {
             match effect {
                 Effect::Connect { .. } => self.connects.push(self.now.mono_us / 1000),
                 Effect::Send { connection, frame } if !self.is_down => {
-                    self.serve((connection, decode_request(frame.slice(4..)).unwrap()))
+                    self.serve((connection, decode_request(frame.to_bytes().slice(4..)).unwrap()))
                 }
                 Effect::Send { connection, .. } | Effect::Close { connection } => self.disconnect(connection),
             }

@@ -96,7 +96,7 @@ impl Processes {
                 self.owners.insert(socket, (process, connection));
             }
             Effect::Send { connection, frame } => {
-                sim.send(*self.sockets.get(&(process, connection))?, frame.slice(4..))
+                sim.send(*self.sockets.get(&(process, connection))?, frame.to_bytes().slice(4..))
             }
             Effect::Close { connection } => {
                 let socket = *self.sockets.get(&(process, connection))?;

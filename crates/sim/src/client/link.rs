@@ -79,7 +79,7 @@ impl Link {
                 Effect::Close { connection } => self.open.retain(|open| open != connection),
                 // An undecodable request is reported as an anomaly when it reaches the node.
                 Effect::Send { connection, frame } => {
-                    sent.extend(decode_request(frame.slice(4..)).map(|request| SentRequest {
+                    sent.extend(decode_request(frame.to_bytes().slice(4..)).map(|request| SentRequest {
                         connection: *connection,
                         correlation: request.header.correlation_id,
                         invoked: io.now,

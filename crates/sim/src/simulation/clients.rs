@@ -198,7 +198,7 @@ impl Simulation {
             Effect::Send { connection, frame } => {
                 let Some(id) = find(connection) else { return };
                 let delay = self.network.between(20, 3_000);
-                self.send(id, Packet::Request(frame.slice(4..)), delay);
+                self.send(id, Packet::Request(frame.to_bytes().slice(4..)), delay);
             }
             Effect::Close { connection } => {
                 let Some(id) = find(connection) else { return };

@@ -147,7 +147,9 @@ impl Cluster {
                 Effect::Connect { connection, host, port } => {
                     self.sockets.insert((at, connection), self.sim.connect(at, &Endpoint { host, port }).unwrap());
                 }
-                Effect::Send { connection, frame } => self.sim.send(self.sockets[&(at, connection)], frame.slice(4..)),
+                Effect::Send { connection, frame } => {
+                    self.sim.send(self.sockets[&(at, connection)], frame.to_bytes().slice(4..))
+                }
                 Effect::Close { connection } => self.sim.close(self.sockets[&(at, connection)]),
             }
         }
