@@ -1,0 +1,146 @@
+//! The admin client.
+
+mod calls;
+mod request;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ottla_client_core::{self as client_core, AdminConfig, Broker, Target, VersionedRequest};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::{RequestBody, ResponseBody};
+
+use self::calls::Calls;
+pub use self::request::Request;
+use crate::builder::Builder;
+use crate::driver::{self, Driver};
+use crate::error::{Error, Result};
+
+/// Configures an [`Admin`].
+pub type AdminBuilder = Builder<AdminConfig>;
+
+impl AdminBuilder {
+    /// Sets `default.api.timeout.ms`, the time limit of a typed call including its retries. The default is 60 seconds.
+    pub fn api_timeout(self, timeout: Duration) -> Self {
+        self.set_ms("default.api.timeout.ms", timeout)
+    }
+
+    /// Creates the client, which connects in the background.
+    ///
+    /// # Errors
+    /// Fails if the configuration is invalid, or outside a tokio runtime.
+    pub fn build(self) -> Result<Admin> {
+        let config = self.finish()?;
+        config.validate()?;
+        let core = client_core::Admin::new(config.client.clone(), driver::seed()?)?;
+        Ok(Admin { driver: Arc::new(Driver::spawn(Calls::new(core), &config.client)?), config: Arc::new(config) })
+    }
+
+    /// Creates the client, and waits until a broker has responded.
+    ///
+    /// # Errors
+    /// Like [`Self::build`], and [`Error::Connection`] as soon as every bootstrap address has failed once.
+    pub async fn connect(self) -> Result<Admin> {
+        let admin = self.build()?;
+        admin.driver.bootstrap().await.map(|()| admin)
+    }
+}
+
+/// Inspects and changes a cluster. Clones share their connections, which close when the last clone is dropped.
+#[derive(Debug, Clone)]
+pub struct Admin {
+    driver: Arc<Driver<Calls>>,
+    config: Arc<AdminConfig>,
+}
+
+impl Admin {
+    /// Starts configuring a client. `bootstrap_servers` is a comma-separated list of `host:port`.
+    pub fn builder(bootstrap_servers: impl AsRef<str>) -> AdminBuilder {
+        Builder::new(bootstrap_servers)
+    }
+
+    /// Returns the client's configuration.
+    #[must_use]
+    pub fn config(&self) -> &AdminConfig {
+        &self.config
+    }
+
+    /// Sends any request once, at the highest version that both sides support. The error codes in the response are not
+    /// inspected. Dropping the future does not withdraw the request.
+    ///
+    /// ```no_run
+    /// # async fn example(admin: ottla_client::Admin) -> ottla_client::Result<()> {
+    /// use ottla_client::protocol::messages::ListGroupsRequest;
+    /// use ottla_client::{Error, Target};
+    ///
+    /// for broker in admin.brokers().await? {
+    ///     let response = admin.call(Target::Broker(broker.id), ListGroupsRequest::default()).await?;
+    ///     Error::check(response.error_code, None)?;
+    ///     println!("broker {} coordinates {} groups", broker.id, response.groups.len());
+    /// }
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    /// | error | meaning |
+    /// |---|---|
+    /// | [`Error::Connection`] | Not sent: an attempt to connect to the target failed. |
+    /// | [`Error::TimedOut`] | Not sent: the target was not ready within `request.timeout.ms`, or is not a live broker. |
+    /// | `UNSUPPORTED_VERSION` | Not sent: no common version, or the request cannot be encoded in the highest one. |
+    /// | [`Error::NoResponse`] | Sent. The broker may have executed it. |
+    pub async fn call<R: Request>(&self, target: Target, request: R) -> Result<R::Response> {
+        self.call_body(target, request.into()).await.and_then(typed::<R>)
+    }
+
+    /// Like [`Self::call`], for a request whose fields depend on the version. `request` receives the highest common
+    /// version up to `max_version`.
+    ///
+    /// # Errors
+    /// See [`Self::call`].
+    pub async fn call_with<R: Request>(
+        &self,
+        target: Target,
+        max_version: i16,
+        request: impl Fn(i16) -> R + Send + Sync + 'static,
+    ) -> Result<R::Response> {
+        let request = VersionedRequest::new(R::API_KEY, max_version, move |version| request(version).into());
+        let response = self
+            .driver
+            .with(|calls, now| calls.start(target, |core, token| core.send_versioned(now, token, target, request)));
+        response.await.unwrap_or(Err(Error::Closed)).and_then(typed::<R>)
+    }
+
+    /// Like [`Self::call`], for a request whose API is not known at compile time.
+    ///
+    /// # Errors
+    /// See [`Self::call`].
+    pub async fn call_body(&self, target: Target, body: RequestBody) -> Result<ResponseBody> {
+        let response =
+            self.driver.with(|calls, now| calls.start(target, |core, token| core.send(now, token, target, body)));
+        response.await.unwrap_or(Err(Error::Closed))
+    }
+
+    /// Returns the live brokers from the cached metadata, ordered by id. The first call waits for that metadata.
+    ///
+    /// # Errors
+    /// Fails if no bootstrap address is reachable, or after `request.timeout.ms`.
+    pub async fn brokers(&self) -> Result<Vec<Broker>> {
+        self.driver.bootstrap().await?;
+        let known = self.driver.until(|calls, _| {
+            let brokers: Vec<_> = calls.core.brokers().cloned().collect();
+            (!brokers.is_empty()).then_some(brokers)
+        });
+        let timeout = Duration::from_millis(self.config.client.request_timeout_ms.into());
+        tokio::time::timeout(timeout, known).await.map_err(|_| self.driver.timed_out("fetching the list of brokers"))?
+    }
+
+    /// Refreshes the cached metadata in the background, without waiting for `metadata.max.age.ms`.
+    pub fn refresh_brokers(&self) {
+        self.driver.with(|calls, now| calls.core.refresh_brokers(now));
+    }
+}
+
+fn typed<R: Request>(body: ResponseBody) -> Result<R::Response> {
+    // A response is decoded as the API of its request, so the types always match.
+    R::response(body).ok_or_else(|| ErrorCode::UnknownServerError.into())
+}

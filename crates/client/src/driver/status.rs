@@ -1,0 +1,73 @@
+//! What the driver knows about a client's connections, and the sans-IO client does not: why they failed.
+
+use ottla_client_core::Address;
+
+use crate::transport::ConnectionError;
+
+/// The number of addresses whose last failure is kept.
+const FAILURES_MAX: usize = 256;
+
+#[derive(Debug)]
+pub(crate) struct Status {
+    /// The size of the requests that have not been written to a socket yet.
+    pub(crate) unwritten_bytes: usize,
+    bootstrap_servers: Vec<Address>,
+    has_response: bool,
+    failure_count: u64,
+    /// The last failure of each address that has not accepted a connection since, oldest first. Each has the value of
+    /// `failure_count` before it.
+    failures: Vec<(u64, ConnectionError)>,
+}
+
+impl Status {
+    pub(super) const fn new(bootstrap_servers: Vec<Address>) -> Self {
+        Self { unwritten_bytes: 0, bootstrap_servers, has_response: false, failure_count: 0, failures: Vec::new() }
+    }
+
+    /// Returns the number of connection failures so far.
+    pub(crate) const fn failure_count(&self) -> u64 {
+        self.failure_count
+    }
+
+    /// Returns the latest failure of an address that has not responded since.
+    pub(crate) fn connection_error(&self) -> Option<ConnectionError> {
+        self.failures.last().map(|(_, error)| error.clone())
+    }
+
+    /// Returns the address's failure, if it occurred after [`Self::failure_count`] was `since`.
+    pub(crate) fn failure_of(&self, address: &Address, since: u64) -> Option<&ConnectionError> {
+        self.failures.iter().find(|(number, error)| *number >= since && error.address == *address).map(|it| &it.1)
+    }
+
+    /// Returns the failure of the first bootstrap address, if all of them and all `brokers` have failed.
+    pub(crate) fn failure_of_all<'a>(
+        &'a self,
+        brokers: impl Iterator<Item = &'a Address>,
+        since: u64,
+    ) -> Option<&'a ConnectionError> {
+        let mut failures = self.bootstrap_servers.iter().chain(brokers).map(|address| self.failure_of(address, since));
+        let first = failures.next()?;
+        first.filter(|_| failures.all(|failure| failure.is_some()))
+    }
+
+    /// Returns `None` until a broker has responded or every bootstrap address has failed.
+    pub(super) fn bootstrap_result(&self) -> Option<Result<(), ConnectionError>> {
+        if self.has_response { Some(Ok(())) } else { self.failure_of_all([].into_iter(), 0).cloned().map(Err) }
+    }
+
+    /// Records the first response on a connection.
+    pub(super) fn record_response(&mut self, address: &Address) {
+        self.has_response = true;
+        self.failures.retain(|(_, error)| error.address != *address);
+    }
+
+    pub(super) fn record_failure(&mut self, error: ConnectionError) {
+        tracing::debug!(%error, "connection failed");
+        self.failures.retain(|(_, earlier)| earlier.address != error.address);
+        if self.failures.len() == FAILURES_MAX {
+            self.failures.remove(0);
+        }
+        self.failures.push((self.failure_count, error));
+        self.failure_count += 1;
+    }
+}

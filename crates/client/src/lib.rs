@@ -1,0 +1,25 @@
+//! Asynchronous clients for Ottla, Apache Kafka and any other cluster that speaks the Kafka protocol.
+//!
+//! Each client is configured with a [`Builder`], through typed methods or Kafka's property names, and runs one
+//! background task on the current tokio runtime. All calls fail with an [`Error`], which tells whether to retry, to
+//! abort the transaction or to give up.
+#![warn(missing_docs)]
+
+pub mod admin;
+mod builder;
+mod driver;
+mod error;
+pub mod transport;
+
+pub use ottla_client_core::{
+    Address, AdminConfig, Broker, ClientConfig, ConfigError, GroupMember, GroupMetadata, Header, IsolationLevel,
+    PartitionOffset, ProduceError, Target, TopicPartition, TransactionError, TransactionState,
+};
+pub use ottla_protocol as protocol;
+pub use ottla_protocol::ErrorCode;
+pub use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp};
+
+pub use self::admin::{Admin, AdminBuilder};
+pub use self::builder::{Builder, Settings};
+pub use self::error::{Error, Result};
+pub use self::transport::{ConnectionError, ConnectionFailure};
