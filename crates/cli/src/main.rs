@@ -15,7 +15,7 @@ mod temporary;
 
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, Parser, Subcommand};
 
 /// mimalloc is built with its `no_thp` feature, because transparent huge pages would double the memory of an idle node.
 /// Buffers for large request frames opt in to huge pages explicitly.
@@ -34,6 +34,8 @@ struct Cli {
 enum Command {
     /// Start a node.
     Start(start::StartArgs),
+    #[command(flatten)]
+    Client(ottla_commands::Command),
     /// Run simulated clusters (explorer scenarios or random faults) and check the results.
     Sim(sim::SimArgs),
 }
@@ -41,6 +43,7 @@ enum Command {
 fn main() -> ExitCode {
     match Cli::parse().command {
         Command::Start(args) => start::run(&args),
+        Command::Client(command) => command.run(Cli::command),
         Command::Sim(args) => sim::run(&args),
     }
 }

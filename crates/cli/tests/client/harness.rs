@@ -1,0 +1,262 @@
+//! Starts clusters, and runs `ottla` commands against them.
+
+use std::collections::BTreeMap;
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::process::{ChildStdout, Command, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Arc, Mutex};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+pub(crate) use rustix::process::Signal;
+use rustix::process::{Pid, kill_process};
+use serde_json::Value;
+
+use crate::process::{self, KillOnDrop, LogLines, TEST_TIMEOUT, TempDir};
+
+const EXTERNAL_CLUSTER: &str = "OTTLA_TEST_BOOTSTRAP";
+
+/// Settings that make groups, transactions and failovers quick.
+const QUICK_SETTINGS: [&str; 5] = [
+    "group.initial.rebalance.delay.ms=0",
+    "offsets.topic.num.partitions=3",
+    "transaction.state.log.num.partitions=3",
+    "broker.session.timeout.ms=3000",
+    "broker.heartbeat.interval.ms=200",
+];
+
+/// A cluster for one test.
+pub(crate) struct Cluster {
+    bootstrap: String,
+    /// `None` for an external cluster.
+    nodes: Option<Nodes>,
+}
+
+/// An `ottla start` process.
+struct Nodes {
+    process: Mutex<KillOnDrop>,
+    log: Arc<LogLines>,
+    /// Declared last, so that it is removed after the process has ended.
+    _data: TempDir,
+}
+
+impl Cluster {
+    /// Returns the external cluster, or starts one node.
+    pub(crate) fn start() -> Self {
+        Self::external().unwrap_or_else(|| Self::own(1))
+    }
+
+    /// Returns the external cluster, or starts three nodes.
+    pub(crate) fn with_three_brokers() -> Self {
+        Self::external().unwrap_or_else(|| Self::own(3))
+    }
+
+    /// Starts nodes with the ids 1 to `count`, for a test that disrupts its cluster or needs it to be empty.
+    pub(crate) fn own(count: u16) -> Self {
+        Self::own_with(count, &[])
+    }
+
+    /// Like `own`, with more arguments for `ottla start`.
+    pub(crate) fn own_with(count: u16, args: &[&str]) -> Self {
+        let data = TempDir::new("cluster");
+        let (dir, nodes) = (data.join("data"), count.to_string());
+        let mut all = vec!["--data", &dir, "--nodes", &nodes, "--port", "0", "--http-port", "0"];
+        all.extend(QUICK_SETTINGS.iter().flat_map(|setting| ["--set", setting]).chain(args.iter().copied()));
+        let mut child = process::command(&all).env_remove(EXTERNAL_CLUSTER).stdin(Stdio::piped()).spawn().unwrap();
+        let log = process::read_log(&mut child);
+        let process = Mutex::new(KillOnDrop(child));
+        let ready = log.find(if count == 1 { "Node is ready" } else { "nodes are ready" });
+        let ready = ready.unwrap_or_else(|| panic!("the cluster did not start: {:#?}", log.all()));
+        Self {
+            bootstrap: ready["kafka"].as_str().unwrap().to_owned(),
+            nodes: Some(Nodes { process, log, _data: data }),
+        }
+    }
+
+    fn external() -> Option<Self> {
+        Some(Self { bootstrap: std::env::var(EXTERNAL_CLUSTER).ok()?, nodes: None })
+    }
+
+    /// The brokers' addresses, comma-separated.
+    pub(crate) fn bootstrap(&self) -> &str {
+        &self.bootstrap
+    }
+
+    /// Stops one of several nodes without a controlled shutdown.
+    pub(crate) fn kill(&self, node_id: i32) {
+        self.control(&format!("kill {node_id}"), &format!("Node {node_id} was killed"));
+    }
+
+    /// Starts a node that was killed, and waits until it is ready.
+    pub(crate) fn restart(&self, node_id: i32) {
+        self.control(&format!("start {node_id}"), &format!("Node {node_id} is ready again"));
+    }
+
+    fn control(&self, command: &str, confirmation: &str) {
+        let nodes = self.nodes.as_ref().expect("the cluster was started with `Cluster::own`");
+        let confirmations = || nodes.log.all().iter().filter(|line| line["message"] == confirmation).count();
+        let before = confirmations();
+        writeln!(nodes.process.lock().unwrap().0.stdin.as_mut().unwrap(), "{command}").unwrap();
+        eventually(|| (confirmations() > before).then_some(()));
+    }
+
+    /// Runs a command with empty input.
+    pub(crate) fn ottla(&self, args: &[&str]) -> Outcome {
+        self.spawn(args).wait()
+    }
+
+    pub(crate) fn ottla_with_input(&self, args: &[&str], input: impl AsRef<[u8]>) -> Outcome {
+        let mut running = self.spawn(args);
+        let (mut stdin, input) = (running.process.0.stdin.take().unwrap(), input.as_ref().to_vec());
+        // A command that fails may not read all of its input.
+        thread::spawn(move || stdin.write_all(&input));
+        running.wait()
+    }
+
+    pub(crate) fn spawn(&self, args: &[&str]) -> Running {
+        Running::spawn(command(args).env("OTTLA_BOOTSTRAP", &self.bootstrap))
+    }
+}
+
+impl Drop for Nodes {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            self.log.all().iter().rev().take(30).rev().for_each(|line| eprintln!("{line}"));
+        }
+    }
+}
+
+/// Builds an `ottla` command that the user's environment and profiles do not affect.
+pub(crate) fn command(args: &[&str]) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+    command.args(args).env_clear().envs(environment());
+    command
+}
+
+/// The whole environment of a command.
+pub(crate) fn environment() -> BTreeMap<&'static str, String> {
+    [("XDG_CONFIG_HOME", format!("{}/no-profiles", env!("CARGO_TARGET_TMPDIR"))), ("TZ", "UTC".to_owned())].into()
+}
+
+/// A running command. It is killed when dropped, or when it exceeds the test timeout.
+pub(crate) struct Running {
+    /// Dropping this stops the thread that enforces the timeout.
+    _watchdog: mpsc::Sender<()>,
+    process: KillOnDrop,
+    stdout: Option<BufReader<ChildStdout>>,
+    stderr: JoinHandle<String>,
+}
+
+impl Running {
+    pub(crate) fn spawn(command: &mut Command) -> Self {
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let (stdout, stderr) = (child.stdout.take().map(BufReader::new), child.stderr.take().unwrap());
+        let stderr = thread::spawn(move || std::io::read_to_string(stderr).unwrap());
+        let ((watchdog, dropped), pid) = (mpsc::channel(), Pid::from_child(&child));
+        thread::spawn(move || {
+            if dropped.recv_timeout(TEST_TIMEOUT) == Err(RecvTimeoutError::Timeout) {
+                let _ = kill_process(pid, Signal::KILL);
+            }
+        });
+        Self { _watchdog: watchdog, process: KillOnDrop(child), stdout, stderr }
+    }
+
+    pub(crate) fn write(&mut self, input: impl AsRef<[u8]>) {
+        self.process.0.stdin.as_mut().unwrap().write_all(input.as_ref()).unwrap();
+    }
+
+    /// Waits for the next line of output, and returns it without its line break.
+    #[track_caller]
+    pub(crate) fn read_line(&mut self) -> String {
+        self.try_read_line().expect("the command prints another line")
+    }
+
+    /// Like `read_line`, but returns `None` at the end of the output.
+    pub(crate) fn try_read_line(&mut self) -> Option<String> {
+        self.stdout.as_mut().unwrap().lines().next().map(Result::unwrap)
+    }
+
+    /// Closes the pipe, as `head` does once it has enough lines.
+    pub(crate) fn close_stdout(&mut self) {
+        self.stdout = None;
+    }
+
+    pub(crate) fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_child(&self.process.0), signal).unwrap();
+    }
+
+    /// Closes the input, and waits for the command to exit.
+    pub(crate) fn wait(mut self) -> Outcome {
+        self.process.0.stdin = None;
+        self.wait_with_open_input()
+    }
+
+    /// Waits for the command to exit for another reason than the end of its input.
+    pub(crate) fn wait_with_open_input(mut self) -> Outcome {
+        let _input = self.process.0.stdin.take();
+        let mut stdout = Vec::new();
+        if let Some(pipe) = &mut self.stdout {
+            pipe.read_to_end(&mut stdout).unwrap();
+        }
+        let (status, stderr) = (self.process.0.wait().unwrap(), self.stderr.join().unwrap());
+        let code = status.code().unwrap_or_else(|| panic!("the command timed out or crashed ({status}): {stderr}"));
+        Outcome { code, stdout, stderr }
+    }
+}
+
+/// What a command did.
+#[derive(Debug)]
+pub(crate) struct Outcome {
+    pub(crate) code: i32,
+    /// The output that `Running::read_line` has not consumed.
+    pub(crate) stdout: Vec<u8>,
+    pub(crate) stderr: String,
+}
+
+impl Outcome {
+    pub(crate) fn text(&self) -> String {
+        String::from_utf8_lossy(&self.stdout).into_owned()
+    }
+
+    /// Asserts that the command succeeded, and returns its output.
+    #[track_caller]
+    pub(crate) fn success(&self) -> String {
+        assert_eq!(self.code, 0, "{}{}", self.text(), self.stderr);
+        self.text()
+    }
+
+    /// Like `success`, for `--output json`.
+    #[track_caller]
+    pub(crate) fn json(&self) -> Value {
+        serde_json::from_str(&self.success()).unwrap()
+    }
+
+    /// Asserts that the command printed exactly one error and exited with `code`. Returns its standard error.
+    #[track_caller]
+    pub(crate) fn failure(&self, code: i32) -> String {
+        let errors = self.stderr.lines().filter(|line| line.starts_with("error:")).count();
+        assert_eq!((self.code, errors), (code, 1), "{}{}", self.text(), self.stderr);
+        self.stderr.clone()
+    }
+}
+
+/// Returns a name for a topic or group that no other test and no earlier run has used.
+pub(crate) fn unique(prefix: &str) -> String {
+    static COUNT: AtomicU32 = AtomicU32::new(0);
+    let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
+    format!("{prefix}-{now_ms:x}-{}", COUNT.fetch_add(1, Ordering::Relaxed))
+}
+
+/// Polls until `attempt` returns a value.
+#[track_caller]
+pub(crate) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    loop {
+        if let Some(value) = attempt() {
+            return value;
+        }
+        assert!(Instant::now() < deadline, "the condition was not met in time");
+        thread::sleep(Duration::from_millis(20));
+    }
+}

@@ -1,0 +1,27 @@
+//! Profiles, and the order in which a command looks for its cluster.
+
+use crate::harness::{Outcome, Running, command};
+use crate::process::TempDir;
+
+fn run(home: &TempDir, variables: &[(&str, &str)], line: &str) -> Outcome {
+    let mut command = command(&line.split(' ').collect::<Vec<_>>());
+    Running::spawn(command.current_dir(&home.0).env("XDG_CONFIG_HOME", &home.0).envs(variables.iter().copied())).wait()
+}
+
+#[test]
+fn profiles_are_saved_changed_and_deleted() {
+    let home = TempDir::new("profiles");
+    let ottla = |line| run(&home, &[], line);
+    ottla("profile set staging -X client.id=ann").failure(2);
+    ottla("profile set ../staging -b a").failure(2);
+    ottla("profile set staging -b a -X client.id=ann -X acks=1").success();
+    ottla("profile set staging -X linger.ms=7 --unset acks").success();
+    let properties = "PROPERTY\tVALUE\nbootstrap.servers\ta:9092\nclient.id\tann\nlinger.ms\t7\n";
+    assert_eq!(ottla("profile describe staging -o tsv").success(), properties);
+
+    assert!(ottla("profile use stagign").failure(3).contains("did you mean \"staging\"?"));
+    ottla("profile use staging").success();
+    assert_eq!(ottla("profile list -o json").json()["items"][0]["is_current"], true);
+    ottla("profile delete staging").success();
+    assert_eq!(ottla("profile list -o name").success(), "");
+}

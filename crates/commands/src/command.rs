@@ -1,0 +1,101 @@
+//! The list of commands, and what happens before and after each of them.
+
+use std::process::ExitCode;
+
+use clap::{ArgMatches, Args as _, FromArgMatches, Subcommand};
+
+use crate::context::{Context, GlobalArgs};
+use crate::error::{Error, Exit, Result};
+
+#[derive(Debug, Subcommand)]
+enum Kind {
+    /// Save the connection settings of clusters under names.
+    #[command(alias = "profiles")]
+    Profile(crate::profile::ProfileArgs),
+    /// Print a shell completion script.
+    Completion(crate::completion::CompletionArgs),
+}
+
+impl Kind {
+    async fn run(self, cx: &Context, root: fn() -> clap::Command) -> Result<()> {
+        match self {
+            Self::Profile(args) => crate::profile::run(args, cx),
+            Self::Completion(args) => crate::completion::run(&args, root()),
+        }
+    }
+}
+
+/// A parsed client command. Flatten it into the subcommands of a program.
+#[derive(Debug)]
+pub struct Command {
+    kind: Kind,
+    globals: GlobalArgs,
+}
+
+impl Command {
+    /// Runs the command and reports its error, if any. `root` describes the whole program, for shell completion.
+    pub fn run(self, root: fn() -> clap::Command) -> ExitCode {
+        let cx = Context::new(self.globals);
+        match block_on(&cx, self.kind.run(&cx, root)) {
+            Ok(()) => ExitCode::SUCCESS,
+            Err(error) => {
+                error.report(cx.format());
+                ExitCode::from(error.exit_code())
+            }
+        }
+    }
+}
+
+/// Polls `command` on this thread. The clients' connections and the signal handler run on worker threads, so that they
+/// keep working while the command blocks on its input or output.
+fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<()> {
+    let failed = |error: std::io::Error| Error::new(Exit::Failure, "cannot start the command").why(error);
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().map_err(failed)?;
+    let result = runtime.block_on(async {
+        cx.listen_for_signals().map_err(failed)?;
+        Box::pin(command).await
+    });
+    // A name lookup that is still running must not delay the exit.
+    runtime.shutdown_background();
+    result
+}
+
+// The shared flags are added to each command rather than to the program, whose other commands give some of these names
+// another meaning, as in `ottla start --config`.
+impl Subcommand for Command {
+    fn augment_subcommands(program: clap::Command) -> clap::Command {
+        Kind::augment_subcommands(program).mut_subcommands(|command| {
+            if Kind::has_subcommand(command.get_name()) { GlobalArgs::augment_args(command) } else { command }
+        })
+    }
+
+    fn augment_subcommands_for_update(program: clap::Command) -> clap::Command {
+        Self::augment_subcommands(program)
+    }
+
+    fn has_subcommand(name: &str) -> bool {
+        Kind::has_subcommand(name)
+    }
+}
+
+impl FromArgMatches for Command {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let kind = Kind::from_arg_matches(matches)?;
+        let (_, command) = matches.subcommand().expect("`Kind` was parsed from a subcommand");
+        Ok(Self { kind, globals: GlobalArgs::from_arg_matches(command)? })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|command| *self = command)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_command_conflicts_with_the_shared_flags() {
+        Command::augment_subcommands(clap::Command::new("ottla")).debug_assert();
+    }
+}

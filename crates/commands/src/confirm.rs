@@ -1,0 +1,69 @@
+//! `--dry-run`, and the confirmation of destructive commands.
+
+use std::io::{IsTerminal as _, stderr, stdin};
+
+use clap::Args;
+
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+
+/// The flag of a command that changes the cluster but destroys nothing.
+#[derive(Debug, Clone, Copy, Args)]
+pub(crate) struct DryRun {
+    /// Show what would be done, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+impl DryRun {
+    pub(crate) fn is_set(self) -> bool {
+        self.dry_run
+    }
+
+    /// Returns whether the command must stop here, and if so notes that nothing was changed.
+    pub(crate) fn stops(self, cx: &Context) -> bool {
+        if self.dry_run {
+            cx.note("Dry run: nothing was changed.");
+        }
+        self.dry_run
+    }
+}
+
+/// The flags of a destructive command.
+#[derive(Debug, Clone, Copy, Args)]
+pub(crate) struct Confirm {
+    /// Do not ask for confirmation.
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    pub(crate) dry_run: DryRun,
+}
+
+impl Confirm {
+    /// Asks `question` on the terminal, unless `--yes` was given. Returns `false` in a dry run.
+    ///
+    /// # Errors
+    /// [`Exit::Unsafe`] if the user declines, or if there is no terminal to ask on.
+    pub(crate) fn ask(self, cx: &Context, question: impl AsRef<str>) -> Result<bool> {
+        if self.dry_run.stops(cx) {
+            return Ok(false);
+        }
+        if self.yes {
+            return Ok(true);
+        }
+        if !stdin().is_terminal() || !stderr().is_terminal() {
+            return Err(Error::new(Exit::Unsafe, "this command needs confirmation; nothing was changed")
+                .why(format!("there is no terminal on which to ask \"{}\"", question.as_ref()))
+                .hint("add --yes to confirm, or --dry-run to see what would change"));
+        }
+        anstream::eprint!("{} [y/N] ", question.as_ref());
+        let mut answer = String::new();
+        stdin()
+            .read_line(&mut answer)
+            .map_err(|error| Error::new(Exit::Failure, "cannot read the answer").why(error))?;
+        match answer.trim().to_ascii_lowercase().as_str() {
+            "y" | "yes" => Ok(true),
+            _ => Err(Error::new(Exit::Unsafe, "not confirmed; nothing was changed")),
+        }
+    }
+}

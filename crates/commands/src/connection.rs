@@ -1,0 +1,220 @@
+//! Which cluster to connect to, and with which client properties.
+
+use std::collections::BTreeSet;
+use std::net::Ipv6Addr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use ottla_client_core::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig};
+
+use crate::error::{Error, Result};
+use crate::profile::Profiles;
+use crate::units::{parse_key_value, parse_positive_duration};
+
+pub(crate) const BOOTSTRAP_SERVERS: &str = "bootstrap.servers";
+pub(crate) const DEFAULT_BOOTSTRAP: &str = "localhost:9092";
+const DEFAULT_PORT: u16 = 9092;
+pub(crate) const BOOTSTRAP_VARIABLE: &str = "OTTLA_BOOTSTRAP";
+
+/// Client properties by their Kafka names. A later entry overrides an earlier one.
+pub(crate) type Properties = Vec<(String, String)>;
+
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Connection")]
+pub(crate) struct ConnectionArgs {
+    /// Brokers to connect to, comma-separated [default: $OTTLA_BOOTSTRAP, the current profile or localhost:9092].
+    #[arg(short, long, global = true, value_name = "HOST:PORT", aliases = ["bootstrap-server", "brokers"])]
+    #[arg(value_parser = parse_bootstrap)]
+    bootstrap: Option<String>,
+    /// Set a client property by its Kafka name; may be repeated.
+    #[arg(short = 'X', long = "property", global = true, value_name = "KEY=VALUE", value_parser = parse_key_value)]
+    properties: Properties,
+    /// Read client properties from a file.
+    #[arg(long = "config", global = true, value_name = "FILE", alias = "command-config")]
+    config_file: Option<PathBuf>,
+    /// Use the settings of this profile.
+    #[arg(long, global = true, value_name = "NAME")]
+    profile: Option<String>,
+    /// How long to wait for the cluster in each operation.
+    #[arg(long, global = true, value_name = "DURATION", default_value = "30s", value_parser = parse_positive_duration)]
+    pub(crate) timeout: Duration,
+}
+
+/// The client that a set of properties is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ClientKind {
+    Admin,
+    Producer,
+    Consumer,
+}
+
+impl ClientKind {
+    const ALL: [Self; 3] = [Self::Admin, Self::Producer, Self::Consumer];
+
+    fn check(self, key: &str, value: &str) -> Result<(), ConfigError> {
+        match self {
+            Self::Admin => AdminConfig::default().set(key, value),
+            Self::Producer => ProducerConfig::default().set(key, value),
+            Self::Consumer => ConsumerConfig::default().set(key, value),
+        }
+    }
+
+    fn knows(self, key: &str) -> bool {
+        !matches!(self.check(key, ""), Err(ConfigError::UnknownKey { .. }))
+    }
+}
+
+/// The client properties from all sources.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Connection {
+    properties: Properties,
+    /// Where `bootstrap.servers` came from, or `None` if it is the default.
+    pub(crate) origin: Option<String>,
+}
+
+impl ConnectionArgs {
+    /// Returns what `--profile`, `--config`, `-X` and `--bootstrap` set, in ascending order of precedence.
+    pub(crate) fn explicit(&self) -> Result<Connection> {
+        let mut connection = Connection { properties: Properties::new(), origin: None };
+        if let Some(name) = &self.profile {
+            connection.add(format!("profile \"{name}\""), Profiles::locate()?.read(name)?)?;
+        }
+        if let Some(path) = &self.config_file {
+            connection.add(path.display().to_string(), read_properties(path)?)?;
+        }
+        connection.add("-X".to_owned(), self.properties.clone())?;
+        connection.add("--bootstrap".to_owned(), self.bootstrap.iter().map(|it| bootstrap_property(it)).collect())?;
+        Ok(connection)
+    }
+
+    /// Completes the flags with the environment or the current profile.
+    ///
+    /// The current profile applies only if nothing else names a cluster, so that its settings never reach another one.
+    pub(crate) fn resolve(&self) -> Result<Connection> {
+        let explicit = self.explicit()?;
+        if explicit.origin.is_some() {
+            return Ok(explicit);
+        }
+        let mut connection = Connection { properties: vec![bootstrap_property(DEFAULT_BOOTSTRAP)], origin: None };
+        if let Some(servers) = std::env::var(BOOTSTRAP_VARIABLE).ok().filter(|servers| !servers.is_empty()) {
+            let invalid = |why| Error::usage(format!("invalid {BOOTSTRAP_VARIABLE} \"{servers}\"")).why(why);
+            let servers = parse_bootstrap(&servers).map_err(invalid)?;
+            connection.add(BOOTSTRAP_VARIABLE.to_owned(), vec![bootstrap_property(&servers)])?;
+        } else if let Ok(profiles) = Profiles::locate()
+            && let Some(name) = profiles.current()?
+        {
+            connection.add(format!("profile \"{name}\""), profiles.read(&name)?)?;
+        }
+        connection.properties.extend(explicit.properties);
+        Ok(connection)
+    }
+}
+
+impl Connection {
+    pub(crate) fn bootstrap(&self) -> &str {
+        value_of(&self.properties, BOOTSTRAP_SERVERS).unwrap_or(DEFAULT_BOOTSTRAP)
+    }
+
+    pub(crate) fn into_properties(self) -> Properties {
+        self.properties
+    }
+
+    /// Returns the properties that `client` has, after those that implement `timeout`.
+    pub(crate) fn properties_for(&self, client: ClientKind, timeout: Duration) -> Properties {
+        let timeouts = match client {
+            ClientKind::Admin => vec![("default.api.timeout.ms", timeout), ("request.timeout.ms", timeout)],
+            // The shorter request timeout leaves time for a retry.
+            ClientKind::Producer => {
+                vec![("max.block.ms", timeout), ("delivery.timeout.ms", timeout), ("request.timeout.ms", timeout / 2)]
+            }
+            // A consumer's requests wait at the broker on purpose.
+            ClientKind::Consumer => vec![("default.api.timeout.ms", timeout)],
+        };
+        let timeouts = timeouts.into_iter().map(|(key, value)| (key.to_owned(), value.as_millis().max(1).to_string()));
+        timeouts.chain(self.properties.iter().cloned()).filter(|(key, _)| client.knows(key)).collect()
+    }
+
+    fn add(&mut self, origin: String, properties: Properties) -> Result<()> {
+        for (key, value) in &properties {
+            check(key, value).map_err(|error| error.context(format!("invalid client property in {origin}")))?;
+        }
+        if value_of(&properties, BOOTSTRAP_SERVERS).is_some() {
+            self.origin = Some(origin);
+        }
+        self.properties.extend(properties);
+        Ok(())
+    }
+}
+
+/// Returns the value that is in effect for `key`.
+pub(crate) fn value_of<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
+    properties.iter().rfind(|(name, _)| name == key).map(|(_, value)| value.as_str())
+}
+
+pub(crate) fn read_properties(path: &Path) -> Result<Properties> {
+    let file = std::fs::read(path).map_err(|error| Error::file("read", path, &error))?;
+    let properties = ottla_protocol::properties::parse(file)
+        .map_err(|error| Error::usage(format!("{} is not a properties file", path.display())).why(error))?;
+    Ok(properties.into_iter().map(|property| (property.key, property.value)).collect())
+}
+
+/// Accepts a property that any of the clients has, because one file serves all commands. An unknown property is an
+/// error rather than a warning, since it may be one that asks for encryption.
+fn check(key: &str, value: &str) -> Result<()> {
+    if let Some(client) = ClientKind::ALL.into_iter().find(|client| client.knows(key)) {
+        return Ok(client.check(key, value).map_err(ottla_client::Error::Config)?);
+    }
+    if ["security.", "ssl.", "sasl."].iter().any(|prefix| key.starts_with(prefix)) {
+        return Err(Error::usage(format!("{key} is not supported, because the client has no TLS or SASL yet")));
+    }
+    let (producer, consumer) = (ProducerConfig::default().entries(), ConsumerConfig::default().entries());
+    let known: BTreeSet<&str> = producer.into_keys().chain(consumer.into_keys()).collect();
+    Err(Error::usage(format!("unknown property \"{key}\"")).suggest(key, known))
+}
+
+fn bootstrap_property(servers: &str) -> (String, String) {
+    (BOOTSTRAP_SERVERS.to_owned(), servers.to_owned())
+}
+
+/// Parses a list of addresses, and adds the default port where it is missing.
+fn parse_bootstrap(text: &str) -> Result<String, String> {
+    let parse = |address: &str| {
+        if address.trim_matches(['[', ']']).parse::<Ipv6Addr>().is_ok() {
+            return Some(format!("[{}]:{DEFAULT_PORT}", address.trim_matches(['[', ']'])));
+        }
+        let (host, port) = match address.rsplit_once(':') {
+            Some((host, port)) => (host, port.parse().ok()?),
+            None => (address, DEFAULT_PORT),
+        };
+        // A number alone is a port that lacks its host, although resolvers would read it as an IPv4 address.
+        let is_host = !host.contains('/') && !host.bytes().all(|byte| byte.is_ascii_digit());
+        is_host.then(|| format!("{host}:{port}"))
+    };
+    let addresses: Option<Vec<String>> = text.split(',').map(str::trim).map(parse).collect();
+    addresses
+        .map(|addresses| addresses.join(","))
+        .ok_or_else(|| "expected HOST:PORT, such as localhost:9092".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bootstrap_addresses_get_the_default_port() {
+        assert_eq!(parse_bootstrap("a, b:1,::1,[::1]:2").unwrap(), "a:9092,b:1,[::1]:9092,[::1]:2");
+        for text in ["", "a,", ":1", "9092", "a:b", "a:65536", "http://a:1"] {
+            assert!(parse_bootstrap(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn each_client_gets_only_its_own_properties() {
+        let properties = [("acks", "1"), ("group.id", "g"), ("max.block.ms", "7")];
+        let connection = Connection { properties: properties.map(|(k, v)| (k.into(), v.into())).into(), origin: None };
+        let producer = connection.properties_for(ClientKind::Producer, Duration::from_secs(1));
+        let values = ["acks", "group.id", "max.block.ms", "delivery.timeout.ms"].map(|key| value_of(&producer, key));
+        assert_eq!(values, [Some("1"), None, Some("7"), Some("1000")]);
+    }
+}

@@ -1,0 +1,173 @@
+//! What every command has: the shared flags, a way to the cluster, and the terminal.
+
+use std::cell::OnceCell;
+use std::io::{self, IsTerminal as _, stderr};
+use std::time::Duration;
+
+use clap::{Args, ColorChoice};
+use indicatif::MultiProgress;
+use ottla_client::{Admin, ErrorCode, Target};
+use ottla_protocol::messages::MetadataRequest;
+
+use crate::connection::{ClientKind, Connection, ConnectionArgs, Properties};
+use crate::error::{Error, Exit, Result};
+use crate::interrupt::{Interrupt, Signals};
+use crate::output::{self, Format, Report, WARNING, printable_lines, write_diagnostic};
+use crate::progress::Progress;
+use crate::units::format_duration;
+
+// These structs have no doc comments, because clap would make them the description of every command.
+#[derive(Debug, Args)]
+pub(crate) struct GlobalArgs {
+    #[command(flatten)]
+    connection: ConnectionArgs,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Output")]
+struct OutputArgs {
+    /// The output format: table, json, ndjson, tsv or name.
+    #[arg(short, long, global = true, value_name = "FORMAT", default_value = "table", hide_possible_values = true)]
+    output: Format,
+    /// Print no notes and no progress.
+    #[arg(short, long, global = true)]
+    quiet: bool,
+    /// Show no progress.
+    #[arg(long, global = true)]
+    no_progress: bool,
+    /// When to use colours.
+    #[arg(long, global = true, value_name = "WHEN", default_value = "auto")]
+    color: ColorChoice,
+}
+
+#[derive(Debug)]
+pub(crate) struct Context {
+    args: GlobalArgs,
+    /// Resolved on first use, so that a broken profile does not prevent the command that repairs it.
+    connection: OnceCell<Result<Connection>>,
+    admin: OnceCell<Admin>,
+    signals: Signals,
+    progress: MultiProgress,
+}
+
+impl Context {
+    pub(crate) fn new(args: GlobalArgs) -> Self {
+        match args.output.color {
+            ColorChoice::Auto => {}
+            ColorChoice::Always => anstream::ColorChoice::Always.write_global(),
+            ColorChoice::Never => anstream::ColorChoice::Never.write_global(),
+        }
+        let progress = MultiProgress::new();
+        Self { args, connection: OnceCell::new(), admin: OnceCell::new(), signals: Signals::default(), progress }
+    }
+
+    pub(crate) fn connection_args(&self) -> &ConnectionArgs {
+        &self.args.connection
+    }
+
+    pub(crate) fn connection(&self) -> Result<&Connection> {
+        self.connection.get_or_init(|| self.args.connection.resolve()).as_ref().map_err(Error::clone)
+    }
+
+    /// Returns the properties for a builder's `set_all`, including `bootstrap.servers`.
+    pub(crate) fn properties(&self, client: ClientKind) -> Result<Properties> {
+        Ok(self.connection()?.properties_for(client, self.timeout()))
+    }
+
+    pub(crate) fn timeout(&self) -> Duration {
+        self.args.connection.timeout
+    }
+
+    /// Returns an admin client that has reached the cluster.
+    pub(crate) async fn admin(&self) -> Result<Admin> {
+        if let Some(admin) = self.admin.get() {
+            return Ok(admin.clone());
+        }
+        let admin = self.connect(Admin::builder("").set_all(self.properties(ClientKind::Admin)?).connect()).await?;
+        Ok(self.admin.get_or_init(|| admin).clone())
+    }
+
+    /// Waits for a builder's `connect`, and explains a failure.
+    pub(crate) async fn connect<T>(&self, connect: impl Future<Output = Result<T, ottla_client::Error>>) -> Result<T> {
+        let connection = self.connection()?;
+        let servers = connection.bootstrap();
+        let _progress = self.progress(format!("Connecting to {servers}"), None);
+        let (why, is_refused) = match tokio::time::timeout(self.timeout(), connect).await {
+            Ok(Ok(client)) => return Ok(client),
+            Ok(Err(error)) => match error.connection_error() {
+                Some(cause) => (cause.to_string(), cause.is_refused()),
+                None => return Err(error.into()),
+            },
+            Err(_) => (format!("no response within {}", format_duration(self.timeout())), false),
+        };
+        let error = Error::new(Exit::CannotConnect, format!("no broker is reachable at {servers}")).why(why);
+        Err(match &connection.origin {
+            None if is_refused => error.hint("start a node with `ottla start`, or name a cluster with -b HOST:PORT"),
+            None => error.hint("name a cluster with -b HOST:PORT"),
+            Some(origin) => error.hint(format!("check that the broker is running, and the address in {origin}")),
+        })
+    }
+
+    /// Returns the error for a topic that does not exist, with the most similar name of one that does.
+    pub(crate) async fn topic_not_found(&self, name: &str) -> Error {
+        // Without the list, the error only lacks its suggestion.
+        let metadata = async {
+            self.admin()
+                .await
+                .ok()?
+                .call(Target::Any, MetadataRequest { topics: None, ..Default::default() })
+                .await
+                .ok()
+        }
+        .await;
+        let names = metadata.iter().flat_map(|metadata| &metadata.topics).filter_map(|topic| topic.name.as_deref());
+        Error::not_found("topic", name, names).kafka(ErrorCode::UnknownTopicOrPartition)
+    }
+
+    pub(crate) fn format(&self) -> Format {
+        self.args.output.output
+    }
+
+    /// Prints a report in the format that the user chose.
+    pub(crate) fn print(&self, report: &Report) -> Result<()> {
+        let text = report.render(self.format());
+        self.progress.suspend(|| output::write(&text))?;
+        if let Some(note) = report.empty_note().filter(|_| self.format() == Format::Table) {
+            self.note(note);
+        }
+        if self.format() != Format::Json {
+            report.warnings().iter().for_each(|warning| self.warn(warning));
+        }
+        Ok(())
+    }
+
+    /// Prints a sentence on standard error, unless `--quiet` was given.
+    pub(crate) fn note(&self, note: impl AsRef<str>) {
+        if !self.args.output.quiet {
+            self.progress.suspend(|| write_diagnostic(&printable_lines(note.as_ref())));
+        }
+    }
+
+    /// Prints a warning on standard error.
+    pub(crate) fn warn(&self, warning: impl AsRef<str>) {
+        let (style, warning) = (WARNING.bold(), printable_lines(warning.as_ref()));
+        self.progress.suspend(|| write_diagnostic(&format!("{style}warning:{style:#} {warning}")));
+    }
+
+    /// Starts a progress line, which is visible only on a terminal.
+    pub(crate) fn progress(&self, label: impl Into<String>, total: Option<u64>) -> Progress {
+        let is_visible = !self.args.output.quiet && !self.args.output.no_progress && stderr().is_terminal();
+        Progress::start(is_visible.then_some(&self.progress), label.into(), total)
+    }
+
+    /// Keeps the first Ctrl-C or SIGTERM from ending the process while the result exists.
+    pub(crate) fn catch_interrupt(&self) -> Interrupt {
+        self.signals.catch()
+    }
+
+    pub(crate) fn listen_for_signals(&self) -> io::Result<()> {
+        self.signals.listen()
+    }
+}

@@ -1,0 +1,105 @@
+//! Translates the client library's errors.
+
+use ottla_client::{ConnectionError, Error as ClientError, ProduceError};
+use ottla_protocol::ErrorCode;
+
+use super::{Error, Exit};
+
+impl From<ClientError> for Error {
+    #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors have nothing to add to their message")]
+    fn from(error: ClientError) -> Self {
+        let exit = match &error {
+            ClientError::Connection(connection) => return connection.into(),
+            ClientError::Config(_) | ClientError::InvalidArgument(_) => Exit::Usage,
+            ClientError::TimedOut { .. }
+            | ClientError::Produce { cause: ProduceError::Expired { .. } | ProduceError::MetadataTimeout, .. } => {
+                Exit::TimedOut
+            }
+            other => other.code().map_or(Exit::Failure, exit_for),
+        };
+        let mut converted = Self::new(exit, as_message(&error.to_string()));
+        converted.0.kafka = error.code();
+        match (error.connection_error(), exit) {
+            (Some(_), _) => converted.hint(DOCTOR_HINT),
+            (None, Exit::TimedOut) => converted.hint("`ottla cluster health`, or a longer --timeout"),
+            (None, _) => converted,
+        }
+    }
+}
+
+const DOCTOR_HINT: &str = "`ottla doctor` checks the connection to every broker";
+
+impl From<&ConnectionError> for Error {
+    fn from(error: &ConnectionError) -> Self {
+        Self::new(Exit::CannotConnect, as_message(&error.to_string())).hint(DOCTOR_HINT)
+    }
+}
+
+impl From<ErrorCode> for Error {
+    fn from(code: ErrorCode) -> Self {
+        ClientError::from(code).into()
+    }
+}
+
+/// Gives a sentence the form of our messages, without changing a leading acronym or error code.
+fn as_message(sentence: &str) -> String {
+    let mut message = sentence.trim_end_matches('.').to_owned();
+    let first_word = message.split(' ').next().unwrap_or_default();
+    if first_word.chars().skip(1).all(char::is_lowercase)
+        && let Some(initial) = message.get_mut(..1)
+    {
+        initial.make_ascii_lowercase();
+    }
+    message
+}
+
+#[allow(clippy::wildcard_enum_match_arm, reason = "most error codes are internal to brokers or to the clients")]
+const fn exit_for(code: ErrorCode) -> Exit {
+    use ErrorCode as E;
+    match code {
+        E::InvalidTopicException
+        | E::InvalidGroupId
+        | E::InvalidPartitions
+        | E::InvalidReplicationFactor
+        | E::InvalidReplicaAssignment
+        | E::InvalidConfig
+        | E::InvalidRegularExpression
+        | E::InvalidSessionTimeout
+        | E::InvalidTransactionTimeout
+        | E::OffsetOutOfRange => Exit::Usage,
+        E::UnknownTopicOrPartition
+        | E::UnknownTopicId
+        | E::GroupIdNotFound
+        | E::TransactionalIdNotFound
+        | E::ResourceNotFound
+        | E::BrokerIdNotRegistered
+        | E::LogDirNotFound
+        | E::VoterNotFound => Exit::NotFound,
+        E::RequestTimedOut => Exit::TimedOut,
+        E::NetworkException | E::BrokerNotAvailable => Exit::CannotConnect,
+        E::SaslAuthenticationFailed | E::UnsupportedSaslMechanism | E::IllegalSaslState => Exit::Authentication,
+        E::TopicAuthorizationFailed
+        | E::GroupAuthorizationFailed
+        | E::ClusterAuthorizationFailed
+        | E::TransactionalIdAuthorizationFailed
+        | E::PolicyViolation => Exit::NotAuthorized,
+        E::TopicAlreadyExists
+        | E::NonEmptyGroup
+        | E::GroupSubscribedToTopic
+        | E::InconsistentGroupProtocol
+        | E::UnknownMemberId
+        | E::RebalanceInProgress
+        | E::FencedInstanceId
+        | E::UnreleasedInstanceId
+        | E::ReassignmentInProgress
+        | E::NoReassignmentInProgress
+        | E::ConcurrentTransactions
+        | E::InvalidTxnState
+        | E::InvalidProducerEpoch
+        | E::ProducerFenced => Exit::Conflict,
+        E::UnsupportedVersion | E::UnsupportedCompressionType | E::UnsupportedAssignor | E::TopicDeletionDisabled => {
+            Exit::Unsupported
+        }
+        _ => Exit::Failure,
+    }
+}

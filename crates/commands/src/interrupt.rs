@@ -1,0 +1,84 @@
+//! Ctrl-C and SIGTERM.
+//!
+//! By default, a signal ends the process at once. A command that has work to finish, such as records to deliver or
+//! offsets to commit, catches the first signal.
+
+use std::io::{self, IsTerminal as _};
+use std::time::Duration;
+
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+/// A signal within this interval after the first one is a duplicate: a terminal and `timeout` signal the whole process
+/// group, in which a parent may forward the signal again.
+const DUPLICATE_INTERVAL: Duration = Duration::from_millis(300);
+
+/// A signal that asks the command to stop.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Signal {
+    Interrupt,
+    Terminate,
+}
+
+impl Signal {
+    /// 128 plus the signal's number, as shells report it.
+    pub(crate) const fn exit_code(self) -> u8 {
+        match self {
+            Self::Interrupt => 130,
+            Self::Terminate => 143,
+        }
+    }
+}
+
+/// Catches the first signal for as long as it exists.
+#[derive(Debug, Clone)]
+pub(crate) struct Interrupt(watch::Receiver<Option<Signal>>);
+
+impl Interrupt {
+    /// Waits for a signal, or returns the one that has already arrived. Cancel safe.
+    pub(crate) async fn wait(&self) -> Signal {
+        let signal = self.0.clone().wait_for(Option::is_some).await.ok().and_then(|signal| *signal);
+        signal.expect("the context keeps the sender until the command ends")
+    }
+
+    pub(crate) fn received(&self) -> Option<Signal> {
+        *self.0.borrow()
+    }
+}
+
+/// Passes signals to the command.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Signals(watch::Sender<Option<Signal>>);
+
+impl Signals {
+    pub(crate) fn catch(&self) -> Interrupt {
+        Interrupt(self.0.subscribe())
+    }
+
+    /// Installs the handlers.
+    pub(crate) fn listen(&self) -> io::Result<()> {
+        let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        let sender = self.0.clone();
+        tokio::spawn(async move {
+            let mut caught_at: Option<Instant> = None;
+            let signal = loop {
+                let signal = tokio::select! {
+                    _ = interrupt.recv() => Signal::Interrupt,
+                    _ = terminate.recv() => Signal::Terminate,
+                };
+                match caught_at {
+                    None if sender.send(Some(signal)).is_ok() => caught_at = Some(Instant::now()),
+                    Some(first) if first.elapsed() < DUPLICATE_INTERVAL => {}
+                    None | Some(_) => break signal,
+                }
+            };
+            // Leave a progress line or a question behind. The command may be holding the lock of `io::stderr`.
+            if io::stderr().is_terminal() {
+                let _ = rustix::io::write(io::stderr(), b"\n");
+            }
+            std::process::exit(signal.exit_code().into());
+        });
+        Ok(())
+    }
+}

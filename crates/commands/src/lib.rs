@@ -1,0 +1,22 @@
+//! The commands of `ottla` that connect to a cluster as a client. They work with any Kafka cluster.
+//!
+//! Each command is a module with its arguments and a `run` function, listed in `command`. It receives a
+//! `context::Context`, which holds the flags that all commands share, and returns an `error::Error`, which determines
+//! the exit code. Standard output carries only data. Progress, notes and errors go to standard error.
+
+mod command;
+mod confirm;
+mod connection;
+mod context;
+mod error;
+mod help;
+mod interrupt;
+mod output;
+mod progress;
+mod units;
+mod watch;
+
+mod completion;
+mod profile;
+
+pub use command::Command;

@@ -1,0 +1,76 @@
+//! What commands print on standard output, in each of the formats of `--output`.
+
+mod cell;
+mod report;
+mod table;
+
+use std::io::{Write as _, stdout};
+
+use anstyle::{AnsiColor, Style};
+use clap::ValueEnum;
+
+pub(crate) use self::cell::Cell;
+pub(crate) use self::report::Report;
+pub(crate) use self::table::Table;
+use crate::error::{Error, Result};
+
+/// The version of the JSON documents. Fields may be added without changing it.
+pub(crate) const JSON_VERSION: u32 = 1;
+
+pub(crate) const HEADING: Style = Style::new().bold();
+pub(crate) const GOOD: Style = AnsiColor::Green.on_default();
+pub(crate) const WARNING: Style = AnsiColor::Yellow.on_default();
+pub(crate) const BAD: Style = AnsiColor::Red.on_default();
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Format {
+    /// Aligned columns and sentences, for people
+    #[value(alias = "text")]
+    Table,
+    /// One JSON document
+    Json,
+    /// One JSON object per item and line
+    Ndjson,
+    /// Tab-separated values with a header line, and numbers without units
+    Tsv,
+    /// Only the first column
+    Name,
+}
+
+impl Format {
+    pub(crate) const fn is_json(self) -> bool {
+        matches!(self, Self::Json | Self::Ndjson)
+    }
+}
+
+/// Writes text to standard output, without its styles if colours are off.
+pub(crate) fn write(text: &str) -> Result<()> {
+    let mut out = anstream::stdout().lock();
+    out.write_all(text.as_bytes()).and_then(|()| out.flush()).map_err(Error::output)
+}
+
+/// Writes bytes to standard output unchanged.
+pub(crate) fn write_bytes(bytes: &[u8]) -> Result<()> {
+    let mut out = stdout().lock();
+    out.write_all(bytes).and_then(|()| out.flush()).map_err(Error::output)
+}
+
+/// Writes a line to standard error. A failure is ignored, because there is nowhere left to report it.
+pub(crate) fn write_diagnostic(line: &str) {
+    let _ = writeln!(anstream::stderr().lock(), "{line}");
+}
+
+/// Escapes control characters. Names and messages come from other clients and from brokers, and could otherwise break
+/// a table's lines or send commands to the terminal.
+pub(crate) fn printable(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.chars() {
+        if c.is_control() { escaped.extend(c.escape_default()) } else { escaped.push(c) }
+    }
+    escaped
+}
+
+/// Like [`printable`], but keeps line breaks.
+pub(crate) fn printable_lines(text: &str) -> String {
+    text.lines().map(printable).collect::<Vec<_>>().join("\n")
+}

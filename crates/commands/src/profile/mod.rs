@@ -1,0 +1,139 @@
+//! `ottla profile`: named connection settings.
+
+mod store;
+
+use std::collections::BTreeMap;
+
+use clap::{Args, Subcommand};
+use serde::Serialize;
+
+pub(crate) use self::store::Profiles;
+use crate::connection::{BOOTSTRAP_SERVERS, BOOTSTRAP_VARIABLE, Properties, value_of};
+use crate::context::Context;
+use crate::error::{Error, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table};
+
+#[derive(Debug, Args)]
+pub(crate) struct ProfileArgs {
+    #[command(subcommand)]
+    verb: Verb,
+}
+
+#[derive(Debug, Subcommand)]
+enum Verb {
+    /// List the profiles.
+    #[command(after_help = examples(&["ottla profile list"]))]
+    List,
+    /// Create or change a profile, from the values of -b, -X and --config.
+    #[command(after_help = examples(&["ottla profile set staging -b kafka-1.example:9092 -X client.id=ann"]))]
+    Set {
+        /// The name of the profile.
+        name: String,
+        /// Remove a property; may be repeated.
+        #[arg(long, value_name = "KEY")]
+        unset: Vec<String>,
+    },
+    /// Show the properties of a profile.
+    #[command(after_help = examples(&["ottla profile set local -b localhost:9092", "ottla profile describe local"]))]
+    Describe {
+        /// The name of the profile.
+        name: String,
+    },
+    /// Choose the profile for commands that name no cluster.
+    #[command(after_help = examples(&[
+        "ottla profile set local -b localhost:9092",
+        "ottla profile use local",
+        "ottla profile use --none",
+    ]))]
+    Use {
+        /// The name of the profile.
+        #[arg(required_unless_present = "none")]
+        name: Option<String>,
+        /// Use no profile.
+        #[arg(long, conflicts_with = "name")]
+        none: bool,
+    },
+    /// Delete a profile.
+    #[command(after_help = examples(&["ottla profile set old -b old.example:9092", "ottla profile delete old"]))]
+    Delete {
+        /// The name of the profile.
+        name: String,
+    },
+}
+
+#[derive(Debug, Serialize)]
+struct Profile {
+    name: String,
+    is_current: bool,
+    path: String,
+    properties: BTreeMap<String, String>,
+}
+
+pub(crate) fn run(args: ProfileArgs, cx: &Context) -> Result<()> {
+    let profiles = Profiles::locate()?;
+    let report = match args.verb {
+        Verb::List => list(&profiles)?,
+        Verb::Describe { name } => describe(&load(&profiles, &name)?),
+        Verb::Set { name, unset } => {
+            set(&profiles, &name, cx.connection_args().explicit()?.into_properties(), &unset)?;
+            let profile = load(&profiles, &name)?;
+            let advice = format!(" Use it with --profile {name}, or by default after `ottla profile use {name}`.");
+            let advice = if profile.is_current { "" } else { &advice };
+            Report::new("Profile", [&profile]).text(format!("Saved profile \"{name}\".{advice}"))
+        }
+        Verb::Use { name: Some(name), .. } => {
+            let profile = Profile { is_current: true, ..load(&profiles, &name)? };
+            profiles.set_current(Some(&name))?;
+            if std::env::var_os(BOOTSTRAP_VARIABLE).is_some_and(|servers| !servers.is_empty()) {
+                cx.warn("OTTLA_BOOTSTRAP is set, and takes precedence over the current profile");
+            }
+            Report::new("Profile", [profile]).text(format!("Using profile \"{name}\"."))
+        }
+        Verb::Use { name: None, .. } => {
+            profiles.set_current(None)?;
+            Report::new("Profile", None::<Profile>).text("Using no profile.")
+        }
+        Verb::Delete { name } => {
+            profiles.delete(&name)?;
+            Report::new("Profile", None::<Profile>).text(format!("Deleted profile \"{name}\"."))
+        }
+    };
+    cx.print(&report)
+}
+
+fn load(profiles: &Profiles, name: &str) -> Result<Profile> {
+    let properties = profiles.read(name)?.into_iter().collect();
+    let is_current = profiles.current()?.as_deref() == Some(name);
+    let path = profiles.path(name)?.display().to_string();
+    Ok(Profile { name: name.to_owned(), is_current, path, properties })
+}
+
+fn list(profiles: &Profiles) -> Result<Report> {
+    let all = profiles.names()?.iter().map(|name| load(profiles, name)).collect::<Result<Vec<_>>>()?;
+    let row = |profile: &Profile| {
+        let current = if profile.is_current { Cell::from("yes").good() } else { "no".into() };
+        [(&profile.name).into(), profile.properties.get(BOOTSTRAP_SERVERS).into(), current]
+    };
+    Ok(Report::new("Profile", &all)
+        .table(Table::new(["NAME", "BOOTSTRAP", "CURRENT"], all.iter().map(row)))
+        .if_empty("No profiles. Create one with `ottla profile set NAME -b HOST:PORT`."))
+}
+
+fn describe(profile: &Profile) -> Report {
+    let rows = profile.properties.iter().map(|(key, value)| [key.into(), value.into()]);
+    Report::new("Profile", [profile])
+        .fields([("Profile", (&profile.name).into()), ("File", (&profile.path).into())])
+        .table(Table::new(["PROPERTY", "VALUE"], rows))
+}
+
+fn set(profiles: &Profiles, name: &str, changes: Properties, unset: &[String]) -> Result<()> {
+    let exists = profiles.names()?.iter().any(|existing| existing == name);
+    let mut properties = if exists { profiles.read(name)? } else { Properties::new() };
+    properties.retain(|(key, _)| !unset.contains(key));
+    properties.extend(changes);
+    if value_of(&properties, BOOTSTRAP_SERVERS).is_none() {
+        return Err(Error::usage("a profile needs the address of a broker").hint("add -b HOST:PORT"));
+    }
+    profiles.write(name, &properties.into_iter().collect())
+}

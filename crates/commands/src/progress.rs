@@ -1,0 +1,76 @@
+//! A progress line on standard error.
+
+use std::time::{Duration, Instant};
+
+use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
+use tokio::task::JoinHandle;
+
+/// A task that ends sooner shows no progress, so that quick commands do not flicker.
+const DELAY: Duration = Duration::from_millis(300);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(100);
+
+const WITH_TOTAL: &str = "{prefix}  {bar:24.cyan} {percent:>3}%  {eta} left  {wide_msg}";
+const WITHOUT_TOTAL: &str = "{prefix}  {spinner:.cyan} {wide_msg}";
+
+/// The progress of one task: a bar if its total is known, and a spinner otherwise. Dropping it erases the line.
+#[derive(Debug)]
+pub(crate) struct Progress {
+    bar: ProgressBar,
+    refresher: Option<JoinHandle<()>>,
+    described_at: std::cell::Cell<Option<Instant>>,
+}
+
+impl Progress {
+    /// Shows the progress on `display`, or nowhere if that is `None`.
+    pub(crate) fn start(display: Option<&MultiProgress>, label: String, total: Option<u64>) -> Self {
+        let bar = ProgressBar::with_draw_target(total, ProgressDrawTarget::hidden()).with_prefix(label);
+        bar.set_style(style(if total.is_some() { WITH_TOTAL } else { WITHOUT_TOTAL }));
+        let refresher = display.map(|display| tokio::spawn(refresh(display.clone(), bar.clone())));
+        Self { bar, refresher, described_at: None.into() }
+    }
+
+    pub(crate) fn set_position(&self, position: u64) {
+        self.bar.set_position(position);
+    }
+
+    pub(crate) fn inc(&self, amount: u64) {
+        self.bar.inc(amount);
+    }
+
+    pub(crate) fn set_total(&self, total: u64) {
+        self.bar.set_length(total);
+        self.bar.set_style(style(WITH_TOTAL));
+    }
+
+    pub(crate) fn set_message(&self, message: impl Into<String>) {
+        self.bar.set_message(message.into());
+    }
+
+    /// Like `set_message`, for a hot loop: calls `message` only when the line is due to be redrawn.
+    pub(crate) fn describe(&self, message: impl FnOnce() -> String) {
+        if self.refresher.is_some() && self.described_at.get().is_none_or(|at| at.elapsed() >= REFRESH_INTERVAL) {
+            self.described_at.set(Some(Instant::now()));
+            self.set_message(message());
+        }
+    }
+}
+
+impl Drop for Progress {
+    fn drop(&mut self) {
+        self.refresher.iter().for_each(JoinHandle::abort);
+        self.bar.finish_and_clear();
+    }
+}
+
+async fn refresh(display: MultiProgress, bar: ProgressBar) {
+    tokio::time::sleep(DELAY).await;
+    let bar = display.add(bar);
+    loop {
+        bar.tick();
+        tokio::time::sleep(REFRESH_INTERVAL).await;
+    }
+}
+
+fn style(template: &str) -> ProgressStyle {
+    ProgressStyle::with_template(template).expect("the templates are valid")
+}

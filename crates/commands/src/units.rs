@@ -1,0 +1,251 @@
+//! Parses and formats durations, sizes, counts, times and positions in a partition.
+//!
+//! The parsers serve as clap value parsers, so their errors describe the expected input.
+
+use std::fmt::Display;
+use std::str::FromStr;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+
+const DURATION_UNITS_MS: [(&str, u64); 6] =
+    [("w", 604_800_000), ("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
+const BYTE_UNITS: [(&str, u64); 10] = [
+    ("", 1),
+    ("B", 1),
+    ("KiB", 1 << 10),
+    ("MiB", 1 << 20),
+    ("GiB", 1 << 30),
+    ("TiB", 1 << 40),
+    ("kB", 1_000),
+    ("MB", 1_000_000),
+    ("GB", 1_000_000_000),
+    ("TB", 1_000_000_000_000),
+];
+const COUNT_UNITS: [(&str, u64); 3] = [("", 1), ("k", 1_000), ("M", 1_000_000)];
+
+/// A position in a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Position {
+    /// `@earliest`: the log start offset.
+    Earliest,
+    /// `@latest`: the end of the log.
+    Latest,
+    /// `42`.
+    Offset(i64),
+    /// `+10` or `-10`: a number of records from a base that depends on the command.
+    Shift(i64),
+    /// The first record at or after a time, in milliseconds since the Unix epoch. See [`parse_time`].
+    Time(i64),
+}
+
+impl FromStr for Position {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match (text.strip_prefix('@').unwrap_or(text), text.parse()) {
+            ("earliest" | "start" | "beginning", _) => Ok(Self::Earliest),
+            ("latest" | "end", _) => Ok(Self::Latest),
+            (_, Ok(records)) if text.starts_with(['+', '-']) => Ok(Self::Shift(records)),
+            (_, Ok(offset)) => Ok(Self::Offset(offset)),
+            (_, Err(_)) => parse_time(text).map(Self::Time).map_err(|_| {
+                "expected @earliest, @latest, an offset, a number of records such as -10, or a time such as -2h or \
+                 2026-11-30T12:00Z"
+                    .to_owned()
+            }),
+        }
+    }
+}
+
+/// Parses `250ms`, `1.5s`, `7d` or `1h30m`. Only `0` needs no unit.
+pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
+    let invalid = || "expected a duration such as 250ms, 30s, 5m, 2h or 7d".to_owned();
+    if text == "0" {
+        return Ok(Duration::ZERO);
+    }
+    let (mut rest, mut total_ms) = (text, 0_u64);
+    loop {
+        let unit_start = rest.find(char::is_alphabetic).ok_or_else(invalid)?;
+        let end = rest[unit_start..].find(|c: char| !c.is_alphabetic()).map_or(rest.len(), |end| unit_start + end);
+        // Case matters here: `1M` could mean a month.
+        let part = Some(&rest[..end]).filter(|part| !part.contains(char::is_uppercase));
+        let part_ms = part.and_then(|part| scale(part, &DURATION_UNITS_MS));
+        total_ms = part_ms.and_then(|part_ms| total_ms.checked_add(part_ms)).ok_or_else(invalid)?;
+        rest = &rest[end..];
+        if rest.is_empty() {
+            return Ok(Duration::from_millis(total_ms));
+        }
+    }
+}
+
+/// Like [`parse_duration`], for an interval or a timeout: at least a millisecond, and at most what Kafka's 32-bit
+/// timeouts can hold.
+pub(crate) fn parse_positive_duration(text: &str) -> Result<Duration, String> {
+    let is_in_range = |duration: &Duration| !duration.is_zero() && i32::try_from(duration.as_millis()).is_ok();
+    Some(parse_duration(text)?).filter(is_in_range).ok_or_else(|| "expected a duration between 1ms and 24d".to_owned())
+}
+
+/// Parses `100`, `10MiB` or `1.5GB` into bytes.
+pub(crate) fn parse_bytes(text: &str) -> Result<u64, String> {
+    scale(text, &BYTE_UNITS).ok_or_else(|| "expected a size such as 100, 16KiB, 10MiB or 1GB".to_owned())
+}
+
+/// Parses `500`, `10k` or `1.5M`.
+pub(crate) fn parse_count(text: &str) -> Result<u64, String> {
+    scale(text, &COUNT_UNITS).ok_or_else(|| "expected a number such as 500, 10k or 1M".to_owned())
+}
+
+/// Parses a decimal number followed by one of `units`, and rounds down. Returns `None` on overflow.
+fn scale(text: &str, units: &[(&str, u64)]) -> Option<u64> {
+    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
+    let (_, factor) = units.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit.trim_start()))?;
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let digits: u128 = [whole, fraction].concat().parse().ok()?;
+    let divisor = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
+    (digits.checked_mul(u128::from(*factor))? / divisor).try_into().ok()
+}
+
+/// Parses a time into milliseconds since the Unix epoch: `now`, `-2h` (ago), `@1700000000000`, or an ISO 8601 date
+/// with an optional time and offset. Without an offset, the local time zone applies.
+pub(crate) fn parse_time(text: &str) -> Result<i64, String> {
+    let timestamp_ms = if text == "now" {
+        Some(now_ms())
+    } else if let Some(ago) = text.strip_prefix('-') {
+        let ago_ms = parse_duration(ago).ok().and_then(|ago| i64::try_from(ago.as_millis()).ok());
+        ago_ms.map(|ago_ms| (now_ms() - ago_ms).max(0))
+    } else if let Some(timestamp_ms) = text.strip_prefix('@') {
+        timestamp_ms.parse().ok()
+    } else {
+        let local = || Some(text.parse::<DateTime>().ok()?.to_zoned(TimeZone::system()).ok()?.timestamp());
+        text.parse::<Timestamp>().ok().or_else(local).map(|time| time.as_millisecond())
+    };
+    // In requests, negative timestamps have special meanings.
+    timestamp_ms.filter(|timestamp_ms| *timestamp_ms >= 0).ok_or_else(|| {
+        "expected a time since 1970, such as now, -2h, 2026-11-30, 2026-11-30T12:00Z or @1796040000000".to_owned()
+    })
+}
+
+/// Parses `KEY=VALUE`. The value may be empty and may contain `=`.
+pub(crate) fn parse_key_value(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
+        _ => Err("expected KEY=VALUE".to_owned()),
+    }
+}
+
+/// The current time in milliseconds since the Unix epoch.
+pub(crate) fn now_ms() -> i64 {
+    Timestamp::now().as_millisecond()
+}
+
+/// Formats an integer with thousands separators: `1,482`.
+pub(crate) fn format_count(count: impl TryInto<i128> + Display) -> String {
+    let mut text = count.to_string();
+    let first_digit = usize::from(text.starts_with('-'));
+    for index in (first_digit + 1..text.len().saturating_sub(2)).rev().step_by(3) {
+        text.insert(index, ',');
+    }
+    text
+}
+
+/// Formats a count with a regular noun: `1 record`, `1,482 records`.
+pub(crate) fn plural(count: impl TryInto<i128> + Display, noun: &str) -> String {
+    let count = format_count(count);
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
+/// Formats a size in binary units: `512 B`, `3.2 GiB`.
+pub(crate) fn format_bytes(bytes: u64) -> String {
+    let binary_units = BYTE_UNITS.iter().filter(|(name, _)| name.ends_with("iB"));
+    match binary_units.rev().find(|(_, factor)| bytes >= *factor) {
+        Some((name, factor)) => format!("{:.1} {name}", bytes as f64 / *factor as f64),
+        None => format!("{bytes} B"),
+    }
+}
+
+/// Formats a duration with about three significant digits: `0.42ms`, `4.1s`, `2h5m`, `7d`.
+pub(crate) fn format_duration(duration: Duration) -> String {
+    let decimal = |value: f64, decimals: usize, unit: &str| {
+        format!("{}{unit}", format!("{value:.decimals$}").trim_end_matches('0').trim_end_matches('.'))
+    };
+    let (seconds, ms) = (duration.as_secs(), duration.as_secs_f64() * 1000.0);
+    let two_units = |(major, major_name): (u64, &str), (minor, minor_name): (u64, &str)| match seconds % major / minor {
+        0 => format!("{}{major_name}", seconds / major),
+        rest => format!("{}{major_name}{rest}{minor_name}", seconds / major),
+    };
+    match seconds {
+        _ if duration.is_zero() => "0s".to_owned(),
+        0 if ms < 10.0 => decimal(ms, 2, "ms"),
+        0 if ms < 100.0 => decimal(ms, 1, "ms"),
+        0 => format!("{}ms", duration.as_millis()),
+        1..60 => decimal(duration.as_secs_f64(), 1, "s"),
+        60..3_600 => two_units((60, "m"), (1, "s")),
+        3_600..86_400 => two_units((3_600, "h"), (60, "m")),
+        _ => two_units((86_400, "d"), (3_600, "h")),
+    }
+}
+
+/// Formats milliseconds since the Unix epoch in the local time zone, in a form that [`parse_time`] accepts.
+pub(crate) fn format_time(timestamp_ms: i64) -> String {
+    match Timestamp::from_millisecond(timestamp_ms) {
+        Ok(time) => time.to_zoned(TimeZone::system()).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
+        // Producers can set any timestamp.
+        Err(_) => format!("@{timestamp_ms}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn durations_round_trip() {
+        for text in ["0s", "5ms", "250ms", "1.5s", "10s", "5m", "1h30m", "7d", "1d12h"] {
+            assert_eq!(format_duration(parse_duration(text).unwrap()), text);
+        }
+        assert_eq!(parse_duration("1w1ms"), Ok(Duration::from_millis(604_800_001)));
+        assert_eq!(format_duration(Duration::from_micros(420)), "0.42ms");
+        for text in ["", "5", "s", "1h30", "-1s", "1M", "1.2.3s", "5é", "99999999999999999999d"] {
+            assert!(parse_duration(text).is_err(), "{text}");
+        }
+        assert!(parse_positive_duration("0").is_err() && parse_positive_duration("25d").is_err());
+    }
+
+    #[test]
+    fn sizes_distinguish_binary_and_decimal_units() {
+        let sizes = ["100", "1kb", "1KiB", "1.5 MiB"].map(|text| parse_bytes(text).unwrap());
+        assert_eq!(sizes, [100, 1_000, 1_024, 1_572_864]);
+        assert_eq!(sizes.map(format_bytes), ["100 B", "1000 B", "1.0 KiB", "1.5 MiB"]);
+        for text in ["", "MiB", "10M", "-1", "99999999TiB"] {
+            assert!(parse_bytes(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn counts_have_separators() {
+        assert_eq!(parse_count("1.5M"), Ok(1_500_000));
+        assert_eq!([0, 999, 1_000, -999, -123_456].map(format_count), ["0", "999", "1,000", "-999", "-123,456"]);
+        assert_eq!([1, 1_234_567].map(|count| plural(count, "record")), ["1 record", "1,234,567 records"]);
+    }
+
+    #[test]
+    fn positions_distinguish_offsets_shifts_and_times() {
+        let position = |text: &str| text.parse::<Position>();
+        assert_eq!(position("@earliest"), Ok(Position::Earliest));
+        assert_eq!(position("latest"), Ok(Position::Latest));
+        assert_eq!(position("42"), Ok(Position::Offset(42)));
+        assert_eq!(position("-10"), Ok(Position::Shift(-10)));
+        assert_eq!(position("+10"), Ok(Position::Shift(10)));
+        assert_eq!(position("@42"), Ok(Position::Time(42)));
+        assert_eq!(position("2026-11-30T13:00+01:00"), Ok(Position::Time(1_796_040_000_000)));
+        assert_eq!(position("2026-11-30T12:00Z"), position(&format_time(1_796_040_000_000)));
+        assert!(matches!(position("2026-11-30"), Ok(Position::Time(_))));
+        let (before, two_hours_ago) = (now_ms(), parse_time("-2h").unwrap());
+        assert!((before..=now_ms()).contains(&(two_hours_ago + 7_200_000)));
+        for text in ["", "soon", "@-1", "1969-01-01T00:00Z", "2026-13-01"] {
+            assert!(position(text).is_err(), "{text}");
+        }
+    }
+}
