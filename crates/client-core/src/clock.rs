@@ -7,25 +7,43 @@
 pub(crate) struct Clock {
     now_us: u64,
     deadline_us: Option<u64>,
+    /// The earliest step that was requested since the last one ended.
+    requested_us: Option<u64>,
 }
 
 impl Clock {
     pub(crate) fn begin_step(&mut self, now_us: u64) {
-        *self = Self { now_us: now_us.max(self.now_us), deadline_us: None };
+        *self = Self { now_us: now_us.max(self.now_us), deadline_us: None, requested_us: None };
+    }
+
+    /// Discards the steps that were requested during this step, which has checked all deadlines itself.
+    pub(crate) const fn end_step(&mut self) {
+        self.requested_us = None;
+    }
+
+    /// Moves the time forward between steps. The next deadline is kept, even if it has passed.
+    pub(crate) fn advance(&mut self, now_us: u64) {
+        self.now_us = self.now_us.max(now_us);
+    }
+
+    /// Schedules a step `ms` from now, or as soon as possible if that is 0. For calls that do not step the client.
+    pub(crate) fn request_step(&mut self, ms: u32) {
+        let at_us = add_ms(self.now_us, ms).max(self.now_us.saturating_add(1));
+        self.requested_us = earlier(self.requested_us, at_us);
     }
 
     pub(crate) const fn now_us(&self) -> u64 {
         self.now_us
     }
 
-    pub(crate) const fn deadline_us(&self) -> Option<u64> {
-        self.deadline_us
+    pub(crate) fn deadline_us(&self) -> Option<u64> {
+        self.requested_us.map_or(self.deadline_us, |at_us| earlier(self.deadline_us, at_us))
     }
 
     /// Returns whether `at_us` has been reached. If not, schedules a step no later than `at_us`.
     pub(crate) fn is_due(&mut self, at_us: u64) -> bool {
         if at_us > self.now_us {
-            self.deadline_us = Some(self.deadline_us.map_or(at_us, |deadline_us| deadline_us.min(at_us)));
+            self.deadline_us = earlier(self.deadline_us, at_us);
         }
         at_us <= self.now_us
     }
@@ -42,6 +60,10 @@ impl Clock {
         self.is_due(at_us);
         at_us
     }
+}
+
+fn earlier(deadline_us: Option<u64>, at_us: u64) -> Option<u64> {
+    Some(deadline_us.map_or(at_us, |deadline_us| deadline_us.min(at_us)))
 }
 
 pub(crate) fn add_ms(at_us: u64, ms: u32) -> u64 {

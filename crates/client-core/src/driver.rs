@@ -20,7 +20,7 @@ pub trait Client {
     fn poll_effect(&mut self) -> Option<Effect>;
 
     /// Returns when the client next needs an [`Input::Tick`], on the [`Now::mono_us`] clock. The deadline is always
-    /// later than the time passed to the most recent call.
+    /// later than the time of the most recent step.
     fn next_deadline(&self) -> Option<u64>;
 }
 

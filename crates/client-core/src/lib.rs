@@ -38,8 +38,8 @@ pub use driver::{Client, ConnectionId, Effect, Frame, Input, Now};
 pub use group::{GroupMember, GroupMetadata, PartitionOffset};
 pub use metadata::Broker;
 pub use producer::{
-    Acks, BatchId, BatchInfo, PartitionedBy, Partitioner, ProduceError, Producer, ProducerConfig, ProducerEvent,
-    ProducerRecord, SendReason, Serialize, TransactionError, TransactionEvent, TransactionProtocol, TransactionState,
-    crc32, murmur2,
+    Acks, AppendError, Appended, BatchId, BatchInfo, PartitionedBy, Partitioner, ProduceError, Producer,
+    ProducerConfig, ProducerEvent, ProducerRecord, Record, SendReason, Serialize, TransactionError, TransactionEvent,
+    TransactionProtocol, TransactionState, crc32, murmur2,
 };
 pub use topic::{Header, TopicPartition};

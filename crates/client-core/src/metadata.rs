@@ -44,6 +44,8 @@ pub(crate) struct Topic {
     status: Option<Result<(), ErrorCode>>,
     /// Retained across topic errors, because the leader epochs are needed to detect stale responses.
     partitions: BTreeMap<PartitionId, Partition>,
+    /// The result of [`Self::available_partitions`], which the partitioner needs for every batch.
+    available: Vec<PartitionId>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -108,9 +110,11 @@ impl Metadata {
 
     /// Overrides the cached leader. The leader epoch is unchanged, so the next response replaces the override.
     pub(crate) fn assume_leader(&mut self, partition: &TopicPartition, leader: NodeId) {
-        let topic = self.topics.get_mut(&partition.topic);
-        if let Some(known) = topic.and_then(|topic| topic.partitions.get_mut(&partition.partition)) {
+        if let Some(topic) = self.topics.get_mut(&partition.topic)
+            && let Some(known) = topic.partitions.get_mut(&partition.partition)
+        {
             known.leader = Some(leader);
+            topic.update_available();
         }
     }
 
@@ -153,10 +157,15 @@ impl Topic {
         self.partitions.contains_key(&partition)
     }
 
-    /// Returns the partitions that have a leader, or all partitions if none has one.
-    pub(crate) fn available_partitions(&self) -> Vec<PartitionId> {
+    /// Returns the partitions that have a leader, or all partitions if none has one, in ascending order.
+    pub(crate) fn available_partitions(&self) -> &[PartitionId] {
+        &self.available
+    }
+
+    fn update_available(&mut self) {
         let is_offline = self.partitions.values().all(|it| it.leader.is_none());
-        self.partitions.iter().filter(|(_, it)| is_offline || it.leader.is_some()).map(|(id, _)| *id).collect()
+        let available = self.partitions.iter().filter(|(_, it)| is_offline || it.leader.is_some());
+        self.available = available.map(|(id, _)| *id).collect();
     }
 
     fn apply(&mut self, update: &MetadataResponseTopic) {
@@ -179,6 +188,7 @@ impl Topic {
                 *known = new;
             }
         }
+        self.update_available();
     }
 }
 

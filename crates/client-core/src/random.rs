@@ -17,8 +17,12 @@ impl Random {
     }
 
     pub(crate) fn pick<T: Copy>(&mut self, from: &[T]) -> Option<T> {
-        let index = self.next().checked_rem(from.len() as u64)?;
-        from.get(usize::try_from(index).ok()?).copied()
+        from.get(self.index(from.len())?).copied()
+    }
+
+    /// Returns a number below `count`, or `None` if `count` is 0.
+    pub(crate) fn index(&mut self, count: usize) -> Option<usize> {
+        usize::try_from(self.next().checked_rem(count as u64)?).ok()
     }
 
     pub(crate) fn uuid(&mut self) -> Uuid {

@@ -157,6 +157,7 @@ impl<T> Network<T> {
 
     pub(crate) fn end_step(&mut self) {
         self.refresh_metadata();
+        self.clock.end_step();
         // A request that could not be sent fails in the next step.
         if !self.completions.is_empty() {
             self.clock.schedule_after(0);

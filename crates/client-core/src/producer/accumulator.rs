@@ -2,31 +2,98 @@
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
-use alloc::vec;
-use core::mem;
 
-use bytes::Bytes;
+use ottla_protocol::ids::{PartitionId, Timestamp};
 use ottla_protocol::records::HEADER_BYTES;
 
-use super::Producer;
-use super::batch::{AcceptedRecord, Batch};
+use super::batch::{Admission, Batch};
+use super::config::ProducerConfig;
 use super::event::{BatchId, ProduceError, ProducerEvent};
 use super::partitioner::PartitionedBy;
-use super::record::ProducerRecord;
+use super::queue::Queue;
+use super::record::Record;
+use super::sender::is_busy;
 use super::transaction::TransactionState;
+use super::{Producer, Request};
 use crate::driver::Now;
-use crate::topic::TopicPartition;
+use crate::network::Network;
+
+/// The most memory that a new batch allocates ahead of its records. `buffer.memory` does not account for it.
+const PREALLOCATED_BYTES_MAX: usize = 64 * 1024;
+
+/// The place of a record in its batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Appended {
+    /// The batch. Exactly one `Acked` or `Failed` event names it.
+    pub batch: BatchId,
+    /// The number of records before this one in the batch.
+    pub index: u32,
+    /// The record's partition.
+    pub partition: PartitionId,
+    /// The record's timestamp.
+    pub timestamp: Timestamp,
+}
+
+/// The reason that the producer did not accept a record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AppendError {
+    /// The producer lacks metadata or memory. Try again after a later step, or pass the error to
+    /// [`Producer::give_up`].
+    WouldBlock(ProduceError),
+    /// The record has failed, and so has its transaction.
+    Failed(ProduceError),
+}
 
 impl Producer {
-    pub(super) fn accept(&mut self, now: Now, token: u64, record: ProducerRecord) -> Result<(), ProduceError> {
-        if self.is_closing {
-            return Err(ProduceError::Closed);
+    /// Copies a record into a batch. The cost does not depend on the number of partitions or buffered records.
+    ///
+    /// Unlike the other calls, this one does not step the producer. It only brings [`Client::next_deadline`] forward
+    /// if a batch needs attention, and that deadline may already have passed. The record gets no events of its own.
+    ///
+    /// # Errors
+    /// See [`AppendError`].
+    ///
+    /// [`Client::next_deadline`]: crate::Client::next_deadline
+    pub fn append(&mut self, now: Now, record: &Record<'_>) -> Result<Appended, AppendError> {
+        self.network.clock.advance(now.mono_us);
+        let result = match self.admit(now, record, None) {
+            Ok(admission) => {
+                let appended = self.place(record, admission);
+                appended.inspect(|_| self.charge(admission)).ok_or_else(|| self.await_metadata(record.topic))
+            }
+            Err(error @ ProduceError::BufferExhausted) => Err(AppendError::WouldBlock(error)),
+            Err(error) => Err(AppendError::Failed(error)),
+        };
+        let is_exhausted = result == Err(AppendError::WouldBlock(ProduceError::BufferExhausted));
+        if is_exhausted && !self.is_exhausted {
+            self.network.clock.request_step(0);
         }
-        if self.transaction_state().is_some_and(|state| state != TransactionState::InTransaction) {
-            return Err(ProduceError::NoTransaction);
+        self.is_exhausted = is_exhausted;
+        if let Err(AppendError::Failed(error)) = result {
+            self.give_up(error);
         }
-        let [key_bytes, value_bytes] = [&record.key, &record.value].map(|field| field.as_ref().map(Bytes::len));
-        self.events.push_back(ProducerEvent::Serialized { token, key_bytes, value_bytes });
+        result
+    }
+
+    /// Reports that the application has stopped waiting to append a record. This fails the open transaction.
+    pub fn give_up(&mut self, error: ProduceError) {
+        self.fail_transaction(error);
+        self.network.clock.request_step(0);
+    }
+
+    /// Returns the number of partitions of a topic. Like [`Self::append`], it does not step the producer.
+    ///
+    /// # Errors
+    /// Fails if the topic is not in the metadata, and requests an update.
+    pub fn partition_count(&mut self, topic: &str) -> Result<u32, AppendError> {
+        Some(self.network.metadata.partition_count(topic))
+            .filter(|it| *it > 0)
+            .ok_or_else(|| self.await_metadata(topic))
+    }
+
+    /// Checks whether the producer can accept a record. The caller must [`charge`](Self::charge) an accepted record.
+    pub(super) fn admit(&self, now: Now, record: &Record<'_>, token: Option<u64>) -> Result<Admission, ProduceError> {
+        self.check_accepting()?;
         let memory_bytes = record.max_size_bytes();
         if memory_bytes + HEADER_BYTES as u64 > u64::from(self.config.max_request_size.min(self.config.buffer_memory)) {
             return Err(ProduceError::RecordTooLarge);
@@ -34,37 +101,45 @@ impl Producer {
         if self.memory_bytes + memory_bytes > u64::from(self.config.buffer_memory) {
             return Err(ProduceError::BufferExhausted);
         }
-        self.memory_bytes += memory_bytes;
-        self.record_count += 1;
-        self.network.metadata.track(&record.topic);
         let timestamp = record.timestamp.unwrap_or(now.wall);
-        let waiting = self.waiting.entry(Arc::clone(&record.topic)).or_default();
-        waiting.push_back(AcceptedRecord {
-            number: self.record_count,
-            token,
-            since_us: now.mono_us,
-            timestamp,
-            memory_bytes,
-            record,
-        });
-        Ok(())
+        Ok(Admission { number: self.record_count + 1, token, timestamp, memory_bytes })
     }
 
-    /// Moves waiting records into batches. A record whose topic or partition is not in the metadata yet blocks later
-    /// records of its topic, to preserve their order.
-    pub(super) fn batch_waiting_records(&mut self) {
-        let mut waiting = mem::take(&mut self.waiting);
-        waiting.retain(|_, records| {
-            while records.front().is_some_and(|oldest| self.batch_or_fail(oldest)) {
-                records.pop_front();
-            }
-            !records.is_empty()
-        });
-        self.waiting = waiting;
+    pub(super) fn check_accepting(&self) -> Result<(), ProduceError> {
+        if self.is_closing {
+            Err(ProduceError::Closed)
+        } else if self.transaction_state().is_some_and(|state| state != TransactionState::InTransaction) {
+            Err(ProduceError::NoTransaction)
+        } else {
+            Ok(())
+        }
     }
 
-    pub(super) fn fail_record(&mut self, token: u64, error: ProduceError) {
-        self.events.push_back(ProducerEvent::Failed { tokens: vec![token], batch: None, error });
+    pub(super) const fn charge(&mut self, admission: Admission) {
+        self.memory_bytes += admission.memory_bytes;
+        self.record_count = admission.number;
+    }
+
+    pub(super) fn track(&mut self, topic: &Arc<str>) {
+        self.network.metadata.track(topic);
+        self.queues.add_topic(topic);
+    }
+
+    /// Requests the metadata of a topic for which a record has found no partition.
+    pub(super) fn await_metadata(&mut self, topic: &str) -> AppendError {
+        // A caller tries again after every step, so asking for a step each time would spin.
+        if !self.network.metadata.needs_update() {
+            self.network.clock.request_step(0);
+        }
+        self.track(&topic.into());
+        self.network.metadata.request_update();
+        match self.network.metadata.status(topic) {
+            Some(Err(error)) if !error.is_retriable() => AppendError::Failed(ProduceError::Request(error)),
+            _ => AppendError::WouldBlock(ProduceError::MetadataTimeout),
+        }
+    }
+
+    pub(super) fn fail_transaction(&mut self, error: ProduceError) {
         // These two errors concern records that never became part of a transaction.
         if !matches!(error, ProduceError::NoTransaction | ProduceError::Closed)
             && let Some(transactions) = &mut self.transactions
@@ -75,12 +150,9 @@ impl Producer {
 
     /// Fails all records except those in flight, whose responses are still to come.
     pub(super) fn discard_records(&mut self, error: ProduceError) {
-        for accepted in mem::take(&mut self.waiting).into_values().flatten() {
-            self.memory_bytes -= accepted.memory_bytes;
-            self.fail_record(accepted.token, error);
-        }
+        self.discard_waiting_records(error);
         let mut discarded = VecDeque::new();
-        for queue in self.queues.values_mut() {
+        for queue in self.queues.active_mut() {
             let (in_flight, mut idle) = queue.batches.drain(..).partition(|batch| batch.in_flight_to.is_some());
             queue.batches = in_flight;
             discarded.append(&mut idle);
@@ -90,72 +162,79 @@ impl Producer {
         }
     }
 
-    /// Returns false if the record must keep waiting for metadata.
-    fn batch_or_fail(&mut self, accepted: &AcceptedRecord) -> bool {
-        if let Some(partition) = self.partition(accepted) {
-            self.append(partition, accepted);
-            return true;
-        }
-        self.network.metadata.request_update();
-        let error = match self.network.metadata.status(&accepted.record.topic) {
-            Some(Err(error)) if !error.is_retriable() => ProduceError::Request(error),
-            _ if self.network.clock.has_elapsed(accepted.since_us, self.config.max_block_ms) => {
-                ProduceError::MetadataTimeout
-            }
-            _ => return false,
-        };
-        self.memory_bytes -= accepted.memory_bytes;
-        self.fail_record(accepted.token, error);
-        true
-    }
-
-    fn partition(&mut self, accepted: &AcceptedRecord) -> Option<TopicPartition> {
-        let AcceptedRecord { record, token, memory_bytes, .. } = accepted;
-        let topic = self.network.metadata.topic(&record.topic)?;
-        let of_topic = |partition| TopicPartition { topic: Arc::clone(&record.topic), partition };
-        let (chosen, by) = if let Some(named) = record.partition {
-            topic.has_partition(named).then_some((named, PartitionedBy::Explicit))?
-        } else {
-            let last = self.last_partitions.entry(Arc::clone(&record.topic)).or_default();
-            let queue = last.and_then(|last| self.queues.get_mut(&of_topic(last)));
-            let has_room = queue.as_ref().is_some_and(|queue| queue.has_room_for(*memory_bytes, &self.config));
-            let choice = self.config.partitioner.choose(record.key.as_deref(), topic, last, has_room, &mut self.random);
-            if let Some(queue) = queue.filter(|_| choice.1 == PartitionedBy::Sticky && !has_room) {
-                queue.close_full_batch();
-            }
-            choice
-        };
-        let (partition, partition_count) = (of_topic(chosen), topic.partition_count());
-        self.events.push_back(ProducerEvent::Partitioned {
-            token: *token,
-            partition: partition.clone(),
-            by,
-            partition_count,
-        });
-        Some(partition)
-    }
-
-    fn append(&mut self, partition: TopicPartition, accepted: &AcceptedRecord) {
-        let queue = self.queues.entry(partition.clone()).or_default();
-        if !queue.has_room_for(accepted.memory_bytes, &self.config) {
-            queue.close_full_batch();
+    /// Chooses the record's partition and adds the record to its open batch. Returns `None` if the topic or the
+    /// partition is not in the metadata.
+    pub(super) fn place(&mut self, record: &Record<'_>, admission: Admission) -> Option<Appended> {
+        let (partition, by) = self.partition(record, admission)?;
+        let Self { network, config, .. } = self;
+        let queue = self.queues.topic_mut(record.topic)?.get_or_insert(partition);
+        if !queue.has_room_for(admission.memory_bytes, config) {
+            close_full_batch(queue, network, config);
             self.batch_count += 1;
-            queue.batch_count += 1;
-            let now_us = self.network.clock.now_us();
-            queue.batches.push_back(Batch::new(BatchId(self.batch_count), queue.batch_count, accepted.number, now_us));
+            open_batch(queue, BatchId(self.batch_count), admission, network, config);
         }
         let batch = queue.batches.back_mut().expect("the last batch has room, or one was just added");
-        batch.push(accepted);
-        let (record_count, size_bytes) = (batch.record_count(), batch.size_bytes());
-        self.events.push_back(ProducerEvent::Batched {
-            token: accepted.token,
-            batch: batch.id,
-            partition,
-            record_count,
-            size_bytes,
-        });
-        if !queue.has_room_for(1, &self.config) {
-            queue.close_full_batch();
+        let appended =
+            Appended { batch: batch.id, index: batch.record_count, partition, timestamp: admission.timestamp };
+        batch.push(record, admission);
+        queue.last_size_bytes = batch.size_bytes;
+        if let Some(token) = admission.token {
+            let (partition, partition_count) =
+                (queue.partition.clone(), network.metadata.partition_count(record.topic));
+            let Batch { id: batch, record_count, size_bytes, .. } = *batch;
+            self.events.extend([
+                ProducerEvent::Partitioned { token, partition: partition.clone(), by, partition_count },
+                ProducerEvent::Batched { token, batch, partition, record_count, size_bytes },
+            ]);
         }
+        if !queue.has_room_for(1, config) {
+            close_full_batch(queue, network, config);
+        }
+        Some(appended)
+    }
+
+    fn partition(&mut self, record: &Record<'_>, admission: Admission) -> Option<(PartitionId, PartitionedBy)> {
+        let topic = self.network.metadata.topic(record.topic)?;
+        if let Some(named) = record.partition {
+            return topic.has_partition(named).then_some((named, PartitionedBy::Explicit));
+        }
+        let queues = self.queues.topic_mut(record.topic)?;
+        let last = &mut queues.last_partition;
+        let queue = last.and_then(|last| queues.queues.get_mut(&last));
+        let has_room = queue.as_ref().is_some_and(|queue| queue.has_room_for(admission.memory_bytes, &self.config));
+        let (chosen, by) = self.config.partitioner.choose(record.key, topic, last, has_room, &mut self.random);
+        if let Some(queue) = queue.filter(|_| by == PartitionedBy::Sticky && !has_room) {
+            close_full_batch(queue, &mut self.network, &self.config);
+        }
+        Some((chosen, by))
+    }
+}
+
+fn open_batch(
+    queue: &mut Queue,
+    id: BatchId,
+    first: Admission,
+    network: &mut Network<Request>,
+    config: &ProducerConfig,
+) {
+    let expected_bytes = queue.last_size_bytes.min(PREALLOCATED_BYTES_MAX).next_power_of_two();
+    let first_bytes = HEADER_BYTES + usize::try_from(first.memory_bytes).unwrap_or_default();
+    let capacity_bytes = expected_bytes.min(config.batch_size as usize).max(first_bytes);
+    queue.batch_count += 1;
+    queue.batches.push_back(Batch::new(id, queue.batch_count, first.number, network.clock.now_us(), capacity_bytes));
+    network.clock.request_step(config.delivery_timeout_ms);
+    request_send(queue, config.linger_ms, network, config);
+}
+
+fn close_full_batch(queue: &mut Queue, network: &mut Network<Request>, config: &ProducerConfig) {
+    if queue.close_full_batch() {
+        request_send(queue, 0, network, config);
+    }
+}
+
+/// Schedules a step to send a batch. A busy leader needs none, because its next response causes one.
+fn request_send(queue: &Queue, delay_ms: u32, network: &mut Network<Request>, config: &ProducerConfig) {
+    if !network.metadata.find_leader(&queue.partition).is_some_and(|leader| is_busy(network, leader.node, config)) {
+        network.clock.request_step(delay_ms);
     }
 }

@@ -1,27 +1,34 @@
 //! A producer batch and its delivery state.
 
 use alloc::vec::Vec;
+use core::mem;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{NodeId, Timestamp};
-use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, RecordHeader};
+use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, with_producer};
 
 use super::config::ProducerConfig;
 use super::event::{BatchId, BatchInfo, SendReason};
-use super::record::ProducerRecord;
+use super::record::Record;
 use crate::topic::TopicPartition;
 
-/// A record that the producer has accepted.
-#[derive(Debug, Clone)]
-pub(super) struct AcceptedRecord {
+/// What the producer assigns to a record when it accepts it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Admission {
     /// The record's position in send order, starting at 1.
     pub(super) number: u64,
-    pub(super) token: u64,
-    pub(super) since_us: u64,
+    /// `None` for a record that gets no events of its own.
+    pub(super) token: Option<u64>,
     pub(super) timestamp: Timestamp,
     /// The bytes charged against `buffer.memory`.
     pub(super) memory_bytes: u64,
-    pub(super) record: ProducerRecord,
+}
+
+#[derive(Debug, Clone)]
+enum Records {
+    Open(BatchBuilder),
+    /// The compressed batch, which all attempts share, and the producer fields in its header.
+    Encoded(Bytes, Option<ProducerBatch>),
 }
 
 #[derive(Debug, Clone)]
@@ -46,11 +53,16 @@ pub(super) struct Batch {
     /// and `UNKNOWN_PRODUCER_ID` are taken as proof that it did not.
     pub(super) may_be_stored: bool,
     pub(super) retry_us: u64,
-    records: BatchBuilder,
+    pub(super) record_count: u32,
+    /// The uncompressed size, including the batch header.
+    pub(super) size_bytes: usize,
+    records: Records,
 }
 
 impl Batch {
-    pub(super) const fn new(id: BatchId, number: u64, first_record: u64, opened_us: u64) -> Self {
+    pub(super) fn new(id: BatchId, number: u64, first_record: u64, opened_us: u64, capacity_bytes: usize) -> Self {
+        let mut builder = BatchBuilder::new();
+        builder.reserve(capacity_bytes);
         Self {
             id,
             number,
@@ -65,32 +77,35 @@ impl Batch {
             is_pipelined: false,
             may_be_stored: false,
             retry_us: 0,
-            records: BatchBuilder::new(),
+            record_count: 0,
+            size_bytes: builder.size_bytes(),
+            records: Records::Open(builder),
         }
     }
 
-    pub(super) fn push(&mut self, accepted: &AcceptedRecord) {
-        let ProducerRecord { key, value, headers, .. } = &accepted.record;
-        let headers: Vec<_> =
-            headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() }).collect();
-        let (key, value) = (key.as_deref(), value.as_deref());
-        self.records.push(&NewRecord { timestamp: accepted.timestamp, key, value, headers: &headers });
-        self.tokens.push(accepted.token);
-        self.memory_bytes += accepted.memory_bytes;
+    pub(super) fn push(&mut self, record: &Record<'_>, admission: Admission) {
+        let Records::Open(builder) = &mut self.records else { unreachable!("a batch is closed before it is encoded") };
+        let Record { key, value, ref headers, .. } = *record;
+        builder.push(&NewRecord { timestamp: admission.timestamp, key, value, headers });
+        (self.record_count, self.size_bytes) = (builder.record_count(), builder.size_bytes());
+        self.tokens.extend(admission.token);
+        self.memory_bytes += admission.memory_bytes;
     }
 
-    pub(super) const fn record_count(&self) -> u32 {
-        self.records.record_count()
-    }
-
-    /// Returns the uncompressed size, including the batch header.
-    pub(super) const fn size_bytes(&self) -> usize {
-        self.records.size_bytes()
-    }
-
-    pub(super) fn encode(&self, config: &ProducerConfig) -> Bytes {
-        let records = self.records.clone().compression(config.compression, None);
-        records.producer(self.producer).transactional(config.transactional_id.is_some()).build()
+    /// Returns the batch as it is sent. Only the first call compresses it.
+    pub(super) fn encode(&mut self, config: &ProducerConfig) -> Bytes {
+        let bytes = match (&mut self.records, self.producer) {
+            (Records::Open(builder), producer) => {
+                let builder = mem::take(builder).compression(config.compression, None).producer(producer);
+                builder.transactional(config.transactional_id.is_some()).build()
+            }
+            (Records::Encoded(bytes, encoded), Some(producer)) if *encoded != Some(producer) => {
+                with_producer(bytes, producer).expect("the builder wrote a valid header")
+            }
+            (Records::Encoded(bytes, _), _) => return bytes.clone(),
+        };
+        self.records = Records::Encoded(bytes.clone(), self.producer);
+        bytes
     }
 
     pub(super) fn info(&self, partition: &TopicPartition, now_us: u64) -> BatchInfo {

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::records::ProducerBatch;
 use thiserror::Error;
 
@@ -11,7 +11,8 @@ use super::partitioner::PartitionedBy;
 use super::transaction::TransactionEvent;
 use crate::topic::TopicPartition;
 
-/// A step in the delivery of records. Each record's token appears in exactly one `Acked` or `Failed` event.
+/// A step in the delivery of records. Each batch and each token appears in exactly one `Acked` or `Failed` event. Only
+/// the records of `send` have tokens, and with them the first three events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProducerEvent {
     /// A serialized record was passed to the producer.
@@ -68,6 +69,8 @@ pub enum ProducerEvent {
         from: NodeId,
         /// The offset of the first record, if the broker returned it.
         base_offset: Option<Offset>,
+        /// The timestamp that the broker gave all records, if the topic uses `LogAppendTime`.
+        log_append_time: Option<Timestamp>,
     },
     /// An attempt has failed, and the batch will be sent again.
     Retrying {

@@ -18,22 +18,24 @@ mod queue;
 mod record;
 mod sender;
 mod transaction;
+mod waiting;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::{NodeId, PartitionId, ProducerId, TopicId};
+use ottla_protocol::ids::{NodeId, ProducerId, TopicId};
 
-use self::batch::AcceptedRecord;
+pub use self::accumulator::{AppendError, Appended};
 pub use self::config::{Acks, ProducerConfig};
 pub use self::event::{BatchId, BatchInfo, ProduceError, ProducerEvent, SendReason};
 use self::idempotence::{Idempotence, ProducerIdAndEpoch};
 pub use self::partitioner::{PartitionedBy, Partitioner, crc32, murmur2};
-use self::queue::Queue;
-pub use self::record::{ProducerRecord, Serialize};
+use self::queue::Queues;
+pub use self::record::{ProducerRecord, Record, Serialize};
 pub use self::transaction::{TransactionError, TransactionEvent, TransactionProtocol, TransactionState};
 use self::transaction::{TransactionManager, TransactionRequest};
+use self::waiting::WaitingRecord;
 use crate::config::ConfigError;
 use crate::driver::{Client, Effect, Input, Now};
 use crate::network::Network;
@@ -49,9 +51,13 @@ enum Request {
 
 /// Produces records to topics. The application must drain [`Producer::poll_event`] after every call.
 ///
+/// There are two ways to pass it a record, which do not keep their order if they are mixed. [`Producer::append`] takes
+/// constant time and reports only on whole batches. [`Producer::send`] steps the producer and reports every stage of
+/// the record, for a driver that displays or checks them.
+///
 /// Differences from the Java producer:
 ///
-/// - It never blocks. A record fails immediately when `buffer.memory` is exhausted.
+/// - It never blocks. When `buffer.memory` is exhausted, `append` asks the caller to wait and `send` fails the record.
 /// - It does not split a batch that the broker rejects as too large.
 /// - Without `transactional.id`, it obtains a new producer id instead of bumping the producer epoch.
 /// - With idempotence, it fails a batch with `OUT_OF_ORDER_SEQUENCE_NUMBER` rather than risk a duplicate.
@@ -73,12 +79,13 @@ pub struct Producer {
     transactions: Option<TransactionManager>,
     /// The partitioner's random stream.
     random: Random,
-    /// Per topic, the last partition chosen by the sticky or round-robin strategy.
-    last_partitions: BTreeMap<Arc<str>, Option<PartitionId>>,
     /// Per topic, the records waiting for metadata, oldest first.
-    waiting: BTreeMap<Arc<str>, VecDeque<AcceptedRecord>>,
-    queues: BTreeMap<TopicPartition, Queue>,
+    waiting: BTreeMap<Arc<str>, VecDeque<WaitingRecord>>,
+    queues: Queues,
     memory_bytes: u64,
+    /// Whether the last call to `append` found the buffer full. Lingering would then only stall the application.
+    is_exhausted: bool,
+    combines_batches: bool,
     record_count: u64,
     batch_count: u64,
     /// The `number` (position in send order) of the last record that a flush waits for.
@@ -101,10 +108,11 @@ impl Producer {
             random: network.random.split(),
             network,
             idempotence: Idempotence::default(),
-            last_partitions: BTreeMap::new(),
             waiting: BTreeMap::new(),
-            queues: BTreeMap::new(),
+            queues: Queues::default(),
             memory_bytes: 0,
+            is_exhausted: false,
+            combines_batches: false,
             record_count: 0,
             batch_count: 0,
             flush_to: None,
@@ -113,9 +121,15 @@ impl Producer {
         })
     }
 
+    /// Lets a batch whose `linger.ms` has elapsed take along all other batches for its broker, as in the Java producer.
+    /// With many partitions, this results in one request per `linger.ms` instead of one per batch.
+    pub const fn combine_lingering_batches(&mut self) {
+        self.combines_batches = true;
+    }
+
     /// Prefetches a topic's metadata, so that its first record does not have to wait.
     pub fn load_metadata(&mut self, now: Now, topic: &str) {
-        self.network.metadata.track(&topic.into());
+        self.track(&topic.into());
         self.network.metadata.request_update();
         self.step(now, Input::Tick);
     }
@@ -144,6 +158,18 @@ impl Producer {
     pub fn flush(&mut self, now: Now) {
         self.flush_to = Some(self.record_count);
         self.step(now, Input::Tick);
+    }
+
+    /// Returns the number of records accepted so far.
+    #[must_use]
+    pub const fn record_count(&self) -> u64 {
+        self.record_count
+    }
+
+    /// Returns whether each of the first `count` accepted records has been acknowledged or has failed.
+    #[must_use]
+    pub fn has_completed(&self, count: u64) -> bool {
+        self.oldest_record().is_none_or(|oldest| oldest > count)
     }
 
     /// Stops accepting records, sends the buffered ones without lingering, and closes the connections once every record
@@ -185,8 +211,8 @@ impl Producer {
 
     /// Returns the `number` of the oldest record that has not been acknowledged and has not failed.
     fn oldest_record(&self) -> Option<u64> {
-        let waiting = self.waiting.values().filter_map(VecDeque::front).map(|record| record.number);
-        let batched = self.queues.values().filter_map(|queue| queue.batches.front()).map(|batch| batch.first_record);
+        let waiting = self.waiting.values().filter_map(VecDeque::front).map(|record| record.admission.number);
+        let batched = self.queues.active().filter_map(|queue| queue.batches.front()).map(|batch| batch.first_record);
         waiting.chain(batched).min()
     }
 }
@@ -209,7 +235,7 @@ impl Client for Producer {
             self.idempotence.request_if_missing(&mut self.network, Request::InitProducerId);
         }
         self.send_batches();
-        if self.flush_to.is_some_and(|last| self.oldest_record().is_none_or(|oldest| oldest > last)) {
+        if self.flush_to.is_some_and(|last| self.has_completed(last)) {
             self.flush_to = None;
             self.events.push_back(ProducerEvent::Flushed);
         }

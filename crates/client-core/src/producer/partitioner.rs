@@ -1,7 +1,5 @@
 //! Chooses a record's partition.
 
-use alloc::vec::Vec;
-
 use ottla_protocol::ids::PartitionId;
 
 use crate::metadata::Topic;
@@ -65,19 +63,24 @@ impl Partitioner {
             }
             (Self::RoundRobin, _) => {
                 let available = topic.available_partitions();
-                let next = available.iter().find(|it| Some(**it) > *last).or(available.first());
+                let next = available.get(available.partition_point(|it| Some(*it) <= *last)).or(available.first());
                 (*last.insert(next.copied().unwrap_or_default()), PartitionedBy::RoundRobin)
             }
             (Self::Murmur2 | Self::Crc32, _) => {
                 if !has_room {
-                    let others: Vec<_> =
-                        topic.available_partitions().into_iter().filter(|it| Some(*it) != *last).collect();
-                    *last = random.pick(&others).or(*last);
+                    *last = pick_other(topic.available_partitions(), *last, random).or(*last);
                 }
                 (last.unwrap_or_default(), PartitionedBy::Sticky)
             }
         }
     }
+}
+
+/// Picks one of the sorted `partitions` other than `last`.
+fn pick_other(partitions: &[PartitionId], last: Option<PartitionId>, random: &mut Random) -> Option<PartitionId> {
+    let skipped = last.and_then(|last| partitions.binary_search(&last).ok());
+    let index = random.index(partitions.len() - usize::from(skipped.is_some()))?;
+    partitions.get(index + usize::from(skipped.is_some_and(|skipped| index >= skipped))).copied()
 }
 
 /// Computes the 32-bit MurmurHash2 with Kafka's seed.

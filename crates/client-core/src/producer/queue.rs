@@ -1,21 +1,77 @@
 //! The per-partition batch queue and the rules that preserve ordering.
 
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{NodeId, PartitionId};
 
 use super::batch::Batch;
 use super::config::ProducerConfig;
 use super::event::{BatchId, SendReason};
 use super::idempotence::{ProducerIdAndEpoch, Sequences};
+use crate::topic::TopicPartition;
 
+/// The queues of all partitions that the producer has written to. They are grouped by topic, so that finding one
+/// compares few strings. A queue is never removed, because it holds the partition's sequence numbers.
 #[derive(Debug, Clone, Default)]
+pub(super) struct Queues(BTreeMap<Arc<str>, TopicQueues>);
+
+#[derive(Debug, Clone)]
+pub(super) struct TopicQueues {
+    name: Arc<str>,
+    /// The last partition chosen by the sticky or round-robin strategy.
+    pub(super) last_partition: Option<PartitionId>,
+    pub(super) queues: BTreeMap<PartitionId, Queue>,
+}
+
+impl Queues {
+    pub(super) fn add_topic(&mut self, name: &Arc<str>) {
+        let empty = || TopicQueues { name: Arc::clone(name), last_partition: None, queues: BTreeMap::new() };
+        self.0.entry(Arc::clone(name)).or_insert_with(empty);
+    }
+
+    pub(super) fn topic_mut(&mut self, name: &str) -> Option<&mut TopicQueues> {
+        self.0.get_mut(name)
+    }
+
+    pub(super) fn get_mut(&mut self, partition: &TopicPartition) -> Option<&mut Queue> {
+        self.topic_mut(&partition.topic)?.queues.get_mut(&partition.partition)
+    }
+
+    /// Returns the queues that have batches, sorted by partition.
+    pub(super) fn active(&self) -> impl Iterator<Item = &Queue> {
+        self.0.values().flat_map(|topic| topic.queues.values()).filter(|queue| !queue.batches.is_empty())
+    }
+
+    /// Like [`Self::active`].
+    pub(super) fn active_mut(&mut self) -> impl Iterator<Item = &mut Queue> {
+        self.0.values_mut().flat_map(|topic| topic.queues.values_mut()).filter(|queue| !queue.batches.is_empty())
+    }
+}
+
+impl TopicQueues {
+    pub(super) fn get_or_insert(&mut self, partition: PartitionId) -> &mut Queue {
+        self.queues.entry(partition).or_insert_with(|| Queue {
+            partition: TopicPartition { topic: Arc::clone(&self.name), partition },
+            batches: VecDeque::new(),
+            batch_count: 0,
+            last_size_bytes: 0,
+            sequences: Sequences::default(),
+            last_error: None,
+        })
+    }
+}
+
+#[derive(Debug, Clone)]
 pub(super) struct Queue {
+    pub(super) partition: TopicPartition,
     /// The batches that have not been acknowledged and have not failed, oldest first. Only the last one can be open.
     pub(super) batches: VecDeque<Batch>,
     /// The number of batches ever created for this partition.
     pub(super) batch_count: u64,
+    /// The size of the newest batch, even if it has completed. The next batch is likely to be similar.
+    pub(super) last_size_bytes: usize,
     pub(super) sequences: Sequences,
     /// The last error since the last acknowledgement.
     pub(super) last_error: Option<ErrorCode>,
@@ -27,13 +83,13 @@ impl Queue {
         let limit_bytes = u64::from(config.batch_size.min(config.max_request_size));
         self.batches
             .back()
-            .is_some_and(|it| it.closed_by.is_none() && it.size_bytes() as u64 + record_bytes <= limit_bytes)
+            .is_some_and(|it| it.closed_by.is_none() && it.size_bytes as u64 + record_bytes <= limit_bytes)
     }
 
-    pub(super) fn close_full_batch(&mut self) {
-        if let Some(batch) = self.batches.back_mut() {
-            batch.closed_by.get_or_insert(SendReason::Size);
-        }
+    /// Returns whether there was an open batch.
+    pub(super) fn close_full_batch(&mut self) -> bool {
+        let open = self.batches.back_mut().filter(|batch| batch.closed_by.is_none());
+        open.map(|batch| batch.closed_by = Some(SendReason::Size)).is_some()
     }
 
     /// Removes a batch and returns it with its index. Returns `None` if it expired while in flight.

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{PartitionId, Timestamp};
+use ottla_protocol::records::RecordHeader;
 
 use crate::topic::Header;
 
@@ -13,7 +14,74 @@ const RECORD_OVERHEAD_BYTES: u64 = 26;
 /// Maximum encoded size of a key or value length.
 const LENGTH_BYTES: u64 = 5;
 
-/// A record to be sent.
+/// A record to be sent. It borrows its bytes, which the producer copies straight into a batch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Record<'a> {
+    /// The topic's name.
+    pub topic: &'a str,
+    /// An explicit partition, or `None` to use the partitioner.
+    pub partition: Option<PartitionId>,
+    /// The key, if any.
+    pub key: Option<&'a [u8]>,
+    /// The value. On a compacted topic, `None` is a tombstone.
+    pub value: Option<&'a [u8]>,
+    /// The record's headers.
+    pub headers: Vec<RecordHeader<'a>>,
+    /// The timestamp, or `None` to use the time at which the producer accepts the record.
+    pub timestamp: Option<Timestamp>,
+}
+
+impl<'a> Record<'a> {
+    /// Creates a record with no key or value.
+    #[must_use]
+    pub const fn new(topic: &'a str) -> Self {
+        Self { topic, partition: None, key: None, value: None, headers: Vec::new(), timestamp: None }
+    }
+
+    /// Sets the key. Records with equal keys go to the same partition.
+    #[must_use]
+    pub fn key(mut self, key: &'a (impl AsRef<[u8]> + ?Sized)) -> Self {
+        self.key = Some(key.as_ref());
+        self
+    }
+
+    /// Sets the value.
+    #[must_use]
+    pub fn value(mut self, value: &'a (impl AsRef<[u8]> + ?Sized)) -> Self {
+        self.value = Some(value.as_ref());
+        self
+    }
+
+    /// Adds a header. A key may occur more than once.
+    #[must_use]
+    pub fn header(mut self, key: &'a str, value: &'a (impl AsRef<[u8]> + ?Sized)) -> Self {
+        self.headers.push(RecordHeader { key: key.as_bytes(), value: Some(value.as_ref()) });
+        self
+    }
+
+    /// Sets the partition, which bypasses the partitioner.
+    #[must_use]
+    pub const fn partition(mut self, index: i32) -> Self {
+        self.partition = Some(PartitionId::new(index));
+        self
+    }
+
+    /// Sets the timestamp, in milliseconds since the Unix epoch.
+    #[must_use]
+    pub const fn timestamp(mut self, timestamp_ms: i64) -> Self {
+        self.timestamp = Some(Timestamp::new(timestamp_ms));
+        self
+    }
+
+    /// Returns an upper bound on the record's uncompressed size in a batch.
+    pub(super) fn max_size_bytes(&self) -> u64 {
+        let field_bytes = |field: Option<&[u8]>| LENGTH_BYTES + field.map_or(0, <[u8]>::len) as u64;
+        let headers = self.headers.iter().map(|header| field_bytes(Some(header.key)) + field_bytes(header.value));
+        RECORD_OVERHEAD_BYTES + field_bytes(self.key) + field_bytes(self.value) + headers.sum::<u64>()
+    }
+}
+
+/// A record that owns its bytes, so that the producer can hold it until the topic's metadata arrives.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProducerRecord {
     /// The topic's name.
@@ -48,11 +116,16 @@ impl ProducerRecord {
         Self { value: value.serialize(), ..self }
     }
 
-    /// Returns an upper bound on the record's uncompressed size in a batch.
-    pub(super) fn max_size_bytes(&self) -> u64 {
-        let headers = self.headers.iter().flat_map(|header| [Some(&header.key), header.value.as_ref()]);
-        let fields = [self.key.as_ref(), self.value.as_ref()].into_iter().chain(headers);
-        RECORD_OVERHEAD_BYTES + fields.map(|field| LENGTH_BYTES + field.map_or(0, Bytes::len) as u64).sum::<u64>()
+    pub(super) fn borrow(&self) -> Record<'_> {
+        let headers = self.headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() });
+        Record {
+            topic: &self.topic,
+            partition: self.partition,
+            key: self.key.as_deref(),
+            value: self.value.as_deref(),
+            headers: headers.collect(),
+            timestamp: self.timestamp,
+        }
     }
 }
 

@@ -5,18 +5,19 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, Offset, TopicId};
+use ottla_protocol::ids::{NodeId, Offset, Timestamp, TopicId};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use ottla_protocol::messages::produce_response::PartitionProduceResponse;
 use ottla_protocol::messages::{ApiKey, ProduceRequest, ResponseBody};
 
 use super::batch::Batch;
-use super::config::Acks;
+use super::config::{Acks, ProducerConfig};
 use super::event::{BatchId, ProduceError, ProducerEvent, SendReason};
 use super::transaction::TransactionState;
 use super::{Producer, Request};
 use crate::error::{INCOMPLETE_RESPONSE, check};
-use crate::network::{Call, Peer, Response};
-use crate::topic::{TopicPartition, by_topic, is_same_topic};
+use crate::network::{Call, Network, Peer, Response};
+use crate::topic::{TopicPartition, by_topic};
 
 /// A batch that is ready to send.
 struct ReadyBatch {
@@ -27,6 +28,13 @@ struct ReadyBatch {
     index: usize,
     size_bytes: u64,
     reason: SendReason,
+}
+
+/// Where and when the broker has stored a batch, as far as it says.
+#[derive(Default)]
+struct Stored {
+    base_offset: Option<Offset>,
+    log_append_time: Option<Timestamp>,
 }
 
 impl Producer {
@@ -45,7 +53,7 @@ impl Producer {
 
     pub(super) fn expire_batches(&mut self) {
         let mut expired = Vec::new();
-        for queue in self.queues.values_mut() {
+        for queue in self.queues.active_mut() {
             let is_expired =
                 |it: &&Batch| self.network.clock.has_elapsed(it.opened_us, self.config.delivery_timeout_ms);
             let count = queue.batches.iter().take_while(is_expired).count();
@@ -60,7 +68,7 @@ impl Producer {
         let result = self.idempotence.handle_response(&mut self.network, response);
         let Some(error) = result.err().filter(|error| !error.is_retriable()) else { return };
         let mut unsent = Vec::new();
-        for queue in self.queues.values_mut() {
+        for queue in self.queues.active_mut() {
             unsent.extend(queue.batches.split_off(queue.batches.partition_point(|batch| batch.attempts > 0)));
         }
         for batch in unsent {
@@ -76,44 +84,56 @@ impl Producer {
         if let Some(transactions) = self.transactions.as_mut().filter(|_| response.is_err()) {
             transactions.require_new_epoch();
         }
+        let results = Results::new(response);
         for (partition, topic_id, id) in batches {
-            match result_of(response, &partition, topic_id) {
-                Ok(base_offset) => self.acknowledge(&partition, id, base_offset),
+            match results.as_ref().map_err(|error| *error).and_then(|results| results.of(&partition, topic_id)) {
+                Ok(stored) => self.acknowledge(&partition, id, &stored),
                 // The batch is already in the log, but the broker no longer has its offset.
-                Err(ErrorCode::DuplicateSequenceNumber) => self.acknowledge(&partition, id, None),
+                Err(ErrorCode::DuplicateSequenceNumber) => self.acknowledge(&partition, id, &Stored::default()),
                 Err(error) => self.retry_or_fail(&partition, id, error),
             }
         }
     }
 
     fn ready_batches(&mut self) -> BTreeMap<NodeId, Vec<ReadyBatch>> {
-        let is_ending = self.is_closing || self.transaction_state() == Some(TransactionState::Committing);
+        let is_urgent =
+            self.is_closing || self.is_exhausted || self.transaction_state() == Some(TransactionState::Committing);
         let Self { network, config, .. } = self;
         let mut ready: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (partition, queue) in self.queues.iter_mut().filter(|(_, queue)| !queue.batches.is_empty()) {
+        let mut lingering: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for queue in self.queues.active_mut() {
+            let partition = &queue.partition;
             let Some(leader) = network.metadata.find_leader(partition) else {
                 let error = network.metadata.status(&partition.topic).and_then(Result::err);
                 queue.last_error = error.or(Some(ErrorCode::LeaderNotAvailable));
                 continue;
             };
-            let is_busy = network.in_flight(Peer::Broker(leader.node)).count() >= config.max_in_flight as usize;
-            if is_busy || !network.connect(leader.node) {
+            if is_busy(network, leader.node, config) || !network.connect(leader.node) {
                 continue;
             }
             let identity =
                 self.transactions.as_ref().map_or(self.idempotence.identity, |it| it.identity_for(partition));
             let Some(index) = queue.next(leader.node, identity, config) else { continue };
             let batch = &queue.batches[index];
-            let reason = match batch.closed_by {
+            let (reason, list) = match batch.closed_by {
                 _ if !network.clock.is_due(batch.retry_us) => continue,
-                Some(reason) => reason,
-                None if is_ending || self.flush_to >= Some(batch.first_record) => SendReason::Flush,
-                None if network.clock.has_elapsed(batch.opened_us, config.linger_ms) => SendReason::Linger,
+                Some(reason) => (reason, &mut ready),
+                None if is_urgent || self.flush_to >= Some(batch.first_record) => (SendReason::Flush, &mut ready),
+                None if network.clock.has_elapsed(batch.opened_us, config.linger_ms) => {
+                    (SendReason::Linger, &mut ready)
+                }
+                None if self.combines_batches => (SendReason::Linger, &mut lingering),
                 None => continue,
             };
-            let (id, topic_id, size_bytes) = (batch.id, leader.topic_id, batch.size_bytes() as u64);
+            let (id, topic_id, size_bytes) = (batch.id, leader.topic_id, batch.size_bytes as u64);
             let batch = ReadyBatch { id, partition: partition.clone(), topic_id, index, size_bytes, reason };
-            ready.entry(leader.node).or_default().push(batch);
+            list.entry(leader.node).or_default().push(batch);
+        }
+        // A full batch takes no others along. At high throughput, that would cut them short just before they fill.
+        for (leader, batches) in &mut ready {
+            if batches.iter().any(|batch| batch.reason == SendReason::Linger) {
+                batches.extend(lingering.remove(leader).unwrap_or_default());
+            }
         }
         ready
     }
@@ -141,7 +161,7 @@ impl Producer {
         let call = self.transactions.as_mut().map_or(call, |transactions| transactions.prepare_write(call));
         let request = Request::Produce(batches.iter().map(|it| (it.partition.clone(), it.topic_id, it.id)).collect());
         if self.network.send(call, request, |_| body) && self.config.acks == Acks::None {
-            batches.iter().for_each(|it| self.acknowledge(&it.partition, it.id, None));
+            batches.iter().for_each(|it| self.acknowledge(&it.partition, it.id, &Stored::default()));
         }
     }
 
@@ -153,7 +173,7 @@ impl Producer {
             .expect("a ready batch comes from a queue, and queues are never removed");
         let batch = &mut queue.batches[ready.index];
         if batch.producer.is_none() {
-            batch.producer = identity.map(|it| queue.sequences.assign(it, batch.record_count()));
+            batch.producer = identity.map(|it| queue.sequences.assign(it, batch.record_count));
         }
         batch.closed_by = Some(ready.reason);
         batch.attempts += 1;
@@ -169,7 +189,7 @@ impl Producer {
         batch.encode(&self.config)
     }
 
-    fn acknowledge(&mut self, partition: &TopicPartition, id: BatchId, base_offset: Option<Offset>) {
+    fn acknowledge(&mut self, partition: &TopicPartition, id: BatchId, stored: &Stored) {
         let Some(queue) = self.queues.get_mut(partition) else { return };
         let Some((_, batch)) = queue.remove(id) else { return };
         queue.last_error = None;
@@ -177,7 +197,8 @@ impl Producer {
         self.memory_bytes -= batch.memory_bytes;
         let from = batch.in_flight_to.expect("a batch stays in flight until its request completes");
         let batch = batch.info(partition, self.network.clock.now_us());
-        self.events.push_back(ProducerEvent::Acked { batch, from, base_offset });
+        let Stored { base_offset, log_append_time } = *stored;
+        self.events.push_back(ProducerEvent::Acked { batch, from, base_offset, log_append_time });
     }
 
     fn retry_or_fail(&mut self, partition: &TopicPartition, id: BatchId, error: ErrorCode) {
@@ -220,27 +241,45 @@ impl Producer {
     }
 }
 
+/// Returns whether the broker has `max.in.flight.requests.per.connection` requests to answer.
+pub(super) fn is_busy(network: &Network<Request>, broker: NodeId, config: &ProducerConfig) -> bool {
+    network.in_flight(Peer::Broker(broker)).count() >= config.max_in_flight as usize
+}
+
 /// Selects the oldest batches that fit in `max_bytes`, so that no partition starves. At least one batch is selected.
 /// The result is sorted by partition.
 fn fit_into_request(mut batches: Vec<ReadyBatch>, max_bytes: u32) -> Vec<ReadyBatch> {
-    batches.sort_by_key(|batch| batch.id);
+    batches.sort_unstable_by_key(|batch| batch.id);
     let mut size_bytes = 0;
     let fitting = batches.iter().take_while(|batch| {
         size_bytes += batch.size_bytes;
         size_bytes <= u64::from(max_bytes)
     });
     batches.truncate(fitting.count().max(1));
-    batches.sort_by(|a, b| a.partition.cmp(&b.partition));
+    batches.sort_unstable_by(|a, b| a.partition.cmp(&b.partition));
     batches
 }
 
-/// Extracts the partition's base offset or error from a Produce response.
-fn result_of(response: &Response, partition: &TopicPartition, id: TopicId) -> Result<Option<Offset>, ErrorCode> {
-    let ResponseBody::Produce(response) = response.as_ref().map_err(|error| *error)? else {
-        return Err(INCOMPLETE_RESPONSE);
-    };
-    let topics = response.responses.iter().filter(|it| is_same_topic((&partition.topic, id), (&it.name, it.topic_id)));
-    let mut results = topics.flat_map(|topic| &topic.partition_responses);
-    let result = results.find(|it| it.index == partition.index()).ok_or(INCOMPLETE_RESPONSE)?;
-    check(result.error_code).map(|()| Offset::from_wire(result.base_offset))
+/// The entries of a Produce response, by topic id, partition and topic name. Depending on the version, a response has
+/// either the id or the name (KIP-516), and the other one is zero or empty.
+struct Results<'a>(BTreeMap<(TopicId, i32, &'a str), &'a PartitionProduceResponse>);
+
+impl<'a> Results<'a> {
+    fn new(response: &'a Response) -> Result<Self, ErrorCode> {
+        let ResponseBody::Produce(response) = response.as_ref().map_err(|error| *error)? else {
+            return Err(INCOMPLETE_RESPONSE);
+        };
+        let entries = response.responses.iter().flat_map(|topic| {
+            topic.partition_responses.iter().map(|it| ((topic.topic_id, it.index, topic.name.as_str()), it))
+        });
+        Ok(Self(entries.collect()))
+    }
+
+    fn of(&self, partition: &TopicPartition, id: TopicId) -> Result<Stored, ErrorCode> {
+        let keys = [(id, partition.index(), ""), (TopicId::default(), partition.index(), &*partition.topic)];
+        let result = keys.iter().find_map(|key| self.0.get(key)).ok_or(INCOMPLETE_RESPONSE)?;
+        check(result.error_code)?;
+        let log_append_time = Timestamp::from_wire(result.log_append_time_ms);
+        Ok(Stored { base_offset: Offset::from_wire(result.base_offset), log_append_time })
+    }
 }

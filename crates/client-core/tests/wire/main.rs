@@ -2,6 +2,7 @@
 //! runs the clients against real nodes.
 #![cfg(test)]
 
+mod append;
 mod config;
 mod connections;
 mod harness;

@@ -23,7 +23,7 @@ macro_rules! events {
     };
 }
 
-fn producer(settings: &[(&str, &str)]) -> Harness<Producer> {
+pub(crate) fn producer(settings: &[(&str, &str)]) -> Harness<Producer> {
     let mut config = ProducerConfig::default();
     settings
         .iter()
@@ -49,7 +49,7 @@ pub(crate) fn response(result: Result<usize, ErrorCode>) -> ProduceResponse {
     ProduceResponse { responses: vec![topic], ..Default::default() }
 }
 
-fn respond(it: &mut Harness<Producer>, result: Result<usize, ErrorCode>) {
+pub(crate) fn respond(it: &mut Harness<Producer>, result: Result<usize, ErrorCode>) {
     let request = it.requests.pop_front().unwrap();
     it.respond(&request, response(result));
 }

@@ -177,7 +177,7 @@ impl ProducerApp {
                 let epoch = producer.map(|it| it.epoch.get());
                 (recs, Detail::Request { prod, batch, part, to, acks, pid, epoch, base_seq, attempt, reason, age_us })
             }
-            ProducerEvent::Acked { batch: info, from, base_offset } => {
+            ProducerEvent::Acked { batch: info, from, base_offset, .. } => {
                 self.batches.remove(&info.id);
                 let ((recs, batch, part), base_offset) = (unpack(&info)?, base_offset.map(Offset::get));
                 (recs, Detail::Acked { prod, batch, part, from: from.get(), base_offset, latency_us: info.age_us })

@@ -90,7 +90,7 @@ impl Producer {
         }
         let has_records = self.oldest_record().is_some();
         let Some(transactions) = &mut self.transactions else { return };
-        let batched: Vec<_> = self.queues.iter().filter(|(_, it)| !it.batches.is_empty()).map(|(it, _)| it).collect();
+        let batched: Vec<_> = self.queues.active().map(|queue| &queue.partition).collect();
         let event = transactions.advance(&mut self.network, &self.config, &batched, has_records);
         self.events.extend(event.map(ProducerEvent::Transaction));
     }
