@@ -9,17 +9,22 @@ pub mod admin;
 mod builder;
 mod driver;
 mod error;
+mod producer;
+mod promise;
 pub mod transport;
 
 pub use ottla_client_core::{
-    Address, AdminConfig, Broker, ClientConfig, ConfigError, GroupMember, GroupMetadata, Header, IsolationLevel,
-    PartitionOffset, ProduceError, Target, TopicPartition, TransactionError, TransactionState,
+    Acks, Address, AdminConfig, Broker, ClientConfig, ConfigError, GroupMember, GroupMetadata, Header, IsolationLevel,
+    PartitionOffset, Partitioner, ProduceError, ProducerConfig, Record, Target, TopicPartition, TransactionError,
+    TransactionState,
 };
 pub use ottla_protocol as protocol;
 pub use ottla_protocol::ErrorCode;
 pub use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp};
+pub use ottla_protocol::records::{Compression, RecordHeader};
 
 pub use self::admin::{Admin, AdminBuilder};
 pub use self::builder::{Builder, Settings};
 pub use self::error::{Error, Result};
+pub use self::producer::{Delivery, Producer, ProducerBuilder, RecordMetadata};
 pub use self::transport::{ConnectionError, ConnectionFailure};

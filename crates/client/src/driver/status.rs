@@ -31,7 +31,12 @@ impl Status {
 
     /// Returns the latest failure of an address that has not responded since.
     pub(crate) fn connection_error(&self) -> Option<ConnectionError> {
-        self.failures.last().map(|(_, error)| error.clone())
+        self.connection_error_since(0)
+    }
+
+    /// Like [`Self::connection_error`], if the failure occurred after [`Self::failure_count`] was `since`.
+    pub(crate) fn connection_error_since(&self, since: u64) -> Option<ConnectionError> {
+        self.failures.last().filter(|(number, _)| *number >= since).map(|(_, error)| error.clone())
     }
 
     /// Returns the address's failure, if it occurred after [`Self::failure_count`] was `since`.

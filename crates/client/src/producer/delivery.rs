@@ -1,0 +1,60 @@
+//! The outcome of one record.
+
+use std::pin::Pin;
+use std::task::{Context, Poll};
+
+use ottla_client_core::Appended;
+use ottla_protocol::ids::{Offset, PartitionId, Timestamp};
+
+use crate::error::Result;
+use crate::promise::Waiter;
+
+/// Where a record was stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RecordMetadata {
+    /// The partition.
+    pub partition: PartitionId,
+    /// The offset. It is unknown with `acks=0`, and if the broker recognized a retry but no longer had its offset.
+    pub offset: Option<Offset>,
+    /// The record's timestamp. If the topic uses `LogAppendTime`, this is the broker's time.
+    pub timestamp: Timestamp,
+}
+
+/// What the broker reported about a whole batch.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Acknowledgement {
+    pub(super) base_offset: Option<Offset>,
+    pub(super) log_append_time: Option<Timestamp>,
+}
+
+/// A future that completes when a record has been acknowledged or has failed.
+///
+/// The record is sent whether or not the future is polled or kept. The records of a batch share their outcome, so a
+/// `Delivery` costs no allocation.
+#[derive(Debug)]
+pub struct Delivery {
+    pub(super) batch: Waiter<Result<Acknowledgement>>,
+    pub(super) record: Appended,
+}
+
+impl Delivery {
+    /// Returns whether awaiting the future would complete at once.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.batch.get().is_some()
+    }
+}
+
+impl Future for Delivery {
+    type Output = Result<RecordMetadata>;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        let Appended { index, partition, timestamp, .. } = self.record;
+        self.batch.poll(cx).map(|outcome| {
+            let batch = outcome.as_ref().map_err(Clone::clone)?;
+            let offset = batch.base_offset.and_then(|base| base.get().checked_add(index.into())).map(Offset::new);
+            Ok(RecordMetadata { partition, offset, timestamp: batch.log_append_time.unwrap_or(timestamp) })
+        })
+    }
+}

@@ -1,0 +1,167 @@
+//! Connects the batches of the sans-IO producer to the futures that wait for them.
+
+use std::collections::VecDeque;
+
+use ottla_client_core::{
+    Acks, AppendError, BatchId, Now, ProduceError, Producer, ProducerEvent, Record, TransactionError, TransactionState,
+};
+
+use super::delivery::{Acknowledgement, Delivery};
+use super::transaction::PendingCalls;
+use crate::driver::{Machine, Status};
+use crate::error::{Error, Result};
+use crate::promise::Promise;
+use crate::transport::ConnectionError;
+
+struct Batch {
+    outcome: Promise<Result<Acknowledgement>>,
+    /// The number of connection failures before the batch was opened.
+    failures_before: u64,
+}
+
+pub(super) struct State {
+    pub(super) core: Producer,
+    pub(super) calls: PendingCalls,
+    /// The batches from `first_batch` on, whose ids are consecutive. A completed one is `None`.
+    batches: VecDeque<Option<Batch>>,
+    first_batch: BatchId,
+    /// The first failure of an accepted record since the last flush.
+    first_error: Option<Error>,
+    /// With `acks=0`, the size of the requests that count as acknowledged but are still in memory.
+    unwritten_bytes: usize,
+    failure_count: u64,
+}
+
+impl State {
+    pub(super) fn new(mut core: Producer) -> Self {
+        core.combine_lingering_batches();
+        Self {
+            core,
+            calls: PendingCalls::default(),
+            batches: VecDeque::new(),
+            first_batch: BatchId(1),
+            first_error: None,
+            unwritten_bytes: 0,
+            failure_count: 0,
+        }
+    }
+
+    pub(super) fn append(&mut self, now: Now, record: &Record<'_>) -> Result<Delivery, AppendError> {
+        if self.unwritten_bytes > self.core.config().buffer_memory as usize {
+            return Err(AppendError::WouldBlock(ProduceError::BufferExhausted));
+        }
+        let record = self.core.append(now, record)?;
+        if record.index == 0 {
+            self.batches.push_back(Some(Batch { outcome: Promise::new(), failures_before: self.failure_count }));
+        }
+        let batch = self.slot(record.batch).and_then(|slot| slot.as_ref()).expect("an open batch has not completed");
+        Ok(Delivery { batch: batch.outcome.waiter(), record })
+    }
+
+    /// Returns whether the first `record_count` records have completed and left the process.
+    pub(super) fn is_flushed(&self, record_count: u64) -> bool {
+        self.core.has_completed(record_count) && self.unwritten_bytes == 0
+    }
+
+    /// Returns the failure that a flush reports.
+    pub(super) fn take_error(&mut self) -> Result<()> {
+        let first_error = self.first_error.take().filter(|_| self.core.transaction_state().is_none());
+        self.transaction_error().or(first_error).map_or(Ok(()), Err)
+    }
+
+    /// Returns the error for a failed record. If its transaction has failed, the cause of that takes precedence.
+    pub(super) fn explain(&self, cause: ProduceError, connection: Option<ConnectionError>) -> Error {
+        let is_timeout = matches!(
+            cause,
+            ProduceError::Expired { .. } | ProduceError::MetadataTimeout | ProduceError::BufferExhausted
+        );
+        match self.transaction_error() {
+            _ if cause == ProduceError::Closed => Error::Closed,
+            Some(error) => error,
+            None => Error::Produce { cause, connection: connection.filter(|_| is_timeout) },
+        }
+    }
+
+    #[allow(clippy::wildcard_enum_match_arm, reason = "no other state has an error")]
+    fn transaction_error(&self) -> Option<Error> {
+        match self.core.transaction_state()? {
+            TransactionState::AbortRequired(cause) => Some(TransactionError::AbortRequired(cause).into()),
+            TransactionState::Fatal(cause) => Some(TransactionError::Fatal(cause).into()),
+            _ => None,
+        }
+    }
+
+    fn slot(&mut self, id: BatchId) -> Option<&mut Option<Batch>> {
+        self.batches.get_mut(usize::try_from(id.0.checked_sub(self.first_batch.0)?).ok()?)
+    }
+
+    fn remove(&mut self, id: BatchId) -> Option<Batch> {
+        let batch = self.slot(id)?.take();
+        while self.batches.front().is_some_and(Option::is_none) {
+            self.batches.pop_front();
+            self.first_batch.0 += 1;
+        }
+        batch
+    }
+
+    fn handle_event(&mut self, event: ProducerEvent, status: &Status) {
+        match event {
+            ProducerEvent::Acked { batch, base_offset, log_append_time, .. } => {
+                let Some(batch) = self.remove(batch.id) else { return };
+                batch.outcome.set(Ok(Acknowledgement { base_offset, log_append_time }));
+            }
+            ProducerEvent::Failed { batch, error, .. } => {
+                let Some(batch) = batch.and_then(|id| self.remove(id)) else { return };
+                let error = self.explain(error, status.connection_error_since(batch.failures_before));
+                self.first_error.get_or_insert_with(|| error.clone());
+                batch.outcome.set(Err(error));
+            }
+            ProducerEvent::Retrying { batch, error } => {
+                tracing::debug!(partition = %batch.partition, error = error.name(), "retrying a batch");
+            }
+            ProducerEvent::Transaction(event) => self.calls.handle_event(event),
+            ProducerEvent::Serialized { .. }
+            | ProducerEvent::Partitioned { .. }
+            | ProducerEvent::Batched { .. }
+            | ProducerEvent::Sent { .. }
+            | ProducerEvent::Flushed => {}
+        }
+    }
+}
+
+impl Machine for State {
+    type Core = Producer;
+
+    fn core(&mut self) -> &mut Producer {
+        &mut self.core
+    }
+
+    fn dispatch(&mut self, status: &Status) -> bool {
+        self.failure_count = status.failure_count();
+        if self.core.config().acks == Acks::None {
+            self.unwritten_bytes = status.unwritten_bytes;
+        }
+        let mut has_events = false;
+        while let Some(event) = self.core.poll_event() {
+            self.handle_event(event, status);
+            has_events = true;
+        }
+        has_events
+    }
+
+    fn close(&mut self, now: Now) {
+        self.core.close(now);
+    }
+
+    fn is_closed(&self) -> bool {
+        self.core.is_closed()
+    }
+
+    fn abandon(&mut self) {
+        for batch in self.batches.iter().flatten() {
+            self.first_error.get_or_insert(Error::Closed);
+            batch.outcome.set(Err(Error::Closed));
+        }
+        self.calls.fail(&Error::Closed);
+    }
+}
