@@ -54,7 +54,7 @@ impl Channel {
             let call = tokio::select! {
                 biased;
                 call = queue.next() => call,
-                () = closed(self.connection.as_ref()), if self.connection.is_some() => {
+                () = closed(self.connection.as_mut()), if self.connection.is_some() => {
                     self.connection = None;
                     continue;
                 }
@@ -138,7 +138,7 @@ impl Channel {
     }
 }
 
-async fn closed(connection: Option<&Connection>) {
+async fn closed(connection: Option<&mut Connection>) {
     if let Some(connection) = connection {
         connection.closed().await;
     }

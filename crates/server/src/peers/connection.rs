@@ -1,12 +1,16 @@
 //! A client connection to another node. It has one request in flight at a time, at the highest version that both nodes
-//! support.
+//! support. It is set up by [`ottla_client::transport`], like the connections of the client library.
 
 use std::collections::HashMap;
+use std::future::poll_fn;
 use std::io;
 use std::ops::RangeInclusive;
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_client::transport::{self, Stream};
+use ottla_client::{Address, ConnectionError};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
@@ -15,8 +19,7 @@ use ottla_protocol::messages::{
     ApiKey, ApiVersionsRequest, DescribeQuorumRequest, DescribeQuorumResponse, RequestBody, ResponseBody,
 };
 use ottla_protocol::wire::{DecodeError, EncodeError};
-use tokio::io::AsyncWriteExt as _;
-use tokio::net::TcpStream;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::net::budget::Budget;
 use crate::net::frame::FrameReader;
@@ -31,8 +34,8 @@ const API_VERSIONS_VERSION: i16 = 3;
 #[non_exhaustive]
 pub enum PeerError {
     /// The connection could not be established.
-    #[error("cannot connect: {0}")]
-    Unreachable(io::Error),
+    #[error("{0}")]
+    Unreachable(ConnectionError),
     /// The connection broke, or the node closed it.
     #[error("connection lost: {0}")]
     Broken(#[from] io::Error),
@@ -59,7 +62,7 @@ pub enum PeerError {
 impl PeerError {
     /// Whether the connection was refused, which means that no process is listening at the endpoint.
     pub(crate) fn is_connection_refused(&self) -> bool {
-        matches!(self, Self::Unreachable(error) if error.kind() == io::ErrorKind::ConnectionRefused)
+        matches!(self, Self::Unreachable(error) if error.is_refused())
     }
 
     /// Whether the connection is still usable because nothing was sent.
@@ -71,7 +74,7 @@ impl PeerError {
 /// One connection to another node.
 #[derive(Debug)]
 pub struct Connection {
-    stream: TcpStream,
+    stream: Stream,
     reader: FrameReader,
     client_id: Arc<str>,
     correlation_id: i32,
@@ -85,8 +88,8 @@ impl Connection {
     /// # Errors
     /// [`PeerError`].
     pub async fn open(to: &Endpoint, client_id: Arc<str>) -> Result<Self, PeerError> {
-        let stream = TcpStream::connect((to.host.as_str(), to.port)).await.map_err(PeerError::Unreachable)?;
-        stream.set_nodelay(true)?;
+        let address = Address { host: to.host.clone(), port: to.port };
+        let stream = transport::connect(&address).await.map_err(PeerError::Unreachable)?;
         // No memory budget is needed: only one response is read at a time, and its size is limited.
         let reader = FrameReader::new(Budget::new(u64::MAX), MAX_RESPONSE_BYTES);
         let mut connection = Self { stream, reader, client_id, correlation_id: 0, supported: HashMap::new() };
@@ -137,9 +140,9 @@ impl Connection {
     }
 
     /// Waits for the peer to close an idle connection.
-    pub(super) async fn closed(&self) {
+    pub(super) async fn closed(&mut self) {
         // Unsolicited bytes also make the connection unusable, so treat them like EOF.
-        let _ = self.stream.peek(&mut [0]).await;
+        let _ = self.stream.read(&mut [0]).await;
     }
 
     async fn fetch_api_versions(&mut self) -> Result<HashMap<i16, RangeInclusive<i16>>, PeerError> {
@@ -173,17 +176,15 @@ impl Connection {
         };
         let frame = encode_request(&header, body)?;
         self.stream.write_all(&frame.to_bytes()).await?;
+        self.stream.flush().await?;
         let Self { stream, reader, .. } = self;
         loop {
             if let Some(frame) = reader.next_frame().map_err(|_| PeerError::NotKafka)? {
                 return if reader.is_between_frames() { Ok(frame.bytes) } else { Err(PeerError::UnexpectedResponse) };
             }
-            stream.readable().await?;
-            match reader.fill(|mut buffer| stream.try_read_buf(&mut buffer)) {
-                Ok(0) => return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()),
-                Ok(bytes) => reader.commit(bytes),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                Err(error) => return Err(error.into()),
+            match poll_fn(|cx| reader.fill(|mut buffer| pin!(stream.read_buf(&mut buffer)).poll(cx))).await? {
+                0 => return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()),
+                bytes => reader.commit(bytes),
             }
         }
     }
