@@ -105,6 +105,7 @@ impl Error {
     /// Returns whether the same call may succeed later. Sending a record again can duplicate it, because the failed
     /// attempt may have been stored.
     #[must_use]
+    #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors are the caller's, or are permanent")]
     pub const fn is_retriable(&self) -> bool {
         match self {
             Self::Connection(_) | Self::NoResponse { .. } | Self::TimedOut { .. } => true,
@@ -147,6 +148,7 @@ impl Error {
 
     /// Returns why a record or a transaction failed.
     #[must_use]
+    #[allow(clippy::wildcard_enum_match_arm, reason = "only these variants have such a cause")]
     pub const fn produce_error(&self) -> Option<ProduceError> {
         match self {
             Self::Produce { cause, .. }
