@@ -5,11 +5,11 @@ pub mod classic;
 pub mod consumer;
 pub(crate) mod coordinator;
 mod history;
-pub mod lag;
 pub mod offsets;
 
 pub use coordinator::report::GroupReport;
 pub use history::Rebalance;
+pub use ottla_lag as lag;
 
 /// The approximate memory overhead of a stored string, in bytes: its pointer and length, allocator overhead, and a
 /// second entry as a map key.

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use ottla_engine::group::lag::{GroupDescription, PartitionStatus};
+use ottla_engine::group::lag::{GroupDescription, PartitionStatus, Scan};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 
 use super::READ_COMMITTED;
 use super::brokers::Brokers;
 use super::metadata::Metadata;
-use super::scan::{self, Position, Scan};
+use super::scan::{self, Position};
 
 /// A position that is at most this many offsets below the last stable offset is scanned at once. Any other is scanned
 /// only if the next measurement finds a group there again, so that busy groups cause few fetches.

@@ -13,7 +13,7 @@
 //! | [`transactions`], if one blocks a group | leaders, coordinators | DescribeProducers, ListTransactions |
 //! | [`timestamps`], only for the groups whose time lag is needed | leaders | Fetch |
 //!
-//! The engine's [`Tracker`] uses the responses to compute each partition's lag, its trend, and a verdict that names the
+//! The [`Tracker`] uses the responses to compute each partition's lag, its trend, and a verdict that names the
 //! likely cause of the lag.
 
 mod brokers;
@@ -162,7 +162,8 @@ impl LagMonitor {
         let State { tracker, markers, .. } = state;
         markers.update(&described, &statuses, &metadata, &mut brokers).await;
         let responses = Responses { driver: &self.driver, metadata: &metadata, listings: &listings, statuses, markers };
-        let mut groups = tracker.update(described, &responses, self.driver.now().mono);
+        let now_ms = (self.driver.now().mono.as_micros() / 1000).cast_signed();
+        let mut groups = tracker.update(described, &responses, now_ms);
         transactions::identify(&mut groups, &metadata, &mut brokers).await;
         Measurement { groups, listed: listings.into_keys().collect(), metadata: Arc::clone(&metadata) }
     }

@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use ottla_protocol::ids::{Offset, PartitionId, Timestamp};
+use ottla_engine::group::lag::Scan;
+use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
-use ottla_protocol::records::{Records, batches};
+use ottla_protocol::records::Records;
 
 use super::READ_COMMITTED;
 use super::brokers::{Brokers, Session};
@@ -29,18 +29,6 @@ const SESSIONLESS: i32 = -1;
 
 /// Where a group resumes in a partition.
 pub(super) type Position = (LogId, Offset);
-
-/// How far a log has been read from a position.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Scan {
-    pub(super) position: Position,
-    /// The offsets from the position up to this one hold only markers and aborted records.
-    pub(super) offset: Offset,
-    /// Whether the batch at `offset` was read, and has records to consume.
-    pub(super) has_found_records: bool,
-    /// The timestamp of that batch, if it has one.
-    pub(super) timestamp: Option<Timestamp>,
-}
 
 /// Continues each scan, in the given order, until it finds records, reaches the end of the log or exceeds the bounds.
 /// Only `read_committed` scans skip aborted records. Scans that got no response are omitted.
@@ -73,7 +61,7 @@ async fn query_leader(
         let mut returned = BTreeMap::new();
         for topic in &response.responses {
             for data in &topic.partitions {
-                size_bytes += records(data).len();
+                size_bytes += data.records.as_ref().and_then(Records::in_memory).map_or(0, |bytes| bytes.len());
                 let partition = PartitionId::new(data.partition_index);
                 returned.insert(LogId { topic_id: topic.topic_id, partition }, data);
             }
@@ -128,91 +116,5 @@ fn request(scans: &[Scan], isolation_level: i8) -> FetchRequest {
         session_epoch: SESSIONLESS,
         topics: topics.collect(),
         ..Default::default()
-    }
-}
-
-fn records(data: &PartitionData) -> &[u8] {
-    data.records.as_ref().and_then(Records::in_memory).map_or(&[], |bytes| bytes)
-}
-
-impl Scan {
-    pub(super) const fn new(position: Position) -> Self {
-        Self { position, offset: position.1, has_found_records: false, timestamp: None }
-    }
-
-    const fn log(&self) -> LogId {
-        self.position.0
-    }
-
-    /// Advances through the complete batches of the response to a fetch at `self.offset`.
-    fn advance(mut self, data: &PartitionData) -> Self {
-        // Every listed transaction ends at or after the fetch offset, so it lasts until its producer's next marker.
-        let mut aborted: Vec<_> = data.aborted_transactions.iter().flatten().collect();
-        for batch in batches(records(data)).map_while(Result::ok) {
-            let header = batch.header();
-            let transaction = aborted.iter().position(|it| {
-                header.producer_id.is_some_and(|id| id.get() == it.producer_id)
-                    && it.first_offset <= header.base_offset.get()
-            });
-            if header.attributes.is_control() {
-                if let Some(index) = transaction {
-                    aborted.swap_remove(index);
-                }
-            } else if transaction.is_none() || !header.attributes.is_transactional() {
-                return Self { has_found_records: true, timestamp: header.first_timestamp(), ..self };
-            }
-            self.offset = self.offset.max(header.next_offset());
-        }
-        self
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use ottla_protocol::ids::{ProducerEpoch, ProducerId, TopicId};
-    use ottla_protocol::messages::fetch_response::AbortedTransaction;
-    use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch};
-
-    use super::*;
-
-    /// Scans a log that has one batch per character: `a` and `b` are records of producers 0 and 1, and `A` and `B` are
-    /// their markers. `aborted` has producer ids and first offsets. Returns the offset and the timestamp, which is 100
-    /// more than the batch's offset.
-    fn scan(log: &str, aborted: &[(i64, i64)]) -> (i64, Option<i64>) {
-        let mut bytes = Vec::new();
-        for (offset, kind) in (0..).zip(log.chars()) {
-            let id = ProducerId::new(kind.eq_ignore_ascii_case(&'b').into());
-            let producer = ProducerBatch { id, epoch: ProducerEpoch::new(0), base_sequence: None };
-            let builder = BatchBuilder::new().base_offset(Offset::new(offset)).producer(Some(producer));
-            let mut builder = if kind.is_uppercase() { builder.control() } else { builder }.transactional(true);
-            builder.push(&NewRecord { timestamp: Timestamp::new(100 + offset), key: None, value: None, headers: &[] });
-            bytes.extend(builder.build());
-        }
-        let aborted = aborted.iter().map(|&(producer_id, first_offset)| AbortedTransaction {
-            producer_id,
-            first_offset,
-            ..Default::default()
-        });
-        let records = Some(Records::Memory(bytes.into()));
-        let data = PartitionData { records, aborted_transactions: Some(aborted.collect()), ..Default::default() };
-        let log = LogId { topic_id: TopicId::from_u128(7), partition: PartitionId::new(0) };
-        let scan = Scan::new((log, Offset::ZERO)).advance(&data);
-        assert_eq!(scan.has_found_records, scan.timestamp.is_some());
-        (scan.offset.get(), scan.timestamp.map(Timestamp::get))
-    }
-
-    #[test]
-    fn markers_are_skipped() {
-        assert_eq!(scan("", &[]), (0, None));
-        assert_eq!(scan("ABA", &[]), (3, None));
-        assert_eq!(scan("ABaA", &[]), (2, Some(102)));
-    }
-
-    #[test]
-    fn only_the_records_of_aborted_transactions_are_skipped() {
-        assert_eq!(scan("AaaAaA", &[(0, 1), (0, 4)]), (6, None));
-        assert_eq!(scan("abAB", &[(0, 0)]), (1, Some(101)));
-        assert_eq!(scan("aAaA", &[(0, 0)]), (2, Some(102)));
-        assert_eq!(scan("aAaA", &[(0, 2)]), (0, Some(100)));
     }
 }

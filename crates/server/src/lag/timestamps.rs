@@ -6,13 +6,13 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_engine::group::lag::{GroupLag, PartitionLag};
+use ottla_engine::group::lag::{GroupLag, PartitionLag, Scan};
 use ottla_protocol::ids::Timestamp;
 
 use super::READ_UNCOMMITTED;
 use super::brokers::Brokers;
 use super::metadata::Metadata;
-use super::scan::{self, Position, Scan};
+use super::scan::{self, Position};
 
 /// The timestamps of the batches at the groups' positions.
 #[derive(Debug, Default)]

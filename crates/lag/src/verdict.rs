@@ -25,7 +25,7 @@
 use ottla_protocol::ids::Offset;
 
 /// A consumer that makes no progress for this long is considered stalled rather than slow.
-pub(crate) const STALL_THRESHOLD_MS: i64 = 30_000;
+pub const STALL_THRESHOLD_MS: i64 = 30_000;
 
 /// The diagnosis of a group's lag on one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

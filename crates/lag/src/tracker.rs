@@ -12,7 +12,6 @@ use super::verdict::{Observation, STALL_THRESHOLD_MS, diagnose};
 use super::{
     Fetching, GroupDescription, GroupLag, Member, PartitionLag, PartitionStatus, TopicPartition, Trend, Verdict,
 };
-use crate::time::Mono;
 
 /// The inputs of a measurement other than the group descriptions.
 pub trait Cluster {
@@ -59,8 +58,8 @@ impl Tracker {
     }
 
     /// Records one measurement and returns every group, sorted by id. A tracked group that is missing from `described`
-    /// but not known to be deleted is kept, with unknown lag.
-    pub fn update(&mut self, described: Vec<GroupDescription>, cluster: &dyn Cluster, now: Mono) -> Vec<GroupLag> {
+    /// but not known to be deleted is kept, with unknown lag. `now_ms` is a reading of a monotonic clock.
+    pub fn update(&mut self, described: Vec<GroupDescription>, cluster: &dyn Cluster, now_ms: i64) -> Vec<GroupLag> {
         self.groups.values_mut().for_each(|tracked| tracked.is_current = false);
         for group in described.into_iter().map(Arc::new) {
             let new = || Tracked { group: group.clone(), is_current: true, rebalances: 0, histories: BTreeMap::new() };
@@ -69,17 +68,17 @@ impl Tracker {
             (tracked.group, tracked.is_current) = (group, true);
         }
         self.groups.retain(|id, tracked| tracked.is_current || !cluster.is_deleted(id));
-        self.groups.values_mut().map(|tracked| tracked.measure(cluster, self.sample_spacing_ms, now)).collect()
+        self.groups.values_mut().map(|tracked| tracked.measure(cluster, self.sample_spacing_ms, now_ms)).collect()
     }
 }
 
 impl Tracked {
-    fn measure(&mut self, cluster: &dyn Cluster, sample_spacing_ms: i64, now: Mono) -> GroupLag {
+    fn measure(&mut self, cluster: &dyn Cluster, sample_spacing_ms: i64, now_ms: i64) -> GroupLag {
         let mut earlier = core::mem::take(&mut self.histories);
         let mut partitions = Vec::new();
         for (partition, owner) in self.group.partitions() {
             let mut history = earlier.remove(&partition.log).unwrap_or_default();
-            let lag = self.measure_partition(partition, owner, &mut history, cluster, sample_spacing_ms, now);
+            let lag = self.measure_partition(partition, owner, &mut history, cluster, sample_spacing_ms, now_ms);
             if history.verdict.replace(lag.verdict).unwrap_or(Verdict::CaughtUp) != lag.verdict {
                 cluster.verdict_changed(&self.group.id, &lag);
             }
@@ -96,7 +95,7 @@ impl Tracked {
         history: &mut PartitionHistory,
         cluster: &dyn Cluster,
         sample_spacing_ms: i64,
-        now: Mono,
+        now_ms: i64,
     ) -> PartitionLag {
         let committed = self.group.committed.get(partition).copied();
         let unknown = PartitionLag {
@@ -121,9 +120,9 @@ impl Tracked {
         // A consumer commits the offset after its last record, so it may never commit past the marker that follows.
         let next = cluster.next_record_offset(partition.log, position);
         let behind = if next < end { end.distance_from(position) } else { 0 };
-        let (ms_since_progress, rebalances_since) = history.record_commit(committed, behind, self.rebalances, now);
+        let (ms_since_progress, rebalances_since) = history.record_commit(committed, behind, self.rebalances, now_ms);
         let is_stalled = ms_since_progress >= STALL_THRESHOLD_MS;
-        let trend = history.trend(behind, is_stalled, sample_spacing_ms, now);
+        let trend = history.trend(behind, is_stalled, sample_spacing_ms, now_ms);
         let stalled_owner = owner.filter(|_| is_stalled);
         let verdict = diagnose(&Observation {
             membership: self.group.membership(),

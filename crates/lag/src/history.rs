@@ -5,7 +5,6 @@ use alloc::collections::VecDeque;
 use ottla_protocol::ids::Offset;
 
 use super::Verdict;
-use crate::time::Mono;
 
 /// The number of earlier measurements that a trend is computed from.
 const SAMPLES: usize = 6;
@@ -42,11 +41,11 @@ pub(super) struct PartitionHistory {
     pub(super) verdict: Option<Verdict>,
     /// Recent lag samples in records, oldest first.
     samples: VecDeque<u64>,
-    next_sample_at: Mono,
+    next_sample_ms: i64,
     committed: Option<Offset>,
-    /// When the group last made progress, and its rebalance count at that time. The group makes progress when its
+    /// When the group last made progress in ms, and its rebalance count at that time. The group makes progress when its
     /// committed offset changes, or when it has no lag.
-    progress: Option<(Mono, u32)>,
+    progress: Option<(i64, u32)>,
 }
 
 impl PartitionHistory {
@@ -56,7 +55,7 @@ impl PartitionHistory {
         committed: Option<Offset>,
         behind: u64,
         rebalances: u32,
-        now: Mono,
+        now_ms: i64,
     ) -> (i64, u32) {
         // Having no lag counts as progress. A consumer of an idle partition has nothing to commit, and must not look
         // stuck when the next record arrives.
@@ -64,17 +63,16 @@ impl PartitionHistory {
             self.progress = None;
         }
         self.committed = committed;
-        let (since, rebalances_before) = *self.progress.get_or_insert((now, rebalances));
-        let ms = i64::try_from(now.since_us(since) / 1000).unwrap_or(i64::MAX);
-        (ms, rebalances.wrapping_sub(rebalances_before))
+        let (since_ms, rebalances_before) = *self.progress.get_or_insert((now_ms, rebalances));
+        (now_ms.saturating_sub(since_ms), rebalances.wrapping_sub(rebalances_before))
     }
 
     /// Returns the trend, by comparing the current lag (`records`) with the oldest sample. Samples are at least
     /// `spacing_ms` apart, so that frequent measurements do not shorten the period that the samples cover.
-    pub(super) fn trend(&mut self, records: u64, is_stalled: bool, spacing_ms: i64, now: Mono) -> Trend {
+    pub(super) fn trend(&mut self, records: u64, is_stalled: bool, spacing_ms: i64, now_ms: i64) -> Trend {
         let before = self.samples.front().copied().unwrap_or(records);
-        if now >= self.next_sample_at {
-            self.next_sample_at = now.plus_ms(spacing_ms);
+        if now_ms >= self.next_sample_ms {
+            self.next_sample_ms = now_ms.saturating_add(spacing_ms);
             if self.samples.len() == SAMPLES {
                 self.samples.pop_front();
             }

@@ -4,9 +4,15 @@
 //! has all the inputs. A driver collects them with standard Kafka requests, as [`GroupDescription`]s and
 //! [`PartitionStatus`]es, and the [`Tracker`] computes each [`GroupLag`]. Every number that could not be measured is
 //! `None`, never 0.
+#![no_std]
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+
+extern crate alloc;
 
 mod description;
 mod history;
+mod scan;
 #[cfg(test)]
 mod tests;
 mod tracker;
@@ -22,9 +28,9 @@ pub use description::{
     BlockingTransaction, GroupDescription, LogBounds, Member, PartitionStatus, TopicPartition, TransactionStatus,
 };
 pub use history::Trend;
+pub use scan::Scan;
 pub use tracker::{Cluster, Tracker};
-pub(crate) use verdict::STALL_THRESHOLD_MS;
-pub use verdict::{Fetching, Verdict};
+pub use verdict::{Fetching, STALL_THRESHOLD_MS, Verdict};
 
 /// The client id of the requests that measure lag. Fetches with this id do not count as consumer activity.
 pub const CLIENT_ID: &str = "ottla-lag";

@@ -8,7 +8,6 @@ use ottla_protocol::ids::{Offset, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 
 use super::*;
-use crate::time::Mono;
 
 const INTERVAL_MS: i64 = 10_000;
 
@@ -44,7 +43,7 @@ impl Cluster for FakeCluster {
 struct Harness {
     cluster: FakeCluster,
     tracker: Tracker,
-    now: Mono,
+    now_ms: i64,
 }
 
 impl Harness {
@@ -59,7 +58,7 @@ impl Harness {
             skipped: 0..0,
             fetching: Fetching::Unknown,
         };
-        Self { cluster, tracker: Tracker::new(INTERVAL_MS), now: Mono::default() }
+        Self { cluster, tracker: Tracker::new(INTERVAL_MS), now_ms: 0 }
     }
 
     /// Measures once per interval, and returns the last result.
@@ -68,8 +67,8 @@ impl Harness {
     }
 
     fn measure(&mut self) -> Option<GroupLag> {
-        self.now = self.now.plus_ms(INTERVAL_MS);
-        self.tracker.update(self.cluster.group.iter().cloned().collect(), &self.cluster, self.now).pop()
+        self.now_ms += INTERVAL_MS;
+        self.tracker.update(self.cluster.group.iter().cloned().collect(), &self.cluster, self.now_ms).pop()
     }
 }
 
