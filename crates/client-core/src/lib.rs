@@ -32,7 +32,7 @@ pub use admin::{Admin, AdminConfig, AdminEvent, Target, VersionedRequest};
 pub use config::{Address, ClientConfig, ConfigError};
 pub use consumer::{
     Assignor, AutoOffsetReset, CommitId, Consumer, ConsumerConfig, ConsumerEvent, ConsumerRecord, GroupProtocol,
-    IsolationLevel, PositionReason, SeekTo, WantsPoll,
+    IsolationLevel, PositionReason, SeekTo, WantsPoll, decode_assignment,
 };
 pub use driver::{Client, ConnectionId, Effect, Frame, Input, Now};
 pub use group::{GroupMember, GroupMetadata, PartitionOffset};

@@ -55,7 +55,11 @@ pub(super) fn encode_assignment(assignment: &Assignment) -> Result<Bytes, Encode
     encode(&ConsumerProtocolAssignment { assigned_partitions, ..Default::default() })
 }
 
-pub(super) fn decode_assignment(bytes: Bytes) -> Result<Assignment, DecodeError> {
+/// Decodes the partitions that a classic group has assigned to a consumer.
+///
+/// # Errors
+/// Fails if `bytes` is not a `ConsumerProtocolAssignment`.
+pub fn decode_assignment(bytes: Bytes) -> Result<Assignment, DecodeError> {
     // The coordinator sends an empty payload to a member that the leader omitted.
     let message = if bytes.is_empty() { ConsumerProtocolAssignment::default() } else { decode(bytes)? };
     Ok(flatten(message.assigned_partitions.into_iter().map(|it| (it.topic, it.partitions))))

@@ -24,6 +24,7 @@ use ottla_protocol::ids::{Offset, TopicId};
 
 pub use self::assignor::Assignor;
 pub use self::config::{AutoOffsetReset, ConsumerConfig, GroupProtocol, IsolationLevel};
+pub use self::embedded::decode_assignment;
 pub use self::event::{CommitId, ConsumerEvent, PositionReason, WantsPoll};
 use self::member::{Leave, Member, Phase};
 pub use self::partition::SeekTo;

@@ -1,7 +1,38 @@
-//! The admin client.
+//! The admin client, and the arguments and results of its calls.
+//!
+//! A typed call finds the brokers that serve it, uses the newest request version that they support, and retries
+//! transient errors until `default.api.timeout.ms` has passed. It then fails with the last error. A call for several
+//! items returns [`Results`], so that one offline partition does not hide the others.
+//!
+//! ```no_run
+//! # async fn example() -> ottla_client::Result<()> {
+//! use ottla_client::admin::{NewTopic, OffsetSpec};
+//! use ottla_client::{Admin, IsolationLevel};
+//!
+//! let admin = Admin::builder("localhost:9092").connect().await?;
+//! admin.create_topic(NewTopic::new("orders").partitions(3).config("retention.ms", "86400000")).await?;
+//!
+//! let topic = admin.describe_topic("orders").await?;
+//! let ends = topic.topic_partitions().map(|partition| (partition, OffsetSpec::Latest));
+//! for (partition, end) in admin.list_offsets(ends, IsolationLevel::ReadUncommitted).await {
+//!     println!("{partition} ends at {:?}", end?);
+//! }
+//! # Ok(()) }
+//! ```
 
 mod calls;
+mod cluster;
+mod configs;
+mod group_offsets;
+mod groups;
+mod logs;
+mod metadata;
+mod operation;
+mod partitions;
 mod request;
+mod routing;
+mod topics;
+mod transactions;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +42,16 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use self::calls::Calls;
+pub use self::cluster::{LogDir, Quorum, QuorumReplica};
+pub use self::configs::{ConfigEntry, ConfigResource, ConfigSource, ConfigSynonym};
+pub use self::groups::{GroupDescription, GroupListing, MemberDescription};
+pub use self::logs::OffsetSpec;
+pub use self::metadata::{BrokerDescription, Metadata, PartitionDescription, TopicDescription};
+pub use self::operation::Results;
+pub use self::partitions::{Election, Reassignment};
 pub use self::request::Request;
+pub use self::topics::{CreatedTopic, NewTopic};
+pub use self::transactions::{ProducerState, TransactionDescription, TransactionListing};
 use crate::builder::Builder;
 use crate::driver::{self, Driver};
 use crate::error::{Error, Result};
@@ -63,6 +103,15 @@ impl Admin {
     #[must_use]
     pub fn config(&self) -> &AdminConfig {
         &self.config
+    }
+
+    /// Returns a client with the same connections, whose typed calls give up after `timeout` at the latest.
+    #[must_use]
+    pub fn limited_to(&self, timeout: Duration) -> Self {
+        let limit_ms = timeout.as_millis().try_into().unwrap_or(u32::MAX);
+        let mut config = AdminConfig::clone(&self.config);
+        config.default_api_timeout_ms = config.default_api_timeout_ms.min(limit_ms);
+        Self { driver: Arc::clone(&self.driver), config: Arc::new(config) }
     }
 
     /// Sends any request once, at the highest version that both sides support. The error codes in the response are not

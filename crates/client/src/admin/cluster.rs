@@ -1,0 +1,186 @@
+//! The state of the nodes: the metadata quorum, the feature levels and the log directories.
+
+use std::collections::BTreeMap;
+
+use ottla_client_core::{Target, TopicPartition};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
+use ottla_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
+use ottla_protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
+use ottla_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
+use ottla_protocol::messages::describe_quorum_response::ReplicaState;
+use ottla_protocol::messages::{
+    ApiVersionsRequest, DescribeClusterRequest, DescribeLogDirsRequest, DescribeQuorumRequest,
+};
+
+use super::Admin;
+use super::metadata::BrokerDescription;
+use super::operation::{Results, flatten, nest, omitted};
+use crate::{Error, Result};
+
+const METADATA_TOPIC: &str = "__cluster_metadata";
+
+/// The KRaft quorum that replicates the metadata log, as its leader sees it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Quorum {
+    /// The leader, which is the active controller.
+    pub leader: NodeId,
+    /// The leader's epoch.
+    pub leader_epoch: LeaderEpoch,
+    /// The end of the committed part of the metadata log; `None` just after an election.
+    pub high_watermark: Option<Offset>,
+    /// The controllers that vote, sorted by id.
+    pub voters: Vec<QuorumReplica>,
+    /// The brokers and controllers that only fetch the log, sorted by id.
+    pub observers: Vec<QuorumReplica>,
+}
+
+/// A replica of the metadata log. The optional fields are `None` if it has not fetched from the current leader.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct QuorumReplica {
+    /// The `node.id`.
+    pub id: NodeId,
+    /// The id of its metadata directory (KIP-853). Also `None` for a static voter.
+    pub directory_id: Option<Uuid>,
+    /// The end of its log.
+    pub log_end_offset: Option<Offset>,
+    /// When it last fetched, by the leader's clock. Also `None` before Kafka 3.3 (KIP-836).
+    pub last_fetch: Option<Timestamp>,
+    /// When it last had the leader's whole log, by the same clock.
+    pub last_caught_up: Option<Timestamp>,
+}
+
+/// A log directory of a broker.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogDir {
+    /// The absolute path.
+    pub path: String,
+    /// False if the directory has failed.
+    pub is_online: bool,
+    /// The size of its volume; `None` before Kafka 3.3 (KIP-827).
+    pub total_bytes: Option<u64>,
+    /// The free space of its volume; `None` in the same case.
+    pub usable_bytes: Option<u64>,
+    /// The size of each replica in bytes.
+    pub replica_bytes: BTreeMap<TopicPartition, u64>,
+}
+
+impl Admin {
+    /// Describes the metadata quorum (KIP-595).
+    ///
+    /// # Errors
+    /// UNSUPPORTED_VERSION if the cluster uses ZooKeeper. Times out if the quorum has no leader.
+    pub async fn describe_quorum(&self) -> Result<Quorum> {
+        let operation = self.operation("describing the metadata quorum");
+        let attempt = |_| async move {
+            let partitions = vec![PartitionData::default()];
+            let topics = vec![TopicData { topic_name: METADATA_TOPIC.into(), partitions, ..Default::default() }];
+            let mut response =
+                operation.call(Target::Any, DescribeQuorumRequest { topics, ..Default::default() }).await?;
+            Error::check(response.error_code, response.error_message.as_deref())?;
+            let quorum = response.topics.pop().and_then(|mut topic| topic.partitions.pop()).ok_or_else(omitted)?;
+            Error::check(quorum.error_code, quorum.error_message.as_deref())?;
+            Ok(Quorum {
+                leader: NodeId::from_wire(quorum.leader_id).ok_or(ErrorCode::LeaderNotAvailable)?,
+                leader_epoch: LeaderEpoch::new(quorum.leader_epoch),
+                high_watermark: Offset::from_wire(quorum.high_watermark),
+                voters: quorum_replicas(&quorum.current_voters),
+                observers: quorum_replicas(&quorum.observers),
+            })
+        };
+        operation.retry(attempt).await
+    }
+
+    /// Returns the brokers that are registered but fenced, usually because they are not running (KIP-1073).
+    ///
+    /// # Errors
+    /// UNSUPPORTED_VERSION before Kafka 4.0.
+    pub async fn list_fenced_brokers(&self) -> Result<Vec<BrokerDescription>> {
+        let operation = self.operation("listing fenced brokers");
+        let attempt = |_| async move {
+            let request = DescribeClusterRequest { include_fenced_brokers: true, ..Default::default() };
+            let response = operation.call(Target::Any, request).await?;
+            Error::check(response.error_code, response.error_message.as_deref())?;
+            let fenced = response.brokers.into_iter().filter(|it| it.is_fenced);
+            let fenced = fenced.map(|it| BrokerDescription {
+                id: NodeId::new(it.broker_id),
+                host: it.host,
+                port: it.port,
+                rack: it.rack,
+            });
+            Ok(fenced.collect())
+        };
+        operation.retry(attempt).await
+    }
+
+    /// Returns the finalized level of each feature, such as `metadata.version` (KIP-584).
+    ///
+    /// # Errors
+    /// Fails if no broker responds in time.
+    pub async fn describe_features(&self) -> Result<BTreeMap<String, i16>> {
+        let operation = self.operation("describing features");
+        let attempt = |_| async move {
+            let request = ApiVersionsRequest {
+                client_software_name: "ottla".into(),
+                client_software_version: env!("CARGO_PKG_VERSION").into(),
+                ..Default::default()
+            };
+            let response = operation.call(Target::Any, request).await?;
+            Error::check(response.error_code, None)?;
+            Ok(response.finalized_features.into_iter().map(|it| (it.name, it.max_version_level)).collect())
+        };
+        operation.retry(attempt).await
+    }
+
+    /// Returns the log directories of each live broker, with the sizes of the given partitions, or of all partitions.
+    ///
+    /// # Errors
+    /// Fails if the brokers of the cluster cannot be determined.
+    pub async fn describe_log_dirs(
+        &self,
+        partitions: Option<&[TopicPartition]>,
+    ) -> Result<Results<NodeId, Vec<LogDir>>> {
+        let operation = self.operation("describing log directories");
+        let topics = partitions.map(|partitions| {
+            let mut partitions = partitions.to_vec();
+            partitions.sort_unstable();
+            let topic = |topic, partitions| DescribableLogDirTopic { topic, partitions, ..Default::default() };
+            nest(&partitions, |it| it.partition.get(), topic)
+        });
+        let request = &DescribeLogDirsRequest { topics, ..Default::default() };
+        let send = |target| async move {
+            let response = operation.call(target, request.clone()).await?;
+            Error::check(response.error_code, None)?;
+            // Before version 3, a broker rejects an unauthorized client with an empty list.
+            if response.results.is_empty() {
+                return Err(ErrorCode::ClusterAuthorizationFailed.into());
+            }
+            Ok(response.results.into_iter().map(log_dir).collect())
+        };
+        operation.on_all_brokers(send).await
+    }
+}
+
+fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
+    let replicas = replicas.iter().map(|it| QuorumReplica {
+        id: NodeId::new(it.replica_id),
+        directory_id: Some(it.replica_directory_id).filter(|id| !id.is_zero()),
+        log_end_offset: Offset::from_wire(it.log_end_offset),
+        last_fetch: Timestamp::from_wire(it.last_fetch_timestamp),
+        last_caught_up: Timestamp::from_wire(it.last_caught_up_timestamp),
+    });
+    let mut replicas: Vec<_> = replicas.collect();
+    replicas.sort_by_key(|replica| replica.id);
+    replicas
+}
+
+fn log_dir(dir: DescribeLogDirsResult) -> LogDir {
+    let topics = dir.topics.into_iter().map(|it| (it.name, it.partitions));
+    LogDir {
+        path: dir.log_dir,
+        is_online: dir.error_code == 0,
+        total_bytes: dir.total_bytes.try_into().ok(),
+        usable_bytes: dir.usable_bytes.try_into().ok(),
+        replica_bytes: flatten(topics, |it| (it.partition_index, it.partition_size.try_into().unwrap_or(0))),
+    }
+}

@@ -1,0 +1,247 @@
+//! Reads and changes the configs of topics, brokers and groups.
+
+use std::fmt;
+
+use ottla_client_core::Target;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
+use ottla_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
+use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
+
+use super::Admin;
+use super::operation::{Results, omitted};
+use crate::{Error, Result};
+
+/// Bounds the size of a response, which includes the documentation of every config.
+const RESOURCES_PER_REQUEST: usize = 100;
+/// The first DescribeConfigs version with types and documentation (KIP-569).
+const FIRST_VERSION_WITH_DOCUMENTATION: i16 = 3;
+/// The names of the config types, from type 1 on.
+const TYPE_NAMES: [&str; 9] = ["boolean", "string", "int", "short", "long", "double", "list", "class", "password"];
+
+/// Something that has configs.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ConfigResource {
+    /// A topic.
+    Topic(String),
+    /// One broker.
+    Broker(NodeId),
+    /// The dynamic defaults of all brokers (KIP-226). Only the configs that are set are described.
+    Cluster,
+    /// A group (KIP-848).
+    Group(String),
+}
+
+/// A config and its effective value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConfigEntry {
+    /// The name, such as `retention.ms`.
+    pub name: String,
+    /// The value; `None` if it is null or sensitive.
+    pub value: Option<String>,
+    /// Where the value comes from.
+    pub source: ConfigSource,
+    /// Whether changing it needs a restart.
+    pub is_read_only: bool,
+    /// Whether the broker hides the value.
+    pub is_sensitive: bool,
+    /// The type, such as `long`; `None` before Kafka 2.6.
+    pub type_name: Option<&'static str>,
+    /// What the config does; `None` before Kafka 2.6.
+    pub documentation: Option<String>,
+    /// Every place that sets the value, in order of precedence.
+    pub synonyms: Vec<ConfigSynonym>,
+}
+
+/// One place that sets a config.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConfigSynonym {
+    /// The config's name there, such as `log.retention.hours` for `retention.ms`.
+    pub name: String,
+    /// The value there.
+    pub value: Option<String>,
+    /// The place.
+    pub source: ConfigSource,
+}
+
+/// Where a config value comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ConfigSource {
+    /// It is set for the topic.
+    Topic,
+    /// It is set for the group.
+    Group,
+    /// It is set dynamically for the broker.
+    Broker,
+    /// It is set dynamically for all brokers.
+    Cluster,
+    /// It is set in the broker's `server.properties`.
+    Static,
+    /// It is the built-in default.
+    Default,
+    /// The broker reported another source.
+    Unknown,
+}
+
+impl Admin {
+    /// Returns the configs of each resource, sorted by name. A broker applies a change shortly after the controller has
+    /// committed it, so a change that was just made may be missing.
+    pub async fn describe_configs(
+        &self,
+        resources: impl IntoIterator<Item = ConfigResource>,
+    ) -> Results<ConfigResource, Vec<ConfigEntry>> {
+        let operation = self.operation("describing configs");
+        let locate = |resources: Vec<ConfigResource>, _| async move {
+            Ok(resources.into_iter().map(|it| (it.clone(), Ok(it.target()))).collect())
+        };
+        let send = |target, resources: Vec<ConfigResource>| async move {
+            let requested = resources.iter().map(ConfigResource::to_wire).map(|(resource_type, resource_name)| {
+                DescribeConfigsResource { resource_type, resource_name, configuration_keys: None, ..Default::default() }
+            });
+            let request =
+                DescribeConfigsRequest { resources: requested.collect(), include_synonyms: true, ..Default::default() };
+            let build = move |version| DescribeConfigsRequest {
+                include_documentation: version >= FIRST_VERSION_WITH_DOCUMENTATION,
+                ..request.clone()
+            };
+            let results = operation.call_with(target, i16::MAX, build).await?.results.into_iter().filter_map(|it| {
+                let key = (it.resource_type, it.resource_name);
+                let resource = resources.iter().find(|resource| resource.to_wire() == key)?;
+                let mut entries: Vec<_> = it.configs.into_iter().map(entry).collect();
+                entries.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+                Some((resource.clone(), Error::check(it.error_code, it.error_message.as_deref()).map(|()| entries)))
+            });
+            Ok(results.collect())
+        };
+        operation.route(resources, RESOURCES_PER_REQUEST, locate, send).await
+    }
+
+    /// Sets configs of a resource, or removes those whose value is `None`. The change is atomic, and leaves all other
+    /// configs as they are (KIP-339).
+    ///
+    /// # Errors
+    /// INVALID_CONFIG or INVALID_REQUEST for an unknown name, an invalid value, or a config that needs a restart.
+    pub async fn alter_configs(&self, resource: &ConfigResource, changes: &[(String, Option<String>)]) -> Result<()> {
+        self.send_config_changes(resource, changes, false).await
+    }
+
+    /// Checks whether [`Self::alter_configs`] would succeed, without changing anything.
+    ///
+    /// # Errors
+    /// As for [`Self::alter_configs`].
+    pub async fn validate_configs(
+        &self,
+        resource: &ConfigResource,
+        changes: &[(String, Option<String>)],
+    ) -> Result<()> {
+        self.send_config_changes(resource, changes, true).await
+    }
+
+    async fn send_config_changes(
+        &self,
+        resource: &ConfigResource,
+        changes: &[(String, Option<String>)],
+        validate_only: bool,
+    ) -> Result<()> {
+        const SET: i8 = 0;
+        const DELETE: i8 = 1;
+        let configs = changes.iter().cloned().map(|(name, value)| {
+            let config_operation = if value.is_some() { SET } else { DELETE };
+            AlterableConfig { name, config_operation, value, ..Default::default() }
+        });
+        let ((resource_type, resource_name), configs) = (resource.to_wire(), configs.collect());
+        let resources = vec![AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() }];
+        let request = &IncrementalAlterConfigsRequest { resources, validate_only, ..Default::default() };
+        let operation = self.operation("changing configs");
+        let attempt = |_| async move {
+            let result =
+                operation.call(resource.target(), request.clone()).await?.responses.pop().ok_or_else(omitted)?;
+            Error::check(result.error_code, result.error_message.as_deref())
+        };
+        operation.retry(attempt).await
+    }
+}
+
+impl ConfigResource {
+    /// Returns the source of the values that are set for this resource itself.
+    #[must_use]
+    pub const fn source(&self) -> ConfigSource {
+        match self {
+            Self::Topic(_) => ConfigSource::Topic,
+            Self::Broker(_) => ConfigSource::Broker,
+            Self::Cluster => ConfigSource::Cluster,
+            Self::Group(_) => ConfigSource::Group,
+        }
+    }
+
+    /// Only a broker itself knows its static configs.
+    const fn target(&self) -> Target {
+        if let Self::Broker(node) = self { Target::Broker(*node) } else { Target::Any }
+    }
+
+    fn to_wire(&self) -> (i8, String) {
+        match self {
+            Self::Topic(name) => (2, name.clone()),
+            Self::Broker(node) => (4, node.to_string()),
+            Self::Cluster => (4, String::new()),
+            Self::Group(id) => (32, id.clone()),
+        }
+    }
+}
+
+impl fmt::Display for ConfigResource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Topic(name) => write!(f, "topic {name}"),
+            Self::Broker(node) => write!(f, "broker {node}"),
+            Self::Cluster => f.write_str("the cluster"),
+            Self::Group(id) => write!(f, "group {id}"),
+        }
+    }
+}
+
+impl ConfigSource {
+    /// Returns the name of the variant in lower case.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Topic => "topic",
+            Self::Group => "group",
+            Self::Broker => "broker",
+            Self::Cluster => "cluster",
+            Self::Static => "static",
+            Self::Default => "default",
+            Self::Unknown => "unknown",
+        }
+    }
+
+    const fn from_wire(source: i8) -> Self {
+        match source {
+            1 => Self::Topic,
+            2 => Self::Broker,
+            3 => Self::Cluster,
+            4 => Self::Static,
+            5 => Self::Default,
+            8 => Self::Group,
+            _ => Self::Unknown,
+        }
+    }
+}
+
+fn entry(config: DescribeConfigsResourceResult) -> ConfigEntry {
+    let synonyms = config.synonyms.into_iter();
+    let synonyms =
+        synonyms.map(|it| ConfigSynonym { name: it.name, value: it.value, source: ConfigSource::from_wire(it.source) });
+    ConfigEntry {
+        name: config.name,
+        value: config.value,
+        source: ConfigSource::from_wire(config.config_source),
+        is_read_only: config.read_only,
+        is_sensitive: config.is_sensitive,
+        type_name: (1..).zip(TYPE_NAMES).find_map(|(code, name)| (code == config.config_type).then_some(name)),
+        documentation: config.documentation.filter(|text| !text.is_empty()),
+        synonyms: synonyms.collect(),
+    }
+}

@@ -1,0 +1,248 @@
+//! The brokers and topics of a cluster, from Metadata requests.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ottla_client_core::{Target, TopicPartition};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
+use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
+use ottla_protocol::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
+use ottla_protocol::messages::{MetadataRequest, MetadataResponse};
+
+use super::Admin;
+use super::operation::{Operation, Results, concurrently, omitted};
+use crate::{Error, Result};
+
+/// The first Metadata version that can opt out of topic auto-creation.
+const FIRST_VERSION_WITHOUT_AUTO_CREATION: i16 = 4;
+/// How long a call that has changed a topic waits for the brokers to apply the change.
+const PROPAGATION_LIMIT: Duration = Duration::from_secs(2);
+
+/// One broker's view of the cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Metadata {
+    /// The cluster id, if the broker reports one.
+    pub cluster_id: Option<String>,
+    /// The broker that accepts requests for the controller. In a KRaft cluster, this is an arbitrary broker;
+    /// [`Admin::describe_quorum`] names the active controller.
+    pub controller: Option<NodeId>,
+    /// The live brokers, sorted by id.
+    pub brokers: Vec<BrokerDescription>,
+    /// The topics, sorted by name.
+    pub topics: Vec<TopicDescription>,
+}
+
+/// A broker and its advertised address.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BrokerDescription {
+    /// The `node.id`.
+    pub id: NodeId,
+    /// The advertised host.
+    pub host: String,
+    /// The advertised port.
+    pub port: i32,
+    /// The `broker.rack`, if set.
+    pub rack: Option<String>,
+}
+
+/// A topic and its partitions.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TopicDescription {
+    /// The topic name.
+    pub name: Arc<str>,
+    /// The topic id; `None` before Kafka 2.8 (KIP-516).
+    pub id: Option<TopicId>,
+    /// Whether the brokers use the topic themselves, as they do `__consumer_offsets`.
+    pub is_internal: bool,
+    /// The partitions, sorted by index.
+    pub partitions: Vec<PartitionDescription>,
+}
+
+/// The replicas of a partition.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PartitionDescription {
+    /// The partition index.
+    pub id: PartitionId,
+    /// The leader; `None` if the partition is offline.
+    pub leader: Option<NodeId>,
+    /// The leader epoch; `None` before Kafka 2.1 (KIP-320).
+    pub leader_epoch: Option<LeaderEpoch>,
+    /// The replicas, with the preferred leader first. During a reassignment, both the old and the new ones.
+    pub replicas: Vec<NodeId>,
+    /// The in-sync replicas.
+    pub isr: Vec<NodeId>,
+    /// The replicas whose broker or log directory is offline.
+    pub offline_replicas: Vec<NodeId>,
+}
+
+impl Admin {
+    /// Returns the brokers and all topics, with one request.
+    ///
+    /// # Errors
+    /// Fails if no broker responds in time.
+    pub async fn metadata(&self) -> Result<Metadata> {
+        let operation = self.operation("fetching the metadata");
+        operation.retry(|_| async move { metadata(operation.request_metadata(Target::Any, None).await?) }).await
+    }
+
+    /// Returns the brokers, without topics.
+    ///
+    /// # Errors
+    /// Fails if no broker responds in time.
+    pub async fn describe_cluster(&self) -> Result<Metadata> {
+        let operation = self.operation("describing the cluster");
+        operation.retry(|_| operation.cluster()).await
+    }
+
+    /// Describes a topic. This never creates it, whatever `auto.create.topics.enable` is.
+    ///
+    /// # Errors
+    /// UNKNOWN_TOPIC_OR_PARTITION, without retries, if the topic does not exist.
+    pub async fn describe_topic(&self, name: &str) -> Result<TopicDescription> {
+        let operation = self.operation("describing the topic");
+        operation.retry(|_| operation.topic(Target::Any, name)).await
+    }
+}
+
+impl Metadata {
+    /// Returns the topic with this name.
+    #[must_use]
+    pub fn topic(&self, name: &str) -> Option<&TopicDescription> {
+        self.topics.get(self.topics.binary_search_by(|topic| (*topic.name).cmp(name)).ok()?)
+    }
+
+    /// Returns a partition, if it exists.
+    #[must_use]
+    pub fn partition(&self, partition: &TopicPartition) -> Option<&PartitionDescription> {
+        self.topic(&partition.topic)?.partition(partition.partition)
+    }
+
+    /// Iterates over the partitions of all topics, in sorted order.
+    pub fn partitions(&self) -> impl Iterator<Item = (TopicPartition, &PartitionDescription)> {
+        self.topics.iter().flat_map(|topic| topic.topic_partitions().zip(&topic.partitions))
+    }
+}
+
+impl TopicDescription {
+    /// Returns the partition with this index.
+    #[must_use]
+    pub fn partition(&self, id: PartitionId) -> Option<&PartitionDescription> {
+        self.partitions.get(self.partitions.binary_search_by_key(&id, |partition| partition.id).ok()?)
+    }
+
+    /// Iterates over the names of the partitions.
+    pub fn topic_partitions(&self) -> impl Iterator<Item = TopicPartition> {
+        self.partitions.iter().map(|it| TopicPartition { topic: Arc::clone(&self.name), partition: it.id })
+    }
+}
+
+impl Operation<'_> {
+    pub(super) async fn cluster(self) -> Result<Metadata> {
+        metadata(self.request_metadata(Target::Any, Some(Vec::new())).await?)
+    }
+
+    pub(super) async fn topics(self, target: Target, names: Vec<String>) -> Result<Results<String, TopicDescription>> {
+        let mut topics: Results<_, _> =
+            names.iter().map(|name| (name.clone(), Err(ErrorCode::UnknownTopicOrPartition.into()))).collect();
+        for described in self.request_metadata(target, Some(names)).await?.topics {
+            if let Some(result) = described.name.as_ref().and_then(|name| topics.get_mut(name)) {
+                *result = topic(described);
+            }
+        }
+        Ok(topics)
+    }
+
+    /// Waits briefly until `is_applied` accepts every broker's view of a topic, which is `None` if it does not exist.
+    /// The caller's next request then sees the change, whichever broker it goes to.
+    pub(super) async fn await_propagation(self, name: &str, is_applied: impl Fn(Option<&TopicDescription>) -> bool) {
+        let (operation, is_applied) = (self.limited_to(PROPAGATION_LIMIT), &is_applied);
+        // The change is committed, so an error here must not fail the call.
+        let Ok(cluster) = operation.cluster().await else { return };
+        let mut polls = Vec::new();
+        for broker in cluster.brokers {
+            polls.push(async move {
+                let mut failures = 0;
+                loop {
+                    let is_done = match operation.topic(Target::Broker(broker.id), name).await {
+                        Ok(topic) => is_applied(Some(&topic)),
+                        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => is_applied(None),
+                        Err(error) => error.code() != Some(ErrorCode::LeaderNotAvailable),
+                    };
+                    if is_done || !operation.back_off(&mut failures).await {
+                        return;
+                    }
+                }
+            });
+        }
+        concurrently(polls).await;
+    }
+
+    async fn topic(self, target: Target, name: &str) -> Result<TopicDescription> {
+        self.topics(target, vec![name.to_owned()]).await?.remove(name).ok_or_else(omitted)?
+    }
+
+    /// Requests the named topics, or all of them.
+    async fn request_metadata(self, target: Target, names: Option<Vec<String>>) -> Result<MetadataResponse> {
+        let build = move |version| {
+            // An old broker would create the named topics, so request all topics from it instead.
+            let is_old = version < FIRST_VERSION_WITHOUT_AUTO_CREATION;
+            let topic = |name| MetadataRequestTopic { name: Some(name), ..Default::default() };
+            let topics =
+                names.clone().filter(|it| it.is_empty() || !is_old).map(|it| it.into_iter().map(topic).collect());
+            MetadataRequest { topics, allow_auto_topic_creation: is_old, ..Default::default() }
+        };
+        let response = self.call_with(target, i16::MAX, build).await?;
+        Error::check(response.error_code, None)?;
+        // A broker that is still starting knows no brokers, and no topics either.
+        if response.brokers.is_empty() { Err(ErrorCode::LeaderNotAvailable.into()) } else { Ok(response) }
+    }
+}
+
+pub(super) fn node_ids(ids: Vec<i32>) -> Vec<NodeId> {
+    ids.into_iter().map(NodeId::new).collect()
+}
+
+fn metadata(response: MetadataResponse) -> Result<Metadata> {
+    let brokers = response.brokers.into_iter();
+    let brokers = brokers.map(|it| BrokerDescription {
+        id: NodeId::new(it.node_id),
+        host: it.host,
+        port: it.port,
+        rack: it.rack,
+    });
+    // A topic may be deleted while the broker lists them.
+    let topics = response.topics.into_iter().filter(|it| it.error_code != ErrorCode::UnknownTopicOrPartition.code());
+    let mut metadata = Metadata {
+        cluster_id: response.cluster_id,
+        controller: NodeId::from_wire(response.controller_id),
+        brokers: brokers.collect(),
+        topics: topics.map(topic).collect::<Result<_>>()?,
+    };
+    metadata.brokers.sort_unstable_by_key(|broker| broker.id);
+    metadata.topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+    Ok(metadata)
+}
+
+fn topic(topic: MetadataResponseTopic) -> Result<TopicDescription> {
+    Error::check(topic.error_code, None)?;
+    let mut partitions: Vec<_> = topic.partitions.into_iter().map(partition).collect();
+    partitions.sort_unstable_by_key(|partition| partition.id);
+    Ok(TopicDescription {
+        name: topic.name.ok_or_else(omitted)?.into(),
+        id: Some(topic.topic_id).filter(|id| !id.is_zero()),
+        is_internal: topic.is_internal,
+        partitions,
+    })
+}
+
+fn partition(partition: MetadataResponsePartition) -> PartitionDescription {
+    PartitionDescription {
+        id: PartitionId::new(partition.partition_index),
+        leader: NodeId::from_wire(partition.leader_id),
+        leader_epoch: LeaderEpoch::from_wire(partition.leader_epoch),
+        replicas: node_ids(partition.replica_nodes),
+        isr: node_ids(partition.isr_nodes),
+        offline_replicas: node_ids(partition.offline_replicas),
+    }
+}

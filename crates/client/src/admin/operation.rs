@@ -1,0 +1,210 @@
+//! Runs one typed call: finds the broker for each item, and retries transient errors until a deadline.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::{StreamExt as _, stream};
+use ottla_client_core::{Target, TopicPartition};
+use ottla_protocol::ErrorCode;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::{Admin, Request};
+use crate::{Error, Result};
+
+/// The outcome of a call for each of its items, such as partitions or groups. Every requested item has an entry.
+pub type Results<K, V> = BTreeMap<K, Result<V>>;
+
+/// Bounds how long one request occupies a broker.
+pub(super) const ITEMS_PER_REQUEST: usize = 1_000;
+/// Bounds the requests of one call that are in flight.
+pub(super) const CONCURRENT_REQUESTS: usize = 32;
+/// The first retry is early, because most transient errors end as soon as a broker has applied a metadata change.
+const FIRST_BACKOFF: Duration = Duration::from_millis(10);
+
+/// A typed call in progress.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Operation<'a> {
+    admin: &'a Admin,
+    /// What the call does, for its timeout error.
+    name: &'static str,
+    deadline: Instant,
+}
+
+impl Admin {
+    pub(super) fn operation(&self, name: &'static str) -> Operation<'_> {
+        let timeout = Duration::from_millis(self.config().default_api_timeout_ms.into());
+        Operation { admin: self, name, deadline: Instant::now() + timeout }
+    }
+}
+
+impl Operation<'_> {
+    /// Returns the same operation, with a deadline at most `limit` from now.
+    pub(super) fn limited_to(self, limit: Duration) -> Self {
+        Self { deadline: self.deadline.min(Instant::now() + limit), ..self }
+    }
+
+    /// Returns how long a broker may work on a request, so that its response still arrives in time.
+    pub(super) fn timeout_ms(self) -> i32 {
+        let request_timeout = Duration::from_millis(self.admin.config().client.request_timeout_ms.into());
+        let left = self.deadline.saturating_duration_since(Instant::now()).min(request_timeout);
+        i32::try_from(left.as_millis() * 9 / 10).unwrap_or(i32::MAX).max(1)
+    }
+
+    /// Sends one request that has the same form in every version.
+    pub(super) async fn call<R: Request>(self, target: Target, request: R) -> Result<R::Response> {
+        self.within_deadline(self.admin.call(target, request)).await
+    }
+
+    /// Sends one request, built for the highest common version up to `max_version`.
+    pub(super) async fn call_with<R: Request>(
+        self,
+        target: Target,
+        max_version: i16,
+        build: impl Fn(i16) -> R + Send + Sync + 'static,
+    ) -> Result<R::Response> {
+        self.within_deadline(self.admin.call_with(target, max_version, build)).await
+    }
+
+    /// Repeats `attempt` until it ends without a transient error, or the deadline passes. It gets the number of failed
+    /// attempts.
+    pub(super) async fn retry<T, F: Future<Output = Result<T>>>(self, attempt: impl Fn(u32) -> F) -> Result<T> {
+        let (mut result, mut failures) = (attempt(0).await, 0);
+        while result.as_ref().is_err_and(is_transient) && self.back_off(&mut failures).await {
+            update(&mut result, attempt(failures).await);
+        }
+        result
+    }
+
+    /// Sends each item to the broker that `locate` returns for it, with up to `per_request` items in a request. Items
+    /// that fail with a transient error are located and sent again.
+    pub(super) async fn route<K, V, L, S>(
+        self,
+        items: impl IntoIterator<Item = K>,
+        per_request: usize,
+        locate: impl Fn(Vec<K>, u32) -> L,
+        send: impl Fn(Target, Vec<K>) -> S,
+    ) -> Results<K, V>
+    where
+        K: Ord + Clone,
+        L: Future<Output = Result<Results<K, Target>>>,
+        S: Future<Output = Result<Results<K, V>>>,
+    {
+        let mut results: Results<K, V> = items.into_iter().map(|item| (item, Err(self.timed_out()))).collect();
+        let (mut pending, mut failures): (Vec<K>, _) = (results.keys().cloned().collect(), 0);
+        while !pending.is_empty() {
+            let (mut by_target, mut outcomes) = (BTreeMap::<_, Vec<K>>::new(), Vec::new());
+            for (item, target) in complete(pending.clone(), locate(pending.clone(), failures).await) {
+                match target {
+                    Ok(Target::Any) => by_target.entry(None).or_default().push(item),
+                    Ok(Target::Broker(node)) => by_target.entry(Some(node)).or_default().push(item),
+                    Err(error) => outcomes.push((item, Err(error))),
+                }
+            }
+            let mut requests = Vec::new();
+            for (node, items) in by_target {
+                for (rank, items) in items.chunks(per_request).map(<[K]>::to_vec).enumerate() {
+                    let response = send(node.map_or(Target::Any, Target::Broker), items.clone());
+                    requests.push((rank, async move { complete(items, response.await) }));
+                }
+            }
+            // Alternate between the brokers, so that they work at the same time.
+            requests.sort_by_key(|(rank, _)| *rank);
+            let (_, requests): (Vec<_>, Vec<_>) = requests.into_iter().unzip();
+            outcomes.extend(concurrently(requests).await.into_iter().flatten());
+            for (item, outcome) in outcomes {
+                results.entry(item).and_modify(|result| update(result, outcome));
+            }
+            pending.retain(|item| results[item].as_ref().is_err_and(is_transient));
+            if !pending.is_empty() && !self.back_off(&mut failures).await {
+                break;
+            }
+        }
+        results
+    }
+
+    /// Counts a failure and waits for the next attempt. Returns false at once if that would be after the deadline.
+    pub(super) async fn back_off(self, failures: &mut u32) -> bool {
+        let max = Duration::from_millis(self.admin.config().client.retry_backoff_max_ms.into());
+        let backoff = FIRST_BACKOFF.saturating_mul(2_u32.saturating_pow(*failures)).min(max);
+        *failures = failures.saturating_add(1);
+        let has_time = Instant::now() + backoff < self.deadline;
+        if has_time {
+            sleep(backoff).await;
+        }
+        has_time
+    }
+
+    async fn within_deadline<T>(self, call: impl Future<Output = Result<T>>) -> Result<T> {
+        // Boxed, because a request body is large and every caller's future would include it.
+        timeout_at(self.deadline, Box::pin(call)).await.unwrap_or_else(|_| Err(self.timed_out()))
+    }
+
+    fn timed_out(self) -> Error {
+        Error::TimedOut { operation: self.name, connection: None }
+    }
+}
+
+/// Returns whether a later attempt may succeed. The protocol marks a few more errors as retriable, which are final
+/// results for an administrator.
+pub(super) fn is_transient(error: &Error) -> bool {
+    const FINAL: [ErrorCode; 6] = [
+        ErrorCode::UnknownTopicOrPartition,
+        ErrorCode::UnknownTopicId,
+        ErrorCode::ElectionNotNeeded,
+        ErrorCode::PreferredLeaderNotAvailable,
+        ErrorCode::EligibleLeadersNotAvailable,
+        ErrorCode::CorruptMessage,
+    ];
+    error.is_retriable() && !error.code().is_some_and(|code| FINAL.contains(&code))
+}
+
+/// Returns the error for an item that a response omits.
+pub(super) fn omitted() -> Error {
+    Error::Broker { code: ErrorCode::UnknownServerError, message: Some("the response omits a requested item".into()) }
+}
+
+/// Awaits the requests, with a bounded number in flight, and returns their outcomes in any order.
+pub(super) async fn concurrently<F: Future>(requests: Vec<F>) -> Vec<F::Output> {
+    stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS).collect().await
+}
+
+/// Builds the topics of a request from sorted partitions.
+pub(super) fn nest<P, T>(
+    partitions: &[TopicPartition],
+    partition: impl Fn(&TopicPartition) -> P,
+    topic: impl Fn(String, Vec<P>) -> T,
+) -> Vec<T> {
+    let topics = partitions.chunk_by(|a, b| a.topic == b.topic);
+    topics.filter_map(|it| Some(topic(it.first()?.topic.to_string(), it.iter().map(&partition).collect()))).collect()
+}
+
+/// Collects the partitions of a response's topics. `partition` returns a partition's index and value.
+pub(super) fn flatten<P, V, C: FromIterator<(TopicPartition, V)>>(
+    topics: impl IntoIterator<Item = (String, Vec<P>)>,
+    partition: impl Fn(P) -> (i32, V),
+) -> C {
+    let partitions = topics.into_iter().flat_map(|(name, partitions)| {
+        let name = std::sync::Arc::<str>::from(name);
+        partitions.into_iter().map(&partition).map(move |(index, it)| (TopicPartition::new(name.clone(), index), it))
+    });
+    partitions.collect()
+}
+
+/// Returns exactly one result per item, whatever the response contains.
+pub(super) fn complete<K: Ord, V>(items: Vec<K>, mut response: Result<Results<K, V>>) -> Results<K, V> {
+    let results = items.into_iter().map(|item| {
+        let result = match &mut response {
+            Ok(results) => results.remove(&item).unwrap_or_else(|| Err(omitted())),
+            Err(error) => Err(error.clone()),
+        };
+        (item, result)
+    });
+    results.collect()
+}
+
+/// Replaces a result, unless the deadline cut the new attempt short. The earlier error then names the cause.
+fn update<T>(result: &mut Result<T>, new: Result<T>) {
+    if !matches!(new, Err(Error::TimedOut { connection: None, .. })) {
+        *result = new;
+    }
+}

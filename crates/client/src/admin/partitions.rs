@@ -1,0 +1,106 @@
+//! Reassigns partitions (KIP-455) and elects their leaders (KIP-460).
+
+use std::collections::BTreeMap;
+
+use ottla_client_core::TopicPartition;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
+use ottla_protocol::messages::{
+    AlterPartitionReassignmentsRequest, ElectLeadersRequest, ListPartitionReassignmentsRequest,
+};
+
+use super::Admin;
+use super::metadata::node_ids;
+use super::operation::{Results, flatten, nest};
+use crate::{Error, Result};
+
+/// A reassignment in progress.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reassignment {
+    /// Both the old and the new replicas.
+    pub replicas: Vec<NodeId>,
+    /// The replicas that are being added.
+    pub adding: Vec<NodeId>,
+    /// The replicas that will be removed once the new ones are in sync.
+    pub removing: Vec<NodeId>,
+}
+
+/// The kind of a leader election.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Election {
+    /// Elects the first replica, if it is in sync.
+    Preferred = 0,
+    /// Elects any live replica of a partition that has no leader. Acknowledged records may be lost.
+    Unclean = 1,
+}
+
+impl Admin {
+    /// Starts moving each partition to the given replicas, or cancels its reassignment if they are `None`. The moves
+    /// continue in the cluster after the call returns.
+    pub async fn alter_partition_reassignments(
+        &self,
+        targets: impl IntoIterator<Item = (TopicPartition, Option<Vec<NodeId>>)>,
+    ) -> Results<TopicPartition, ()> {
+        let (operation, targets) = (self.operation("reassigning partitions"), &BTreeMap::from_iter(targets));
+        let send = |target, partitions: Vec<TopicPartition>| async move {
+            let partition = |it: &TopicPartition| ReassignablePartition {
+                partition_index: it.partition.get(),
+                replicas: targets[it].as_ref().map(|replicas| replicas.iter().map(|node| node.get()).collect()),
+                ..Default::default()
+            };
+            let topic = |name, partitions| ReassignableTopic { name, partitions, ..Default::default() };
+            let (topics, timeout_ms) = (nest(&partitions, partition, topic), operation.timeout_ms());
+            let request = AlterPartitionReassignmentsRequest { topics, timeout_ms, ..Default::default() };
+            let response = operation.call(target, request).await?;
+            Error::check(response.error_code, response.error_message.as_deref())?;
+            let topics = response.responses.into_iter().map(|it| (it.name, it.partitions));
+            Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()))))
+        };
+        operation.partitions_on_controller(Vec::from_iter(targets.keys().cloned()), send).await
+    }
+
+    /// Returns the reassignments that are in progress.
+    ///
+    /// # Errors
+    /// Fails if the controller does not respond in time.
+    pub async fn list_partition_reassignments(&self) -> Result<BTreeMap<TopicPartition, Reassignment>> {
+        let operation = self.operation("listing reassignments");
+        let send = |target| async move {
+            let timeout_ms = operation.timeout_ms();
+            let request = ListPartitionReassignmentsRequest { timeout_ms, topics: None, ..Default::default() };
+            let response = operation.call(target, request).await?;
+            Error::check(response.error_code, response.error_message.as_deref())?;
+            Ok(flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
+                let [replicas, adding, removing] =
+                    [it.replicas, it.adding_replicas, it.removing_replicas].map(node_ids);
+                (it.partition_index, Reassignment { replicas, adding, removing })
+            }))
+        };
+        operation.on_controller(send).await
+    }
+
+    /// Elects a leader for each partition. One that already has the leader that the election would give it fails with
+    /// ELECTION_NOT_NEEDED.
+    pub async fn elect_leaders(
+        &self,
+        election: Election,
+        partitions: impl IntoIterator<Item = TopicPartition>,
+    ) -> Results<TopicPartition, ()> {
+        let operation = self.operation("electing leaders");
+        let send = |target, partitions: Vec<TopicPartition>| async move {
+            let topic = |topic, partitions| TopicPartitions { topic, partitions, ..Default::default() };
+            let request = ElectLeadersRequest {
+                election_type: election as i8,
+                topic_partitions: Some(nest(&partitions, |it| it.partition.get(), topic)),
+                timeout_ms: operation.timeout_ms(),
+                ..Default::default()
+            };
+            let response = operation.call(target, request).await?;
+            Error::check(response.error_code, None)?;
+            let topics = response.replica_election_results.into_iter().map(|it| (it.topic, it.partition_result));
+            Ok(flatten(topics, |it| (it.partition_id, Error::check(it.error_code, it.error_message.as_deref()))))
+        };
+        operation.partitions_on_controller(partitions, send).await
+    }
+}

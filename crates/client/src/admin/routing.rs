@@ -1,0 +1,175 @@
+//! Finds the brokers that serve a request: partition leaders, coordinators, the controller, or all of them.
+
+use std::collections::BTreeSet;
+
+use ottla_client_core::{Target, TopicPartition};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::FindCoordinatorRequest;
+
+use super::operation::{ITEMS_PER_REQUEST, Operation, Results, complete, concurrently, is_transient, omitted};
+use crate::{Error, Result};
+
+/// The first FindCoordinator version with several keys (KIP-699).
+const FIRST_BATCHED_VERSION: i16 = 4;
+
+/// The `KeyType` of FindCoordinator.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Coordinator {
+    Group = 0,
+    Transaction = 1,
+}
+
+impl Operation<'_> {
+    /// Sends each item to the leader of its partition.
+    pub(super) async fn on_leaders<K: Ord + Clone, V, S: Future<Output = Result<Results<K, V>>>>(
+        self,
+        items: impl IntoIterator<Item = K>,
+        per_request: usize,
+        partition_of: fn(&K) -> &TopicPartition,
+        send: impl Fn(Target, Vec<K>) -> S,
+    ) -> Results<K, V> {
+        let locate = |items: Vec<K>, _| async move {
+            let names: BTreeSet<_> = items.iter().map(|item| partition_of(item).topic.to_string()).collect();
+            let topics = self.topics(Target::Any, names.into_iter().collect()).await?;
+            let leader = |partition: &TopicPartition| {
+                let topic = topics.get(&*partition.topic).ok_or_else(omitted)?.as_ref().map_err(Error::clone)?;
+                let leader = topic.partition(partition.partition).ok_or(ErrorCode::UnknownTopicOrPartition)?.leader;
+                leader.map(Target::Broker).ok_or(Error::from(ErrorCode::LeaderNotAvailable))
+            };
+            Ok(items.iter().map(|item| (item.clone(), leader(partition_of(item)))).collect())
+        };
+        let send = |target, items| {
+            let response = send(target, items);
+            async move {
+                let mut results = response.await?;
+                // A leader may learn of a new partition later than the broker that named it.
+                for error in results.values_mut().filter_map(|result| result.as_mut().err()) {
+                    if error.code() == Some(ErrorCode::UnknownTopicOrPartition) {
+                        *error = ErrorCode::NotLeaderOrFollower.into();
+                    }
+                }
+                Ok(results)
+            }
+        };
+        self.route(items, per_request, locate, send).await
+    }
+
+    /// Sends each group id or transactional id to its coordinator.
+    pub(super) async fn on_coordinators<V, S: Future<Output = Result<Results<String, V>>>>(
+        self,
+        coordinator: Coordinator,
+        keys: impl IntoIterator<Item = String>,
+        per_request: usize,
+        send: impl Fn(Target, Vec<String>) -> S,
+    ) -> Results<String, V> {
+        let locate = |keys: Vec<String>, _| async move {
+            let mut found = Results::new();
+            for keys in keys.chunks(ITEMS_PER_REQUEST) {
+                found.extend(self.find_coordinators(coordinator, keys.to_vec()).await?);
+                // An old broker has located only the first key.
+                let mut requests = Vec::new();
+                for key in keys.iter().filter(|key| !found.contains_key(*key)) {
+                    requests.push(self.find_coordinators(coordinator, vec![key.clone()]));
+                }
+                for response in concurrently(requests).await {
+                    found.extend(response?);
+                }
+            }
+            Ok(found)
+        };
+        self.route(keys, per_request, locate, send).await
+    }
+
+    /// Sends one request to the coordinator of a group id or transactional id.
+    pub(super) async fn on_coordinator<T, S: Future<Output = Result<T>>>(
+        self,
+        coordinator: Coordinator,
+        key: &str,
+        send: impl Fn(Target) -> S,
+    ) -> Result<T> {
+        let send = &send;
+        self.retry(|_| async move {
+            let mut found = self.find_coordinators(coordinator, vec![key.to_owned()]).await?;
+            send(found.remove(key).ok_or_else(omitted)??).await
+        })
+        .await
+    }
+
+    /// Sends one request to the controller.
+    pub(super) async fn on_controller<T, S: Future<Output = Result<T>>>(self, send: impl Fn(Target) -> S) -> Result<T> {
+        let send = &send;
+        self.retry(|failures| async move { send(self.controller(failures).await?).await }).await
+    }
+
+    /// Sends each partition to the controller.
+    pub(super) async fn partitions_on_controller<V, S: Future<Output = Result<Results<TopicPartition, V>>>>(
+        self,
+        partitions: impl IntoIterator<Item = TopicPartition>,
+        send: impl Fn(Target, Vec<TopicPartition>) -> S,
+    ) -> Results<TopicPartition, V> {
+        let locate = |partitions: Vec<TopicPartition>, failures| async move {
+            let controller = self.controller(failures).await?;
+            Ok(partitions.into_iter().map(|partition| (partition, Ok(controller))).collect())
+        };
+        self.route(partitions, ITEMS_PER_REQUEST, locate, send).await
+    }
+
+    /// Sends a request to every live broker. A retry includes all of them, because the others take over the groups and
+    /// transactions of a broker that fails.
+    pub(super) async fn on_all_brokers<V, S: Future<Output = Result<V>>>(
+        self,
+        send: impl Fn(Target) -> S,
+    ) -> Result<Results<NodeId, V>> {
+        let (mut brokers, mut failures) = (self.retry(|_| self.cluster()).await?.brokers, 0);
+        loop {
+            let mut requests = Vec::new();
+            for broker in &brokers {
+                let (id, response) = (broker.id, send(Target::Broker(broker.id)));
+                requests.push(async move { (id, response.await) });
+            }
+            let results = Results::from_iter(concurrently(requests).await);
+            let should_retry = results.values().any(|result| result.as_ref().is_err_and(is_transient));
+            if !should_retry || !self.back_off(&mut failures).await {
+                return Ok(results);
+            }
+            match self.cluster().await {
+                Ok(cluster) => brokers = cluster.brokers,
+                Err(Error::TimedOut { .. }) => return Ok(results),
+                Err(error) if is_transient(&error) => {}
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Any broker of a KRaft cluster forwards to the controller (KIP-590), so the first attempt needs no lookup. A
+    /// broker of a ZooKeeper cluster responds with NOT_CONTROLLER instead.
+    async fn controller(self, failures: u32) -> Result<Target> {
+        let controller = if failures == 0 { None } else { self.cluster().await?.controller };
+        Ok(controller.map_or(Target::Any, Target::Broker))
+    }
+
+    /// Locates all keys, or only the first if the broker predates KIP-699.
+    async fn find_coordinators(self, coordinator: Coordinator, keys: Vec<String>) -> Result<Results<String, Target>> {
+        let (first, requested) = (keys.first().cloned().unwrap_or_default(), keys.clone());
+        let key = first.clone();
+        let build = move |version| {
+            let request = FindCoordinatorRequest { key_type: coordinator as i8, ..Default::default() };
+            if version >= FIRST_BATCHED_VERSION {
+                FindCoordinatorRequest { coordinator_keys: keys.clone(), ..request }
+            } else {
+                FindCoordinatorRequest { key: key.clone(), ..request }
+            }
+        };
+        let response = self.call_with(Target::Any, i16::MAX, build).await?;
+        let located = |code, message: Option<String>, node| {
+            Error::check(code, message.as_deref()).map(|()| Target::Broker(NodeId::new(node)))
+        };
+        if response.coordinators.is_empty() {
+            return Ok([(first, located(response.error_code, response.error_message, response.node_id))].into());
+        }
+        let found = response.coordinators.into_iter();
+        let found = found.map(|it| (it.key, located(it.error_code, it.error_message, it.node_id)));
+        Ok(complete(requested, Ok(found.collect())))
+    }
+}

@@ -1,0 +1,148 @@
+//! Creates and deletes topics, and adds partitions to them.
+
+use ottla_protocol::ids::TopicId;
+use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
+use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
+use ottla_protocol::messages::{CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest};
+
+use super::Admin;
+use super::operation::{Operation, omitted};
+use crate::{Error, Result};
+
+/// The first DeleteTopics version that can identify a topic by its id (KIP-516).
+const FIRST_DELETE_VERSION_WITH_IDS: i16 = 6;
+
+/// A topic to create. Whatever is not set comes from the cluster's defaults, which needs Kafka 2.4 (KIP-464).
+#[derive(Debug, Clone, PartialEq)]
+#[must_use]
+pub struct NewTopic(CreatableTopic);
+
+/// A topic that was created.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CreatedTopic {
+    /// The topic id; `None` before Kafka 2.8, and if the topic was only validated.
+    pub id: Option<TopicId>,
+    /// The number of partitions; `None` before Kafka 2.4, and without permission to describe the topic's configs.
+    pub partitions: Option<i32>,
+    /// The replication factor; `None` in the same cases.
+    pub replication_factor: Option<i16>,
+}
+
+impl NewTopic {
+    /// Starts a topic with this name.
+    pub fn new(name: impl Into<String>) -> Self {
+        Self(CreatableTopic { name: name.into(), num_partitions: -1, replication_factor: -1, ..Default::default() })
+    }
+
+    /// Sets the number of partitions. The default is the controller's `num.partitions`.
+    pub const fn partitions(mut self, count: i32) -> Self {
+        self.0.num_partitions = count;
+        self
+    }
+
+    /// Sets the number of replicas per partition. The default is the controller's `default.replication.factor`.
+    pub const fn replication_factor(mut self, count: i16) -> Self {
+        self.0.replication_factor = count;
+        self
+    }
+
+    /// Sets a topic config, such as `retention.ms`.
+    pub fn config(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.0.configs.push(CreatableTopicConfig {
+            name: name.into(),
+            value: Some(value.into()),
+            ..Default::default()
+        });
+        self
+    }
+}
+
+impl Admin {
+    /// Creates a topic, and waits up to 2 s for all brokers to know it.
+    ///
+    /// # Errors
+    /// TOPIC_ALREADY_EXISTS, which can also follow an attempt whose response was lost. Otherwise the controller's
+    /// reason, such as INVALID_REPLICATION_FACTOR or INVALID_CONFIG.
+    pub async fn create_topic(&self, topic: NewTopic) -> Result<CreatedTopic> {
+        let operation = self.operation("creating the topic");
+        let created = operation.create_topic(&topic, false).await?;
+        operation.await_propagation(&topic.0.name, |it| it.is_some()).await;
+        Ok(created)
+    }
+
+    /// Checks whether a topic could be created, without creating it.
+    ///
+    /// # Errors
+    /// As for [`Self::create_topic`].
+    pub async fn validate_topic(&self, topic: NewTopic) -> Result<CreatedTopic> {
+        let validated = self.operation("validating the topic").create_topic(&topic, true).await?;
+        Ok(CreatedTopic { id: None, ..validated })
+    }
+
+    /// Deletes a topic with its records, and waits up to 2 s for all brokers to know that.
+    ///
+    /// # Errors
+    /// UNKNOWN_TOPIC_OR_PARTITION, which can also follow an attempt whose response was lost.
+    pub async fn delete_topic(&self, name: &str) -> Result<()> {
+        let operation = self.operation("deleting the topic");
+        let send = |target| async move {
+            let (name, timeout_ms) = (name.to_owned(), operation.timeout_ms());
+            let build = move |version| {
+                let mut request = DeleteTopicsRequest { timeout_ms, ..Default::default() };
+                if version >= FIRST_DELETE_VERSION_WITH_IDS {
+                    request.topics.push(DeleteTopicState { name: Some(name.clone()), ..Default::default() });
+                } else {
+                    request.topic_names.push(name.clone());
+                }
+                request
+            };
+            let result = operation.call_with(target, i16::MAX, build).await?.responses.pop().ok_or_else(omitted)?;
+            Error::check(result.error_code, result.error_message.as_deref())
+        };
+        operation.on_controller(send).await?;
+        operation.await_propagation(name, |it| it.is_none()).await;
+        Ok(())
+    }
+
+    /// Adds partitions until a topic has `total`, and waits up to 2 s for all brokers to know them. This changes the
+    /// partition of most keys.
+    ///
+    /// # Errors
+    /// INVALID_PARTITIONS if the topic already has `total` partitions or more.
+    pub async fn create_partitions(&self, name: &str, total: i32) -> Result<()> {
+        let operation = self.operation("adding partitions");
+        let send = |target| async move {
+            let topic =
+                CreatePartitionsTopic { name: name.into(), count: total, assignments: None, ..Default::default() };
+            let request = CreatePartitionsRequest {
+                topics: vec![topic],
+                timeout_ms: operation.timeout_ms(),
+                ..Default::default()
+            };
+            let result = operation.call(target, request).await?.results.pop().ok_or_else(omitted)?;
+            Error::check(result.error_code, result.error_message.as_deref())
+        };
+        operation.on_controller(send).await?;
+        let total = usize::try_from(total).unwrap_or(0);
+        operation.await_propagation(name, |it| it.is_some_and(|topic| topic.partitions.len() >= total)).await;
+        Ok(())
+    }
+}
+
+impl Operation<'_> {
+    async fn create_topic(self, topic: &NewTopic, validate_only: bool) -> Result<CreatedTopic> {
+        self.on_controller(|target| async move {
+            let (topics, timeout_ms) = (vec![topic.0.clone()], self.timeout_ms());
+            let request = CreateTopicsRequest { topics, timeout_ms, validate_only, ..Default::default() };
+            let result = self.call(target, request).await?.topics.pop().ok_or_else(omitted)?;
+            Error::check(result.error_code, result.error_message.as_deref())?;
+            Ok(CreatedTopic {
+                id: Some(result.topic_id).filter(|id| !id.is_zero()),
+                partitions: Some(result.num_partitions).filter(|count| *count > 0),
+                replication_factor: Some(result.replication_factor).filter(|count| *count > 0),
+            })
+        })
+        .await
+    }
+}

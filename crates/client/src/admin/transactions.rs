@@ -1,0 +1,175 @@
+//! Inspects and aborts transactions (KIP-664). Inspecting needs Kafka 3.0.
+
+use ottla_client_core::TopicPartition;
+use ottla_protocol::ids::{NodeId, Offset, ProducerId, ProducerIdAndEpoch, Timestamp};
+use ottla_protocol::messages::describe_producers_request::TopicRequest;
+use ottla_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
+use ottla_protocol::messages::{
+    DescribeProducersRequest, DescribeTransactionsRequest, InitProducerIdRequest, ListTransactionsRequest,
+    WriteTxnMarkersRequest, describe_producers_response,
+};
+
+use super::Admin;
+use super::operation::{ITEMS_PER_REQUEST, Results, flatten, nest, omitted};
+use super::routing::Coordinator;
+use crate::{Error, Result};
+
+/// The transaction timeout of a fencing request. No transaction uses it, but it must be within the broker's limit.
+const FENCING_TIMEOUT_MS: i32 = 1_000;
+
+/// A transactional id, as its coordinator lists it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TransactionListing {
+    /// The `transactional.id`.
+    pub transactional_id: String,
+    /// The id of its producer.
+    pub producer_id: ProducerId,
+    /// The state, such as `Ongoing` or `CompleteCommit`.
+    pub state: String,
+}
+
+/// The current or last transaction of a transactional id.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TransactionDescription {
+    /// The state, such as `Ongoing` or `CompleteCommit`.
+    pub state: String,
+    /// The current incarnation of the producer.
+    pub producer: ProducerIdAndEpoch,
+    /// The producer's `transaction.timeout.ms`.
+    pub timeout_ms: i32,
+    /// When the transaction began, if one has.
+    pub start_time: Option<Timestamp>,
+    /// The partitions that still need a marker, in sorted order.
+    pub partitions: Vec<TopicPartition>,
+}
+
+/// What a partition's leader knows about an idempotent or transactional producer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProducerState {
+    /// The last incarnation that wrote to the partition.
+    pub producer: ProducerIdAndEpoch,
+    /// The timestamp of its last batch.
+    pub last_timestamp: Option<Timestamp>,
+    /// The epoch of the coordinator that wrote its last marker, if any has.
+    pub coordinator_epoch: Option<i32>,
+    /// The first offset of its open transaction, if it has one.
+    pub transaction_start: Option<Offset>,
+}
+
+impl Admin {
+    /// Lists the transactional ids that each broker coordinates.
+    ///
+    /// # Errors
+    /// Fails if the brokers of the cluster cannot be determined.
+    pub async fn list_transactions(&self) -> Result<Results<NodeId, Vec<TransactionListing>>> {
+        let operation = self.operation("listing transactions");
+        let send = |target| async move {
+            let response = operation.call(target, ListTransactionsRequest::default()).await?;
+            Error::check(response.error_code, None)?;
+            let listings = response.transaction_states.into_iter().map(|it| TransactionListing {
+                transactional_id: it.transactional_id,
+                producer_id: ProducerId::new(it.producer_id),
+                state: it.transaction_state,
+            });
+            Ok(listings.collect())
+        };
+        operation.on_all_brokers(send).await
+    }
+
+    /// Describes transactional ids. One that does not exist fails with TRANSACTIONAL_ID_NOT_FOUND.
+    pub async fn describe_transactions(
+        &self,
+        ids: impl IntoIterator<Item = String>,
+    ) -> Results<String, TransactionDescription> {
+        let operation = self.operation("describing transactions");
+        let send = |target, transactional_ids| async move {
+            let request = DescribeTransactionsRequest { transactional_ids, ..Default::default() };
+            let results = operation.call(target, request).await?.transaction_states.into_iter().map(|it| {
+                let topics = it.topics.into_iter().map(|topic| (topic.topic, topic.partitions));
+                let partitions: std::collections::BTreeMap<_, _> = flatten(topics, |index| (index, ()));
+                let description = TransactionDescription {
+                    state: it.transaction_state,
+                    producer: ProducerIdAndEpoch::new(it.producer_id, it.producer_epoch),
+                    timeout_ms: it.transaction_timeout_ms,
+                    start_time: Timestamp::from_wire(it.transaction_start_time_ms),
+                    partitions: partitions.into_keys().collect(),
+                };
+                (it.transactional_id, Error::check(it.error_code, None).map(|()| description))
+            });
+            Ok(results.collect())
+        };
+        operation.on_coordinators(Coordinator::Transaction, ids, ITEMS_PER_REQUEST, send).await
+    }
+
+    /// Returns the producers that have recently written to each partition.
+    pub async fn describe_producers(
+        &self,
+        partitions: impl IntoIterator<Item = TopicPartition>,
+    ) -> Results<TopicPartition, Vec<ProducerState>> {
+        let operation = self.operation("describing producers");
+        let send = |target, partitions: Vec<TopicPartition>| async move {
+            let topic = |name, partition_indexes| TopicRequest { name, partition_indexes, ..Default::default() };
+            let topics = nest(&partitions, |it| it.partition.get(), topic);
+            let response = operation.call(target, DescribeProducersRequest { topics, ..Default::default() }).await?;
+            Ok(flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
+                let producers = it.active_producers.iter().map(producer_state).collect();
+                (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()).map(|()| producers))
+            }))
+        };
+        operation.on_leaders(partitions, ITEMS_PER_REQUEST, |it| it, send).await
+    }
+
+    /// Fences the producer of a transactional id, and waits until the coordinator has aborted its ongoing transaction.
+    /// A transaction whose commit has already begun still commits. An id that does not exist is created.
+    ///
+    /// # Errors
+    /// Fails if the coordinator rejects the request, or does not end the transaction in time.
+    pub async fn fence_producer(&self, transactional_id: &str) -> Result<()> {
+        let operation = self.operation("fencing the producer");
+        let send = |target| async move {
+            let request = InitProducerIdRequest {
+                transactional_id: Some(transactional_id.into()),
+                transaction_timeout_ms: FENCING_TIMEOUT_MS,
+                ..Default::default()
+            };
+            Error::check(operation.call(target, request).await?.error_code, None)
+        };
+        operation.on_coordinator(Coordinator::Transaction, transactional_id, send).await
+    }
+
+    /// Writes an abort marker for a producer to one partition, bypassing the coordinator.
+    ///
+    /// Use this only for a hanging transaction. Any other may still commit in its remaining partitions.
+    ///
+    /// # Errors
+    /// INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED if `state` is out of date.
+    pub async fn abort_hanging_transaction(&self, partition: &TopicPartition, state: ProducerState) -> Result<()> {
+        let operation = self.operation("aborting the transaction");
+        let send = |target, partitions: Vec<TopicPartition>| async move {
+            let topic =
+                |name, partition_indexes| WritableTxnMarkerTopic { name, partition_indexes, ..Default::default() };
+            let markers = vec![WritableTxnMarker {
+                producer_id: state.producer.id.get(),
+                producer_epoch: state.producer.epoch.get(),
+                transaction_result: false,
+                topics: nest(&partitions, |it| it.partition.get(), topic),
+                coordinator_epoch: state.coordinator_epoch.unwrap_or(0),
+                ..Default::default()
+            }];
+            let response = operation.call(target, WriteTxnMarkersRequest { markers, ..Default::default() }).await?;
+            let topics = response.markers.into_iter().flat_map(|it| it.topics).map(|it| (it.name, it.partitions));
+            Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, None))))
+        };
+        operation.on_leaders([partition.clone()], 1, |it| it, send).await.remove(partition).ok_or_else(omitted)?
+    }
+}
+
+fn producer_state(state: &describe_producers_response::ProducerState) -> ProducerState {
+    ProducerState {
+        // This field is wider than the epoch is anywhere else. No broker accepts the replacement.
+        producer: ProducerIdAndEpoch::new(state.producer_id, i16::try_from(state.producer_epoch).unwrap_or(-1)),
+        last_timestamp: Timestamp::from_wire(state.last_timestamp),
+        coordinator_epoch: Some(state.coordinator_epoch).filter(|epoch| *epoch >= 0),
+        transaction_start: Offset::from_wire(state.current_txn_start_offset),
+    }
+}
