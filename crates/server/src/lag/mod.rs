@@ -13,8 +13,8 @@
 //! | [`transactions`], if one blocks a group | leaders, coordinators | DescribeProducers, ListTransactions |
 //! | [`timestamps`], only for the groups whose time lag is needed | leaders | Fetch |
 //!
-//! The [`Tracker`] uses the responses to compute each partition's lag, its trend, and a verdict that names the
-//! likely cause of the lag.
+//! The [`Tracker`] uses the responses to compute each partition's lag, its trend, and a verdict that names the likely
+//! cause of the lag.
 
 mod brokers;
 mod groups;

@@ -1,0 +1,108 @@
+//! The brokers of a cluster and their load.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join;
+use ottla_client::admin::{BrokerDescription, LogDir, Metadata, Results};
+use ottla_client::{Admin, NodeId, TopicPartition};
+use serde::Serialize;
+
+use crate::{DETAIL_TIMEOUT, Listing, total};
+
+/// A broker that is registered or has replicas.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct BrokerSummary {
+    /// The node id.
+    pub id: i32,
+    /// The advertised address as `host:port`; `None` if the cluster does not report it for a broker that is down.
+    pub address: Option<String>,
+    /// The rack, if it has one.
+    pub rack: Option<String>,
+    /// Whether the broker is up.
+    pub state: BrokerState,
+    /// The number of its replicas.
+    pub replicas: usize,
+    /// The number of partitions that it leads.
+    pub leaders: usize,
+    /// The size of its replicas.
+    pub size_bytes: Option<u64>,
+    /// The free space of its fullest log directory.
+    pub free_bytes: Option<u64>,
+    /// The paths of its log directories that have failed.
+    pub offline_log_dirs: Vec<String>,
+}
+
+/// Whether a broker is up.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BrokerState {
+    /// It is live, and responds.
+    Up,
+    /// The cluster considers it live, but it does not respond to this client.
+    Unreachable,
+    /// The cluster does not consider it live.
+    #[default]
+    Down,
+}
+
+/// Lists the brokers, sorted by id.
+pub async fn list(admin: &Admin, metadata: &Metadata) -> Listing<BrokerSummary> {
+    survey(admin, metadata, None).await
+}
+
+/// Like [`list`], with the sizes of only these partitions, since measuring all of them takes long on a large cluster.
+pub(crate) async fn survey(
+    admin: &Admin,
+    metadata: &Metadata,
+    partitions: Option<&[TopicPartition]>,
+) -> Listing<BrokerSummary> {
+    let admin = admin.limited_to(DETAIL_TIMEOUT);
+    let (fenced, log_dirs) = join(admin.list_fenced_brokers(), admin.describe_log_dirs(partitions)).await;
+    let log_dirs =
+        log_dirs.unwrap_or_else(|error| metadata.brokers.iter().map(|it| (it.id, Err(error.clone()))).collect());
+    let warnings = log_dirs.iter().filter_map(|(broker, dirs)| {
+        Some(format!("cannot read the log directories of broker {broker}: {}", dirs.as_ref().err()?))
+    });
+    // An older cluster does not list fenced brokers, but the replica lists still name those that matter.
+    Listing { items: summarize(metadata, &fenced.unwrap_or_default(), &log_dirs), warnings: warnings.collect() }
+}
+
+fn summarize(
+    metadata: &Metadata,
+    fenced: &[BrokerDescription],
+    log_dirs: &Results<NodeId, Vec<LogDir>>,
+) -> Vec<BrokerSummary> {
+    let mut brokers = BTreeMap::<NodeId, BrokerSummary>::new();
+    for it in fenced.iter().chain(&metadata.brokers) {
+        let address = if it.host.contains(':') {
+            format!("[{}]:{}", it.host, it.port)
+        } else {
+            format!("{}:{}", it.host, it.port)
+        };
+        brokers.insert(it.id, BrokerSummary { address: Some(address), rack: it.rack.clone(), ..Default::default() });
+    }
+    for (_, partition) in metadata.partitions() {
+        for replica in &partition.replicas {
+            let broker = brokers.entry(*replica).or_default();
+            broker.replicas += 1;
+            broker.leaders += usize::from(partition.leader == Some(*replica));
+        }
+    }
+    for id in metadata.brokers.iter().map(|it| it.id) {
+        let broker = brokers.entry(id).or_default();
+        broker.state = match log_dirs.get(&id) {
+            Some(Ok(dirs)) => {
+                broker.size_bytes = total(dirs.iter().flat_map(|dir| dir.replica_bytes.values().copied().map(Some)));
+                broker.free_bytes = dirs.iter().filter_map(|dir| dir.usable_bytes).min();
+                broker.offline_log_dirs = dirs.iter().filter(|it| !it.is_online).map(|it| it.path.clone()).collect();
+                BrokerState::Up
+            }
+            // A broker that rejects the request has responded.
+            Some(Err(ottla_client::Error::Broker { .. })) => BrokerState::Up,
+            Some(Err(_)) => BrokerState::Unreachable,
+            // It has left the cluster since the metadata was read.
+            None => BrokerState::Down,
+        };
+    }
+    brokers.into_iter().map(|(id, broker)| BrokerSummary { id: id.get(), ..broker }).collect()
+}

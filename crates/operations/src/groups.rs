@@ -1,0 +1,51 @@
+//! The groups of a cluster.
+
+use futures_util::future::try_join;
+use ottla_client::{Admin, Result};
+use serde::Serialize;
+
+use crate::Listing;
+
+/// A group, as its coordinator lists it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct GroupSummary {
+    /// The group id.
+    pub group: String,
+    /// The group type: `classic`, `consumer`, `share` or `streams`.
+    pub group_type: String,
+    /// What the members are, such as `consumer` or `connect`. Empty if the group only stores offsets.
+    pub protocol_type: String,
+    /// The state, such as `Stable`, if the broker reports it.
+    pub state: Option<String>,
+    /// The broker that coordinates the group.
+    pub coordinator: i32,
+}
+
+impl GroupSummary {
+    /// Returns whether this is a classic or a consumer group of consumers, whose lag can be measured.
+    #[must_use]
+    pub fn has_consumer_lag(&self) -> bool {
+        matches!(&*self.group_type, "classic" | "consumer") && matches!(&*self.protocol_type, "consumer" | "")
+    }
+}
+
+/// Lists the groups, sorted by id.
+///
+/// # Errors
+/// Fails if no broker lists its groups.
+pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
+    let (lists, metadata) = try_join(admin.list_groups(), admin.metadata()).await?;
+    let Listing { items, warnings } = Listing::from_coordinators(lists, &metadata, "__consumer_offsets")?;
+    let items = items.into_iter().map(|(coordinator, it)| GroupSummary {
+        group: it.id,
+        group_type: it.group_type,
+        protocol_type: it.protocol_type,
+        state: it.state,
+        coordinator: coordinator.get(),
+    });
+    let mut items: Vec<_> = items.collect();
+    items.sort_by(|a, b| a.group.cmp(&b.group));
+    // A former coordinator may still list a group.
+    items.dedup_by(|a, b| a.group == b.group);
+    Ok(Listing { items, warnings })
+}

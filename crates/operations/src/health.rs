@@ -1,0 +1,219 @@
+//! Checks whether a cluster is available and fully replicated.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+
+use futures_util::future::join4;
+use ottla_client::admin::{ConfigResource, Metadata, PartitionDescription, Reassignment};
+use ottla_client::{Admin, ErrorCode, Result, TopicPartition};
+use serde::Serialize;
+
+use crate::brokers::{self, BrokerState, BrokerSummary};
+use crate::quorum::{QuorumStatus, Role};
+use crate::{DETAIL_TIMEOUT, Listing};
+
+/// The result of one check.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Check {
+    /// What was checked, such as `offline_partitions`.
+    pub check: &'static str,
+    /// The result.
+    pub status: Status,
+    /// What is wrong with the subjects; `None` if the status is [`Status::Ok`].
+    pub problem: Option<String>,
+    /// The brokers, log directories or partitions that have the problem.
+    pub subjects: Vec<String>,
+}
+
+/// The result of a check, from the best to the worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Status {
+    /// Nothing was found.
+    Ok,
+    /// Worth knowing, but no threat to availability or durability.
+    Notice,
+    /// Clients are served, but the cluster tolerates fewer failures than it should.
+    Degraded,
+    /// Some requests fail.
+    Failing,
+}
+
+/// Everything that the checks look at.
+#[derive(Debug)]
+struct Snapshot {
+    metadata: Metadata,
+    brokers: Vec<BrokerSummary>,
+    quorum: Result<QuorumStatus>,
+    reassignments: BTreeMap<TopicPartition, Reassignment>,
+    /// The `min.insync.replicas` of the topics that have a replica out of sync.
+    min_isr: BTreeMap<String, usize>,
+}
+
+/// Runs all checks. A check that the cluster does not support or permit is omitted or incomplete, with a warning.
+///
+/// # Errors
+/// Fails if no broker returns the metadata.
+pub async fn check(admin: &Admin) -> Result<Listing<Check>> {
+    let metadata = admin.metadata().await?;
+    let admin = admin.limited_to(DETAIL_TIMEOUT);
+    let lagging =
+        metadata.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.isr.len() < it.replicas.len()));
+    let lagging: Vec<_> = lagging.map(|topic| ConfigResource::Topic(topic.name.to_string())).collect();
+    let (Listing { items: brokers, mut warnings }, quorum, reassignments, configs) = join4(
+        brokers::survey(&admin, &metadata, Some(&[])),
+        admin.describe_quorum(),
+        admin.list_partition_reassignments(),
+        admin.describe_configs(lagging),
+    )
+    .await;
+    let errors = [
+        ("the quorum", quorum.as_ref().err().filter(|error| !error.is_retriable())),
+        ("the reassignments", reassignments.as_ref().err().filter(|_| quorum.is_ok())),
+        ("min.insync.replicas", configs.values().find_map(|it| it.as_ref().err())),
+    ];
+    let errors = errors.into_iter().filter_map(|(what, error)| Some((what, error?)));
+    let errors = errors.filter(|(_, error)| error.code() != Some(ErrorCode::UnsupportedVersion));
+    warnings.extend(errors.map(|(what, error)| format!("cannot check {what}: {error}")));
+    let min_isr = configs.into_iter().filter_map(|(resource, entries)| {
+        let ConfigResource::Topic(name) = resource else { return None };
+        Some((name, entries.ok()?.into_iter().find(|it| it.name == "min.insync.replicas")?.value?.parse().ok()?))
+    });
+    let quorum = quorum.map(|quorum| QuorumStatus::from(&quorum));
+    let reassignments = reassignments.unwrap_or_default();
+    let snapshot = Snapshot { metadata, brokers, quorum, reassignments, min_isr: min_isr.collect() };
+    Ok(Listing { items: snapshot.evaluate(), warnings })
+}
+
+impl Snapshot {
+    fn evaluate(&self) -> Vec<Check> {
+        let in_state =
+            |state| self.brokers.iter().filter(move |it| it.state == state).map(|it| format!("broker {}", it.id));
+        let log_dirs = self
+            .brokers
+            .iter()
+            .flat_map(|it| it.offline_log_dirs.iter().map(|dir| format!("{dir} on broker {}", it.id)));
+        let mut checks = vec![
+            Check::new("brokers", Status::Degraded, "down", in_state(BrokerState::Down)),
+            Check::new("connections", Status::Failing, "not responding", in_state(BrokerState::Unreachable)),
+            Check::new("log_dirs", Status::Degraded, "failed", log_dirs),
+        ];
+        checks.extend(self.check_quorum());
+        checks.extend(self.check_partitions());
+        checks
+    }
+
+    fn check_quorum(&self) -> Option<Check> {
+        match &self.quorum {
+            Ok(quorum) => {
+                let behind = quorum.replicas.iter().filter(|it| it.role == Role::Follower && it.is_behind());
+                let behind = behind.map(|it| format!("voter {}", it.node));
+                Some(Check::new("quorum", Status::Degraded, "behind the active controller", behind))
+            }
+            Err(error) if error.is_retriable() => {
+                Some(Check::new("quorum", Status::Failing, "no active controller responds", [error]))
+            }
+            Err(_) => None,
+        }
+    }
+
+    fn check_partitions(&self) -> [Check; 5] {
+        let matching = |is_match: &dyn Fn(&TopicPartition, &PartitionDescription) -> bool| {
+            Vec::from_iter(self.metadata.partitions().filter(|(name, it)| is_match(name, it)).map(|(name, _)| name))
+        };
+        // A replica that a reassignment adds is expected to be out of sync.
+        let replication_factor = |name: &TopicPartition, it: &PartitionDescription| {
+            it.replicas.len().saturating_sub(self.reassignments.get(name).map_or(0, |it| it.adding.len()))
+        };
+        let offline = matching(&|_, it| it.leader.is_none());
+        let under_replicated = matching(&|name, it| it.leader.is_some() && it.isr.len() < replication_factor(name, it));
+        let under_min_isr = matching(&|name, it| {
+            // Brokers never require more replicas than a partition has.
+            let min_isr = self.min_isr.get(&*name.topic).map_or(0, |min| replication_factor(name, it).min(*min));
+            it.leader.is_some() && it.isr.len() < min_isr
+        });
+        let misplaced = matching(&|name, it| can_elect_preferred(it) && !self.reassignments.contains_key(name));
+        [
+            Check::new("offline_partitions", Status::Failing, "no leader", offline),
+            Check::new("min_isr", Status::Failing, "too few in-sync replicas for acks=all", under_min_isr),
+            Check::new("replication", Status::Degraded, "under-replicated", under_replicated),
+            Check::new("preferred_leaders", Status::Notice, "led by another replica", misplaced),
+            Check::new("reassignments", Status::Notice, "moving", self.reassignments.keys()),
+        ]
+    }
+}
+
+/// Returns whether a partition's preferred leader is in sync, but another replica leads.
+#[must_use]
+pub fn can_elect_preferred(partition: &PartitionDescription) -> bool {
+    let preferred = partition.replicas.first();
+    partition.leader.zip(preferred).is_some_and(|(leader, first)| leader != *first && partition.isr.contains(first))
+}
+
+impl Check {
+    /// Creates a check that has `status` if there are subjects, and is ok otherwise.
+    fn new(check: &'static str, status: Status, problem: &str, subjects: impl IntoIterator<Item: Display>) -> Self {
+        let subjects: Vec<_> = subjects.into_iter().map(|subject| subject.to_string()).collect();
+        let (status, problem) = if subjects.is_empty() { (Status::Ok, None) } else { (status, Some(problem.into())) };
+        Self { check, status, problem, subjects }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_client::admin::TopicDescription;
+    use ottla_client::{NodeId, PartitionId};
+
+    use super::*;
+
+    fn nodes(ids: &[i32]) -> Vec<NodeId> {
+        ids.iter().copied().map(NodeId::new).collect()
+    }
+
+    /// A cluster with one partition and a `min.insync.replicas` of 2.
+    fn snapshot(leader: i32, replicas: &[i32], isr: &[i32]) -> Snapshot {
+        let partition = PartitionDescription {
+            id: PartitionId::new(0),
+            leader: NodeId::from_wire(leader),
+            replicas: nodes(replicas),
+            isr: nodes(isr),
+            ..Default::default()
+        };
+        let topic = TopicDescription { name: "t".into(), id: None, is_internal: false, partitions: vec![partition] };
+        Snapshot {
+            metadata: Metadata { topics: vec![topic], ..Default::default() },
+            brokers: Vec::new(),
+            quorum: Err(ErrorCode::UnsupportedVersion.into()),
+            reassignments: BTreeMap::new(),
+            min_isr: [("t".into(), 2)].into(),
+        }
+    }
+
+    fn findings(snapshot: &Snapshot) -> Vec<&'static str> {
+        snapshot.evaluate().into_iter().filter(|it| it.status != Status::Ok).map(|it| it.check).collect()
+    }
+
+    #[test]
+    fn each_partition_state_has_its_finding() {
+        assert!(findings(&snapshot(1, &[1, 2, 3], &[1, 2, 3])).is_empty());
+        assert!(findings(&snapshot(1, &[1], &[1])).is_empty());
+        assert_eq!(findings(&snapshot(2, &[1, 2, 3], &[1, 2, 3])), ["preferred_leaders"]);
+        assert_eq!(findings(&snapshot(2, &[1, 2, 3], &[2, 3])), ["replication"]);
+        assert_eq!(findings(&snapshot(2, &[1, 2, 3], &[2])), ["min_isr", "replication"]);
+        assert_eq!(findings(&snapshot(-1, &[1, 2, 3], &[2])), ["offline_partitions"]);
+    }
+
+    #[test]
+    fn a_replica_that_is_being_added_is_not_missing() {
+        let mut snapshot = snapshot(1, &[2, 1], &[1]);
+        let reassignment = Reassignment { replicas: nodes(&[2, 1]), adding: nodes(&[2]), removing: nodes(&[1]) };
+        snapshot.reassignments.insert(TopicPartition::new("t", 0), reassignment);
+        assert_eq!(findings(&snapshot), ["reassignments"]);
+    }
+
+    #[test]
+    fn a_quorum_that_does_not_respond_is_failing() {
+        let snapshot = Snapshot { quorum: Err(ErrorCode::RequestTimedOut.into()), ..snapshot(1, &[1], &[1]) };
+        assert_eq!(findings(&snapshot), ["quorum"]);
+    }
+}

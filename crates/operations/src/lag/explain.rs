@@ -1,0 +1,246 @@
+//! Turns the verdicts of a group's partitions into causes and advice.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_lag::{TransactionStatus, Verdict};
+use serde::Serialize;
+
+use super::report::verdict_name;
+use super::{GroupLag, PartitionLag, Rates};
+
+/// Why a group is behind.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Explanation {
+    /// The group id.
+    pub group: String,
+    /// The verdict of the partition with the largest lag.
+    #[serde(serialize_with = "verdict_name")]
+    pub verdict: Option<Verdict>,
+    /// One finding per verdict other than `caught_up`, starting with the group's verdict.
+    pub findings: Vec<Finding>,
+}
+
+/// The partitions that share a verdict.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Finding {
+    /// The verdict; `None` if the partitions were not observed for long enough.
+    #[serde(serialize_with = "verdict_name")]
+    pub verdict: Option<Verdict>,
+    /// The partitions, starting with the largest lag.
+    pub partitions: Vec<String>,
+    /// Their total lag, if known.
+    pub lag_records: Option<u64>,
+    /// Their owners, as `client id (host)`.
+    pub owners: Vec<String>,
+    /// Their total rates, if known.
+    pub rates: Option<Rates>,
+    /// When the last of them will have caught up at these rates; `None` if one never will.
+    pub catch_up_ms: Option<u64>,
+    /// What was observed, in full sentences. The details refer to the first partition.
+    pub cause: String,
+    /// What to do about it, if anything.
+    pub advice: Option<String>,
+}
+
+/// Explains a measurement.
+#[must_use]
+pub fn explain(lag: &GroupLag) -> Explanation {
+    let mut behind: Vec<_> = lag.partitions.iter().filter(|it| it.verdict != Some(Verdict::CaughtUp)).collect();
+    behind.sort_by_key(|it| Reverse(it.severity()));
+    let mut by_verdict = BTreeMap::<_, Vec<_>>::new();
+    for partition in behind {
+        by_verdict.entry(partition.verdict).or_default().push(partition);
+    }
+    let mut groups: Vec<_> = by_verdict.into_values().collect();
+    groups.sort_by_key(|partitions| Reverse((partitions[0].verdict == lag.verdict, partitions[0].severity())));
+    let findings = groups.iter().map(|partitions| finding(lag, partitions)).collect();
+    Explanation { group: lag.group.clone(), verdict: lag.verdict, findings }
+}
+
+/// `partitions` is not empty.
+fn finding(lag: &GroupLag, partitions: &[&PartitionLag]) -> Finding {
+    let owners = partitions.iter().filter_map(|it| it.owner.as_ref());
+    let owners: BTreeSet<_> = owners.map(|it| format!("{} ({})", it.client_id, it.client_host)).collect();
+    let rates = partitions.iter().try_fold(Rates::default(), |total, it| {
+        Some(Rates {
+            consumed_per_second: total.consumed_per_second + it.rates?.consumed_per_second,
+            produced_per_second: total.produced_per_second + it.rates?.produced_per_second,
+        })
+    });
+    let (cause, advice) = describe(lag, partitions[0]);
+    Finding {
+        verdict: partitions[0].verdict,
+        partitions: partitions.iter().map(|it| it.name()).collect(),
+        lag_records: crate::total(partitions.iter().map(|it| it.lag_records)),
+        owners: owners.into_iter().collect(),
+        rates,
+        catch_up_ms: partitions.iter().try_fold(0, |latest, it| Some(catch_up_ms(it)?.max(latest))),
+        cause,
+        advice,
+    }
+}
+
+fn catch_up_ms(lag: &PartitionLag) -> Option<u64> {
+    let rates = lag.rates.filter(|_| lag.trend == Some(ottla_lag::Trend::Draining))?;
+    let seconds = lag.lag_records? as f64 / (rates.consumed_per_second - rates.produced_per_second);
+    std::time::Duration::try_from_secs_f64(seconds).ok()?.as_millis().try_into().ok()
+}
+
+/// Returns the cause and the advice for a partition.
+fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>) {
+    let (group, name) = (&lag.group, partition.name());
+    let [committed, start, end] = [partition.committed_offset, partition.log_start_offset, partition.high_watermark]
+        .map(|offset| offset.map_or_else(|| "none".to_owned(), |offset| offset.to_string()));
+    let (cause, advice): (String, String) = match partition.verdict {
+        Some(Verdict::CaughtUp) => return ("No records are left to consume.".into(), None),
+        Some(Verdict::CatchingUp) => return ("The owner commits, and the lag is not growing.".into(), None),
+        Some(Verdict::OpenTransaction) => return describe_transaction(partition),
+        None => (
+            "The owner has not committed twice yet, so it is not known whether it keeps up.".into(),
+            "Observe the group for longer.".into(),
+        ),
+        Some(Verdict::Unknown) => (
+            format!("The leader of {name} did not return its offsets."),
+            "Retry. If it persists, check the brokers with `ottla cluster health`.".into(),
+        ),
+        Some(Verdict::PartitionOffline) => (
+            format!("{name} has no leader, or its log directory has failed."),
+            format!("Start a broker that has a replica; `ottla topic describe {}` lists them.", partition.topic),
+        ),
+        Some(Verdict::OffsetBeyondEnd) => (
+            format!(
+                "The committed offset of {name} is {committed}, but its log ends at {end}. The topic may have been re-created."
+            ),
+            format!("Reset the offsets with `ottla group seek {group}`, or let the consumer apply auto.offset.reset."),
+        ),
+        Some(Verdict::NoMembers) => (
+            "The group has no members, so nothing consumes these records.".into(),
+            "Start a consumer. The offsets are kept for offsets.retention.minutes.".into(),
+        ),
+        Some(Verdict::Rebalancing) => (
+            format!("The group is rebalancing; its state is {}.", lag.state),
+            format!("If it persists, look for a member that keeps leaving: `ottla group describe {group} --watch`."),
+        ),
+        Some(Verdict::NoOwner) => (
+            format!("{name} is not assigned to any member."),
+            format!("Check whether the members still subscribe to {}.", partition.topic),
+        ),
+        Some(Verdict::RecordsDeleted) => (
+            format!(
+                "Records were deleted unread: the committed offset of {name} is {committed}, but its log starts at {start}."
+            ),
+            "The consumer applies auto.offset.reset. Increase the retention, or consume faster.".into(),
+        ),
+        Some(Verdict::StuckAtOffset) => (
+            "The owner has not committed for 30 s, while the group has rebalanced repeatedly.".into(),
+            format!("Check whether the record at offset {committed} of {name} makes the consumer fail."),
+        ),
+        Some(Verdict::Stalled | Verdict::NotFetching | Verdict::NotCommitting) => (
+            "The owner has not committed for 30 s, although records are waiting.".into(),
+            "Check whether it is busy, paused or hung, and whether its commits fail.".into(),
+        ),
+        Some(Verdict::SlowerThanProducers) => (
+            "The owner commits, but records arrive faster than it consumes them.".into(),
+            scaling_advice(lag, partition),
+        ),
+    };
+    (cause, Some(advice))
+}
+
+/// More members help only if the owner has other partitions to give up.
+fn scaling_advice(lag: &GroupLag, partition: &PartitionLag) -> String {
+    let owned = lag.partitions.iter().filter(|it| it.owner == partition.owner).count();
+    if owned > 1 {
+        format!("Add members: the owner of {} consumes {owned} partitions.", partition.name())
+    } else {
+        format!(
+            "Make the consumer faster, or spread the keys over more partitions: {} has a member to itself.",
+            partition.name()
+        )
+    }
+}
+
+fn describe_transaction(partition: &PartitionLag) -> (String, Option<String>) {
+    let name = partition.name();
+    let Some(open) = &partition.blocked_by else {
+        return (format!("An open transaction blocks the next record of {name} for read_committed consumers."), None);
+    };
+    let blocks = format!("blocks {name} at offset {} for read_committed consumers", open.first_offset);
+    let (cause, advice) = match &open.status {
+        TransactionStatus::Open(id) => (
+            format!("The open transaction of {id} {blocks}."),
+            format!("This is normal while it runs. If it lasts, see `ottla txn describe {id}`."),
+        ),
+        TransactionStatus::Hanging => (
+            format!("A hanging transaction of producer {} {blocks}. No timeout will end it.", open.producer_id),
+            format!(
+                "Abort it with `ottla txn abort --topic {} --partition {} --start-offset {}`.",
+                open.topic, open.partition, open.first_offset
+            ),
+        ),
+        TransactionStatus::Unknown => (
+            format!("A transaction of producer {} {blocks}.", open.producer_id),
+            "If it lasts, see `ottla txn list --hanging`.".into(),
+        ),
+    };
+    (cause, Some(advice))
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_lag::Trend;
+
+    use super::*;
+    use crate::lag::Owner;
+
+    fn partition(partition: i32, lag_records: u64, verdict: Verdict, member: &str) -> PartitionLag {
+        let owner = Some(Owner { member_id: member.into(), ..Default::default() });
+        let (lag_records, verdict) = (Some(lag_records), Some(verdict));
+        PartitionLag { topic: "t".into(), partition, lag_records, verdict, owner, ..Default::default() }
+    }
+
+    fn findings(partitions: Vec<PartitionLag>) -> Vec<Finding> {
+        explain(&GroupLag { partitions, ..Default::default() }.summarized()).findings
+    }
+
+    #[test]
+    fn findings_group_the_partitions_and_start_with_the_largest_lag() {
+        let findings = findings(vec![
+            partition(0, 0, Verdict::CaughtUp, "a"),
+            partition(1, 5, Verdict::NoOwner, "a"),
+            partition(2, 3, Verdict::Stalled, "a"),
+            partition(3, 7, Verdict::Stalled, "a"),
+        ]);
+        let summary: Vec<_> = findings.iter().map(|it| (it.verdict, it.partitions.join(" "), it.lag_records)).collect();
+        assert_eq!(
+            summary,
+            [(Some(Verdict::Stalled), "t-3 t-2".into(), Some(10)), (Some(Verdict::NoOwner), "t-1".into(), Some(5))]
+        );
+    }
+
+    #[test]
+    fn more_members_are_advised_only_if_they_can_take_over_a_partition() {
+        let advice = |other_owner| {
+            let partitions = vec![
+                partition(0, 9, Verdict::SlowerThanProducers, "a"),
+                partition(1, 0, Verdict::CaughtUp, other_owner),
+            ];
+            findings(partitions).remove(0).advice.unwrap()
+        };
+        assert!(advice("a").starts_with("Add members"));
+        assert!(advice("b").starts_with("Make the consumer faster"));
+    }
+
+    #[test]
+    fn the_slowest_partition_determines_the_time_to_catch_up() {
+        let rates = Some(Rates { consumed_per_second: 30.0, produced_per_second: 20.0 });
+        let with = |lag_records, trend| PartitionLag {
+            rates,
+            trend: Some(trend),
+            ..partition(0, lag_records, Verdict::CatchingUp, "a")
+        };
+        assert_eq!(findings(vec![with(50, Trend::Draining), with(100, Trend::Draining)])[0].catch_up_ms, Some(10_000));
+        assert_eq!(findings(vec![with(50, Trend::Draining), with(100, Trend::Steady)])[0].catch_up_ms, None);
+    }
+}

@@ -1,0 +1,21 @@
+//! Measures and explains consumer lag from outside the cluster.
+//!
+//! The rules are those of a node's own lag monitor ([`ottla_lag`]), with two differences that follow from being a
+//! client that has only just started:
+//!
+//! - No Kafka API shows whether a member fetches, so `stalled` stands for `not_fetching` and `not_committing`.
+//! - One measurement cannot tell whether an active consumer catches up, falls behind or hangs. Such a partition has no
+//!   verdict until the [`LagMonitor`] has seen two of its commits, or none for 30 s.
+
+mod commits;
+mod explain;
+mod monitor;
+mod report;
+mod scans;
+
+pub use ottla_lag::{STALL_THRESHOLD_MS, Trend, Verdict};
+
+pub use self::commits::Rates;
+pub use self::explain::{Explanation, Finding, explain};
+pub use self::monitor::LagMonitor;
+pub use self::report::{GroupLag, Member, Owner, PartitionLag};

@@ -1,0 +1,249 @@
+//! Collects the inputs of the lag tracker with admin calls.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::sync::Arc;
+use std::time::Instant;
+
+use futures_util::future::join;
+use ottla_client::admin::{GroupDescription, Metadata, Results};
+use ottla_client::{Admin, ErrorCode, NodeId, Offset, Result, TopicPartition};
+use ottla_lag::{self as lag, Fetching, LogBounds, PartitionStatus, Tracker, Trend, Verdict};
+use ottla_protocol::ids::TopicId;
+use ottla_protocol::log::LogId;
+
+use super::commits::Commits;
+use super::report::{GroupLag, Member, Owner, PartitionLag};
+use super::scans::Scans;
+use crate::offsets::online_bounds;
+use crate::{DETAIL_TIMEOUT, age_ms, transactions};
+
+/// Measures the lag of groups repeatedly. Trends and some verdicts depend on the earlier measurements.
+#[derive(Debug)]
+pub struct LagMonitor {
+    admin: Admin,
+    started: Instant,
+    tracker: Tracker,
+    scans: Scans,
+    commits: BTreeMap<Arc<str>, BTreeMap<LogId, Commits>>,
+}
+
+/// The partitions of one measurement, in the form that the tracker reads.
+struct Logs<'a> {
+    requested: &'a BTreeSet<String>,
+    statuses: BTreeMap<LogId, PartitionStatus>,
+    scans: &'a Scans,
+}
+
+impl LagMonitor {
+    /// Creates a monitor that has no measurements yet.
+    #[must_use]
+    pub fn new(admin: Admin) -> Self {
+        // The tracker's own trend is not used, so its sampling interval does not matter.
+        let tracker = Tracker::new(0);
+        Self { admin, started: Instant::now(), tracker, scans: Scans::default(), commits: BTreeMap::new() }
+    }
+
+    /// Measures these groups, and forgets the history of all others. A group fails with GROUP_ID_NOT_FOUND if it does
+    /// not exist. A partition whose leader does not respond has the verdict `unknown`.
+    ///
+    /// # Errors
+    /// Fails if no broker returns the metadata.
+    pub async fn measure(&mut self, groups: &BTreeSet<String>) -> Result<Results<String, GroupLag>> {
+        let (mut descriptions, mut offsets) =
+            join(self.admin.describe_groups(groups.clone()), self.admin.list_group_offsets(groups.clone())).await;
+        let metadata = self.admin.metadata().await?;
+        let mut inputs = Vec::new();
+        for (id, description) in &mut descriptions {
+            match (&*description, offsets.remove(id)) {
+                (Ok(group), Some(Ok(committed))) => inputs.push(tracker_input(id, group, committed, &metadata)),
+                (Ok(_), Some(Err(error))) => *description = Err(error),
+                _ => {}
+            }
+        }
+        // The offsets of the partitions are read last, or a commit could appear to be beyond the end of its log.
+        let statuses = self.read_logs(&inputs, &metadata).await;
+        let now_ms = self.started.elapsed().as_millis().try_into().unwrap_or(i64::MAX);
+        let tracked = self.tracker.update(inputs, &Logs { requested: groups, statuses, scans: &self.scans }, now_ms);
+        let tracked: BTreeMap<_, _> = tracked.iter().map(|it| (&*it.group.id, it)).collect();
+        self.commits.retain(|id, _| groups.contains(&**id));
+        let mut results = Results::new();
+        for (id, description) in descriptions {
+            let lag = description.and_then(|description| {
+                let tracked = tracked.get(&*id).ok_or(ErrorCode::GroupIdNotFound)?;
+                Ok(self.report(description, tracked, &metadata, now_ms))
+            });
+            results.insert(id, lag);
+        }
+        self.identify_transactions(&mut results).await;
+        Ok(results)
+    }
+
+    async fn read_logs(
+        &mut self,
+        groups: &[lag::GroupDescription],
+        metadata: &Metadata,
+    ) -> BTreeMap<LogId, PartitionStatus> {
+        let partitions = groups.iter().flat_map(|group| group.partitions().into_keys());
+        let logs: BTreeMap<_, _> = partitions.map(|it| (client_partition(it), it.log)).collect();
+        let bounds = online_bounds(&self.admin, metadata, Vec::from_iter(logs.keys().cloned())).await;
+        let mut positions = BTreeMap::new();
+        for (partition, committed) in groups.iter().flat_map(|group| &group.committed) {
+            let name = client_partition(partition);
+            if let Some(Ok(bounds)) = bounds.get(&name) {
+                positions.insert((partition.log, bounds.log_start_offset.max(*committed)), (name, *bounds));
+            }
+        }
+        self.scans.update(&self.admin, &positions).await;
+        logs.iter().map(|(partition, log)| (*log, status(bounds.get(partition)))).collect()
+    }
+
+    fn report(
+        &mut self,
+        group: GroupDescription,
+        tracked: &lag::GroupLag,
+        metadata: &Metadata,
+        now_ms: i64,
+    ) -> GroupLag {
+        let commits = self.commits.entry(Arc::clone(&tracked.group.id)).or_default();
+        let mut earlier = std::mem::take(commits);
+        let partitions = tracked.partitions.iter().map(|lag| {
+            let log = lag.partition.log;
+            let commits = commits.entry(log).or_insert(earlier.remove(&log).unwrap_or_default());
+            if let Some(bounds) = lag.bounds {
+                commits.record(lag.committed, bounds.high_watermark, now_ms);
+                commits.was_caught_up |= lag.verdict == Verdict::CaughtUp;
+            }
+            partition_report(lag, commits, &self.scans, metadata)
+        });
+        let report = GroupLag {
+            group: tracked.group.id.to_string(),
+            state: group.state,
+            group_type: tracked.group.group_type(),
+            coordinator: group.coordinator.get(),
+            assignor: group.assignor,
+            members: group.members.into_iter().map(Member::from).collect(),
+            partitions: partitions.collect(),
+            ..GroupLag::default()
+        };
+        report.summarized()
+    }
+
+    async fn identify_transactions(&self, groups: &mut Results<String, GroupLag>) {
+        let mut blocked = Vec::new();
+        for group in groups.values_mut().flatten() {
+            blocked.extend(group.partitions.iter_mut().filter(|it| it.verdict == Some(Verdict::OpenTransaction)));
+        }
+        let partitions = blocked.iter().map(|it| TopicPartition::new(Arc::clone(&it.topic), it.partition)).collect();
+        // The verdict stands without this detail.
+        let Ok(open) = transactions::find_open(&self.admin.limited_to(DETAIL_TIMEOUT), partitions).await else {
+            return;
+        };
+        for lag in blocked {
+            let first = open.items.iter().find(|it| it.topic == lag.topic && it.partition == lag.partition);
+            // If it began later, the transaction that blocked the partition has ended.
+            lag.blocked_by = first.filter(|it| Some(it.first_offset) <= lag.last_stable_offset).cloned();
+        }
+    }
+}
+
+impl lag::Cluster for Logs<'_> {
+    fn is_deleted(&self, group_id: &str) -> bool {
+        !self.requested.contains(group_id)
+    }
+
+    fn status(&self, log: LogId) -> PartitionStatus {
+        self.statuses.get(&log).copied().unwrap_or(PartitionStatus::Unknown)
+    }
+
+    fn next_record_offset(&self, log: LogId, offset: Offset) -> Offset {
+        self.scans.get((log, offset)).map_or(offset, |scan| scan.offset)
+    }
+
+    fn fetching(&self, _: LogId, _: &lag::Member) -> Fetching {
+        Fetching::Unknown
+    }
+}
+
+fn status(bounds: Option<&Result<LogBounds>>) -> PartitionStatus {
+    match bounds {
+        Some(Ok(bounds)) => PartitionStatus::Online(*bounds),
+        Some(Err(error)) if error.code() != Some(ErrorCode::KafkaStorageError) => PartitionStatus::Unknown,
+        Some(Err(_)) | None => PartitionStatus::Offline,
+    }
+}
+
+fn partition_report(lag: &lag::PartitionLag, commits: &Commits, scans: &Scans, metadata: &Metadata) -> PartitionLag {
+    let (rates, trend) = commits.rates().unzip();
+    let trend = lag.trend.filter(|it| *it == Trend::Stuck).or(trend);
+    let verdict = match (lag.verdict, trend) {
+        (Verdict::CatchingUp | Verdict::SlowerThanProducers, Some(Trend::Growing)) => {
+            Some(Verdict::SlowerThanProducers)
+        }
+        (Verdict::CatchingUp | Verdict::SlowerThanProducers, _) => {
+            (trend.is_some() || commits.was_caught_up).then_some(Verdict::CatchingUp)
+        }
+        (verdict, _) => Some(verdict),
+    };
+    let position = lag.committed.zip(lag.bounds).map(|(committed, bounds)| committed.max(bounds.log_start_offset));
+    let timestamp = position.and_then(|offset| scans.get((lag.partition.log, offset))?.timestamp);
+    PartitionLag {
+        topic: Arc::clone(&lag.partition.topic),
+        partition: lag.partition.log.partition.get(),
+        leader: metadata.partition(&client_partition(&lag.partition)).and_then(|it| it.leader).map(NodeId::get),
+        committed_offset: lag.committed.map(Offset::get),
+        log_start_offset: lag.bounds.map(|it| it.log_start_offset.get()),
+        last_stable_offset: lag.bounds.map(|it| it.last_stable_offset.get()),
+        high_watermark: lag.bounds.map(|it| it.high_watermark.get()),
+        lag_records: lag.records,
+        lag_ms: lag.records.and_then(|records| if records == 0 { Some(0) } else { timestamp.map(age_ms) }),
+        trend,
+        verdict,
+        rates: rates.filter(|_| trend != Some(Trend::Stuck)),
+        owner: lag.owner.as_ref().map(|it| Owner {
+            member_id: it.id.clone(),
+            client_id: it.client_id.clone(),
+            client_host: it.client_host.clone(),
+        }),
+        blocked_by: None,
+    }
+}
+
+/// Converts a group, without the partitions that no longer exist.
+fn tracker_input(
+    id: &str,
+    group: &GroupDescription,
+    committed: BTreeMap<TopicPartition, Offset>,
+    metadata: &Metadata,
+) -> lag::GroupDescription {
+    let members = group.members.iter().map(|it| lag::Member {
+        id: it.id.clone(),
+        client_id: it.client_id.clone(),
+        client_host: it.host.clone(),
+        is_static: it.instance_id.is_some(),
+        subscribed: Vec::new(),
+        assigned: it.assignment.iter().flatten().filter_map(|it| tracker_partition(it, metadata)).collect(),
+    });
+    let committed = committed.into_iter().filter_map(|(it, offset)| Some((tracker_partition(&it, metadata)?, offset)));
+    lag::GroupDescription {
+        id: id.into(),
+        epoch: group.epoch,
+        state: group.state.clone(),
+        assignor: group.assignor.clone(),
+        members: members.map(Arc::new).collect(),
+        committed: committed.collect(),
+    }
+}
+
+fn tracker_partition(partition: &TopicPartition, metadata: &Metadata) -> Option<lag::TopicPartition> {
+    let topic = metadata.topic(&partition.topic)?;
+    // A cluster that predates topic ids (KIP-516) identifies a topic by its name.
+    let from_name = || TopicId::from_u128(BuildHasherDefault::<DefaultHasher>::new().hash_one(&topic.name).into());
+    let log =
+        LogId { topic_id: topic.id.unwrap_or_else(from_name), partition: topic.partition(partition.partition)?.id };
+    Some(lag::TopicPartition { topic: Arc::clone(&topic.name), log })
+}
+
+fn client_partition(partition: &lag::TopicPartition) -> TopicPartition {
+    TopicPartition { topic: Arc::clone(&partition.topic), partition: partition.log.partition }
+}

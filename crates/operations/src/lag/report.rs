@@ -1,0 +1,158 @@
+//! The result of a lag measurement. The field names are those of a node's `/api/v1/groups`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_client::admin::MemberDescription;
+use ottla_lag::{Trend, Verdict};
+use serde::{Serialize, Serializer};
+
+use super::Rates;
+use crate::transactions::OpenTransaction;
+
+/// A group, its members and its lag.
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+pub struct GroupLag {
+    /// The group id.
+    pub group: String,
+    /// The state, such as `Stable`.
+    pub state: String,
+    /// `classic` or `consumer`.
+    pub group_type: &'static str,
+    /// The broker that coordinates the group.
+    pub coordinator: i32,
+    /// The name of the assignor; empty if none is selected.
+    pub assignor: String,
+    /// The total lag; `None` if there are no partitions, or the lag of one is unknown.
+    pub lag_records: Option<u64>,
+    /// The total lag of the partitions whose lag is known.
+    pub lag_records_at_least: u64,
+    /// The largest time lag; `None` if there are no partitions, or the time lag of one is unknown.
+    pub lag_ms: Option<u64>,
+    /// The verdict of [`Self::slowest`].
+    #[serde(serialize_with = "verdict_name")]
+    pub verdict: Option<Verdict>,
+    /// The members, sorted by id.
+    pub members: Vec<Member>,
+    /// Every existing partition that is assigned or has a committed offset, in sorted order.
+    pub partitions: Vec<PartitionLag>,
+}
+
+/// A member of a group.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Member {
+    /// Who it is.
+    #[serde(flatten)]
+    pub identity: Owner,
+    /// The `group.instance.id` of a static member.
+    pub instance_id: Option<String>,
+    /// The assigned partitions, by topic.
+    pub assignment: BTreeMap<Arc<str>, Vec<i32>>,
+}
+
+/// The member that a partition is assigned to.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Owner {
+    /// The member id.
+    pub member_id: String,
+    /// Its `client.id`.
+    pub client_id: String,
+    /// Its IP address.
+    pub client_host: String,
+}
+
+/// The lag of a group on one partition.
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+pub struct PartitionLag {
+    /// The topic name.
+    pub topic: Arc<str>,
+    /// The partition index.
+    pub partition: i32,
+    /// The partition's leader.
+    pub leader: Option<i32>,
+    /// The committed offset.
+    pub committed_offset: Option<i64>,
+    /// The first offset that is not deleted.
+    pub log_start_offset: Option<i64>,
+    /// The end offset for `read_committed` consumers.
+    pub last_stable_offset: Option<i64>,
+    /// The end offset for all other consumers.
+    pub high_watermark: Option<i64>,
+    /// The number of offsets left to consume; 0 if they hold only transaction markers and aborted records.
+    pub lag_records: Option<u64>,
+    /// The age of the next batch to consume; 0 if there is none.
+    pub lag_ms: Option<u64>,
+    /// Whether the lag is shrinking or growing; `None` until it has been observed for long enough.
+    #[serde(serialize_with = "trend_name")]
+    pub trend: Option<Trend>,
+    /// The reason for the lag; `None` until it has been observed for long enough.
+    #[serde(serialize_with = "verdict_name")]
+    pub verdict: Option<Verdict>,
+    /// The rates between the recent commits.
+    pub rates: Option<Rates>,
+    /// The member that the partition is assigned to.
+    pub owner: Option<Owner>,
+    /// The cause of the verdict `open_transaction`, if it could be identified.
+    pub blocked_by: Option<OpenTransaction>,
+}
+
+impl GroupLag {
+    /// Returns the partition with the largest lag, where unknown lag counts as the largest.
+    #[must_use]
+    pub fn slowest(&self) -> Option<&PartitionLag> {
+        self.partitions.iter().rev().max_by_key(|it| it.severity())
+    }
+
+    /// Returns whether every partition has a verdict, so that more measurements are not needed.
+    #[must_use]
+    pub fn is_conclusive(&self) -> bool {
+        self.partitions.iter().all(|it| it.verdict.is_some())
+    }
+
+    /// Returns the group once per topic, with only that topic's partitions and without members.
+    pub fn by_topic(&self) -> impl Iterator<Item = Self> {
+        let group = Self { members: Vec::new(), partitions: Vec::new(), ..self.clone() };
+        let topics = self.partitions.chunk_by(|a, b| a.topic == b.topic);
+        topics.map(move |partitions| Self { partitions: partitions.to_vec(), ..group.clone() }.summarized())
+    }
+
+    /// Computes the fields that summarize the partitions.
+    pub(super) fn summarized(self) -> Self {
+        let lags = || self.partitions.iter().map(|it| it.lag_records);
+        Self {
+            lag_records: crate::total(lags()).filter(|_| !self.partitions.is_empty()),
+            lag_records_at_least: lags().flatten().fold(0, u64::saturating_add),
+            lag_ms: self.partitions.iter().map(|it| it.lag_ms).reduce(|a, b| Some(a?.max(b?))).flatten(),
+            verdict: self.slowest().and_then(|it| it.verdict),
+            ..self
+        }
+    }
+}
+
+impl PartitionLag {
+    /// Returns the partition's name, such as `orders-2`.
+    #[must_use]
+    pub fn name(&self) -> String {
+        format!("{}-{}", self.topic, self.partition)
+    }
+
+    pub(super) fn severity(&self) -> (bool, u64) {
+        (self.verdict != Some(Verdict::CaughtUp), self.lag_records.unwrap_or(u64::MAX))
+    }
+}
+
+impl From<MemberDescription> for Member {
+    fn from(member: MemberDescription) -> Self {
+        let identity = Owner { member_id: member.id, client_id: member.client_id, client_host: member.host };
+        let assignment = crate::by_topic(member.assignment.unwrap_or_default());
+        Self { identity, instance_id: member.instance_id, assignment }
+    }
+}
+
+pub(super) fn verdict_name<S: Serializer>(verdict: &Option<Verdict>, serializer: S) -> Result<S::Ok, S::Error> {
+    verdict.map(Verdict::name).serialize(serializer)
+}
+
+fn trend_name<S: Serializer>(trend: &Option<Trend>, serializer: S) -> Result<S::Ok, S::Error> {
+    trend.map(Trend::name).serialize(serializer)
+}

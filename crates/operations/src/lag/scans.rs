@@ -1,0 +1,64 @@
+//! Finds the next record of each group: its timestamp gives the time lag, and the transaction markers and aborted
+//! records before it are not lag at all.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use ottla_client::{Admin, IsolationLevel, Offset, TopicPartition};
+use ottla_lag::{LogBounds, Scan};
+use ottla_protocol::log::LogId;
+
+/// No more fetches are started after this time. The rest continues in the next measurement.
+const BUDGET: Duration = Duration::from_secs(2);
+/// Bounds the memory for batches, each of which can be as large as `max.message.bytes`.
+const FETCHES_PER_ROUND: usize = 64;
+
+/// Where a group resumes in a partition.
+pub(super) type Position = (LogId, Offset);
+
+/// The scans from the groups' current positions. A result is kept while a group stays at its position.
+#[derive(Debug, Default)]
+pub(super) struct Scans {
+    scans: BTreeMap<Position, Scan>,
+}
+
+impl Scans {
+    pub(super) fn get(&self, position: Position) -> Option<&Scan> {
+        self.scans.get(&position)
+    }
+
+    /// Scans from each position until it finds a record or the end of the log, and forgets all other positions.
+    pub(super) async fn update(&mut self, admin: &Admin, positions: &BTreeMap<Position, (TopicPartition, LogBounds)>) {
+        let (admin, started) = (admin.limited_to(BUDGET), Instant::now());
+        // A scan beyond the end predates a truncation.
+        self.scans
+            .retain(|position, scan| positions.get(position).is_some_and(|(_, it)| scan.offset <= it.high_watermark));
+        let mut pending = Vec::new();
+        for (position, (partition, bounds)) in positions {
+            pending.push((*self.scans.entry(*position).or_insert_with(|| Scan::new(*position)), partition, bounds));
+        }
+        loop {
+            pending.retain(|(scan, _, bounds)| !scan.has_found_records && scan.offset < bounds.high_watermark);
+            // Only `read_committed` reveals aborted records, and only `read_uncommitted` reads an open transaction.
+            let is_stable = |(scan, _, bounds): &(Scan, _, &LogBounds)| scan.offset < bounds.last_stable_offset;
+            let Some(is_first_stable) = pending.first().map(is_stable).filter(|_| started.elapsed() < BUDGET) else {
+                return;
+            };
+            let round: Vec<_> =
+                pending.extract_if(.., |it| is_stable(it) == is_first_stable).take(FETCHES_PER_ROUND).collect();
+            let fetches: Vec<_> =
+                round.iter().map(|(scan, partition, _)| ((*partition).clone(), scan.offset)).collect();
+            let isolation =
+                if is_first_stable { IsolationLevel::ReadCommitted } else { IsolationLevel::ReadUncommitted };
+            let fetched = admin.peek(fetches, isolation).await;
+            for (before, partition, bounds) in round {
+                let Some(Ok(data)) = fetched.get(&(partition.clone(), before.offset)) else { continue };
+                let scan = before.advance(data);
+                self.scans.insert(scan.position, scan);
+                if scan != before {
+                    pending.push((scan, partition, bounds));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Operations on any Kafka cluster that take more than one admin call: measuring and explaining consumer lag, resetting
+//! offsets, planning reassignments and checking health.
+//!
+//! The command line uses this crate, but it knows nothing about terminals. Results implement `Serialize`, and a value
+//! that could not be measured is `None`, never 0. An operation that changes the cluster has two steps: a plan, which a
+//! pure function computes and the user can review, and its execution.
+#![warn(missing_docs)]
+
+pub mod brokers;
+pub mod groups;
+pub mod health;
+pub mod lag;
+pub mod offsets;
+pub mod partitioning;
+pub mod quorum;
+pub mod reassign;
+pub mod seek;
+pub mod topics;
+pub mod transactions;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use ottla_client::admin::{Metadata, Results};
+use ottla_client::{Error, ErrorCode, NodeId, Result, Timestamp, TopicPartition};
+
+/// How long a report waits for a detail that it can do without, so that one failed broker does not stall it.
+const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Items that were collected from several brokers.
+#[derive(Debug, Clone)]
+pub struct Listing<T> {
+    /// The items that were found.
+    pub items: Vec<T>,
+    /// Why items or their details may be missing, as one sentence per cause. Empty if the listing is complete.
+    pub warnings: Vec<String>,
+}
+
+impl<T> Listing<(NodeId, T)> {
+    /// Merges the lists of the coordinators, which keep their state in `internal_topic`. Fails if none responded.
+    fn from_coordinators(lists: Results<NodeId, Vec<T>>, metadata: &Metadata, internal_topic: &str) -> Result<Self> {
+        if lists.values().all(Result::is_err) {
+            return Err(lists
+                .into_values()
+                .find_map(Result::err)
+                .unwrap_or(Error::from(ErrorCode::BrokerNotAvailable)));
+        }
+        let mut listing = Self { items: Vec::new(), warnings: Vec::new() };
+        for (broker, list) in lists {
+            match list {
+                Ok(list) => listing.items.extend(list.into_iter().map(|item| (broker, item))),
+                Err(error) => listing.warnings.push(format!("the list lacks the entries of broker {broker}: {error}")),
+            }
+        }
+        if metadata.topic(internal_topic).is_some_and(|topic| topic.partitions.iter().any(|it| it.leader.is_none())) {
+            listing
+                .warnings
+                .push(format!("the list may be incomplete, because partitions of {internal_topic} are offline"));
+        }
+        Ok(listing)
+    }
+}
+
+/// Returns the time since `timestamp`, or 0 if it comes from a clock that is ahead.
+fn age_ms(timestamp: Timestamp) -> u64 {
+    let now_ms =
+        SystemTime::UNIX_EPOCH.elapsed().map_or(0, |elapsed| elapsed.as_millis().try_into().unwrap_or(i64::MAX));
+    now_ms.saturating_sub(timestamp.get()).try_into().unwrap_or(0)
+}
+
+fn ids(nodes: &[NodeId]) -> Vec<i32> {
+    nodes.iter().map(|node| node.get()).collect()
+}
+
+/// Returns the sum, or `None` if a part is unknown.
+fn total(parts: impl IntoIterator<Item = Option<u64>>) -> Option<u64> {
+    parts.into_iter().try_fold(0_u64, |total, part| Some(total.saturating_add(part?)))
+}
+
+fn by_topic(partitions: Vec<TopicPartition>) -> BTreeMap<Arc<str>, Vec<i32>> {
+    let mut topics = BTreeMap::<_, Vec<_>>::new();
+    for it in partitions {
+        topics.entry(it.topic).or_default().push(it.partition.get());
+    }
+    topics
+}

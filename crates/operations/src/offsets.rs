@@ -1,0 +1,127 @@
+//! The bounds of partitions, and positions within them.
+
+use futures_util::future::join;
+use ottla_client::admin::{Metadata, OffsetSpec, Results};
+use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Result, Timestamp, TopicPartition};
+pub use ottla_lag::LogBounds;
+
+/// A position in a partition, as a user names it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Position {
+    /// The log start offset.
+    Earliest,
+    /// The end of the log.
+    Latest,
+    /// An offset.
+    Offset(i64),
+    /// A number of offsets from a base that depends on the operation.
+    Shift(i64),
+    /// The first record at or after a time, in milliseconds since the Unix epoch.
+    Time(i64),
+}
+
+/// A position that was looked up in one partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Located {
+    /// The offsets of the partition's leader.
+    pub bounds: LogBounds,
+    /// The position. A time has been replaced by an offset, or by the end if no record is that late.
+    position: Position,
+}
+
+impl Located {
+    /// Returns the offset of the position, which may be outside the log. A shift is relative to `base`, and has no
+    /// offset without one.
+    #[must_use]
+    pub fn offset(&self, base: Option<Offset>) -> Option<Offset> {
+        match self.position {
+            Position::Earliest => Some(self.bounds.log_start_offset),
+            Position::Latest | Position::Time(_) => Some(self.bounds.high_watermark),
+            Position::Offset(offset) => Some(Offset::new(offset)),
+            Position::Shift(count) => base.map(|base| Offset::new(base.get().saturating_add(count))),
+        }
+    }
+
+    /// Returns another position in the same partition.
+    #[must_use]
+    pub const fn at(self, offset: Offset) -> Self {
+        Self { position: Position::Offset(offset.get()), ..self }
+    }
+
+    /// Returns the offset within the log that is nearest to `offset`.
+    #[must_use]
+    pub fn clamp(&self, offset: Offset) -> Offset {
+        offset.min(self.bounds.high_watermark).max(self.bounds.log_start_offset)
+    }
+
+    #[cfg(test)]
+    pub(crate) fn new(start: i64, end: i64, position: Position) -> Self {
+        let [log_start_offset, last_stable_offset, high_watermark] = [start, end, end].map(Offset::new);
+        Self { bounds: LogBounds { log_start_offset, last_stable_offset, high_watermark }, position }
+    }
+}
+
+/// Looks up a position in each partition.
+pub async fn locate(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+    position: Position,
+) -> Results<TopicPartition, Located> {
+    // The bounds are read last, so that they include the offsets that were found.
+    let mut found = Results::new();
+    if let Position::Time(timestamp_ms) = position {
+        let spec = OffsetSpec::Timestamp(Timestamp::new(timestamp_ms));
+        found = list(admin, partitions, spec, IsolationLevel::ReadUncommitted).await;
+    }
+    let located = bounds(admin, partitions).await.into_iter().map(|(partition, bounds)| {
+        let located = found.remove(&partition).transpose().and_then(|offset| {
+            let position = offset.flatten().map_or(position, |offset| Position::Offset(offset.get()));
+            Ok(Located { bounds: bounds?, position })
+        });
+        (partition, located)
+    });
+    located.collect()
+}
+
+/// Returns the bounds of the partitions that have a leader, without waiting for an election in the others.
+pub(crate) async fn online_bounds(
+    admin: &Admin,
+    metadata: &Metadata,
+    partitions: impl IntoIterator<Item = TopicPartition>,
+) -> Results<TopicPartition, LogBounds> {
+    let mut partitions = Vec::from_iter(partitions);
+    partitions.retain(|partition| metadata.partition(partition).is_some_and(|it| it.leader.is_some()));
+    bounds(&admin.limited_to(crate::DETAIL_TIMEOUT), &partitions).await
+}
+
+pub(crate) async fn bounds(admin: &Admin, partitions: &[TopicPartition]) -> Results<TopicPartition, LogBounds> {
+    use IsolationLevel::{ReadCommitted, ReadUncommitted};
+    let (mut starts, mut ends) = join(
+        list(admin, partitions, OffsetSpec::Earliest, ReadUncommitted),
+        list(admin, partitions, OffsetSpec::Latest, ReadUncommitted),
+    )
+    .await;
+    // The last stable offset is read after the high watermark. In the other order, records that arrive in between would
+    // look like an open transaction.
+    let responded: Vec<_> = ends.iter().filter(|(_, end)| end.is_ok()).map(|(it, _)| it.clone()).collect();
+    let mut stable = list(admin, &responded, OffsetSpec::Latest, ReadCommitted).await;
+    let mut bounds = |partition: &TopicPartition| -> Result<LogBounds> {
+        let take = |offsets: &mut Results<_, Option<Offset>>| -> Result<Offset> {
+            offsets.remove(partition).transpose()?.flatten().ok_or(ErrorCode::OffsetNotAvailable.into())
+        };
+        let high_watermark = take(&mut ends)?;
+        let log_start_offset = take(&mut starts)?.min(high_watermark);
+        Ok(LogBounds { log_start_offset, last_stable_offset: take(&mut stable)?.min(high_watermark), high_watermark })
+    };
+    partitions.iter().map(|partition| (partition.clone(), bounds(partition))).collect()
+}
+
+async fn list(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+    spec: OffsetSpec,
+    isolation_level: IsolationLevel,
+) -> Results<TopicPartition, Option<Offset>> {
+    let specs: Vec<_> = partitions.iter().map(|partition| (partition.clone(), spec)).collect();
+    admin.list_offsets(specs, isolation_level).await
+}

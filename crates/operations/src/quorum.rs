@@ -1,0 +1,84 @@
+//! The state of the metadata quorum.
+
+use ottla_client::admin::{Quorum, QuorumReplica};
+use ottla_client::{Offset, Timestamp};
+use serde::Serialize;
+
+/// The metadata quorum, as its leader sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct QuorumStatus {
+    /// The active controller.
+    pub leader: i32,
+    /// Its epoch.
+    pub leader_epoch: i32,
+    /// The end of the committed part of the metadata log; `None` just after an election.
+    pub high_watermark: Option<i64>,
+    /// The voters, and then the observers.
+    pub replicas: Vec<ReplicaStatus>,
+}
+
+/// A replica of the metadata log. The optional fields are `None` if it has not fetched from the current leader.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct ReplicaStatus {
+    /// The node id.
+    pub node: i32,
+    /// Its role.
+    pub role: Role,
+    /// The id of its metadata directory, if known.
+    pub directory_id: Option<String>,
+    /// The end of its log.
+    pub log_end_offset: Option<i64>,
+    /// How many records of the leader's log it lacks.
+    pub lag_records: Option<u64>,
+    /// The time since it last fetched.
+    pub last_fetch_ms_ago: Option<u64>,
+    /// The time since it last had the leader's whole log.
+    pub caught_up_ms_ago: Option<u64>,
+}
+
+/// The role of a replica of the metadata log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Role {
+    /// The voter that is the active controller.
+    Leader,
+    /// Another voter.
+    Follower,
+    /// A node that fetches the log, but does not vote.
+    Observer,
+}
+
+impl From<&Quorum> for QuorumStatus {
+    fn from(quorum: &Quorum) -> Self {
+        let leader = quorum.voters.iter().find(|it| it.id == quorum.leader);
+        // The leader reports the current time as its own last fetch, so the client's clock does not matter.
+        let (end, now) = leader.map_or((None, None), |it| (it.log_end_offset, it.last_fetch));
+        let ago = |time: Option<Timestamp>| Some(now?.get().saturating_sub(time?.get()).try_into().unwrap_or(0));
+        let status = |it: &QuorumReplica, role| ReplicaStatus {
+            node: it.id.get(),
+            role,
+            directory_id: it.directory_id.map(|id| id.to_string()),
+            log_end_offset: it.log_end_offset.map(Offset::get),
+            lag_records: end.zip(it.log_end_offset).map(|(end, own)| end.distance_from(own)),
+            last_fetch_ms_ago: ago(it.last_fetch),
+            caught_up_ms_ago: ago(it.last_caught_up),
+        };
+        let role = |it: &QuorumReplica| if it.id == quorum.leader { Role::Leader } else { Role::Follower };
+        let voters = quorum.voters.iter().map(|it| status(it, role(it)));
+        Self {
+            leader: quorum.leader.get(),
+            leader_epoch: quorum.leader_epoch.get(),
+            high_watermark: quorum.high_watermark.map(Offset::get),
+            replicas: voters.chain(quorum.observers.iter().map(|it| status(it, Role::Observer))).collect(),
+        }
+    }
+}
+
+impl ReplicaStatus {
+    /// Returns whether the replica has not had the leader's whole log for 10 s, or has never fetched from this leader.
+    #[must_use]
+    pub fn is_behind(&self) -> bool {
+        const MAX_LAG_MS: u64 = 10_000;
+        self.log_end_offset.is_none() || self.caught_up_ms_ago.is_some_and(|ms| ms > MAX_LAG_MS)
+    }
+}

@@ -1,0 +1,112 @@
+//! Plans to even out the replicas and the preferred leaders of the brokers.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, VecDeque};
+
+use super::draft::Draft;
+use super::plan::{Layout, Plan, PlanError};
+
+impl Layout {
+    /// Plans to balance the brokers, in this order of priority:
+    ///
+    /// 1. Spread each partition's replicas evenly over the racks.
+    /// 2. Even out the number of replicas per broker, as far as the racks allow. Replicas move only from a broker to
+    ///    one with at least two fewer, so a balanced cluster copies nothing.
+    /// 3. Even out the preferred leaders by reordering replicas, which copies nothing either.
+    ///
+    /// The plan balances counts, not bytes or traffic.
+    ///
+    /// # Errors
+    /// Fails if a broker that has replicas is not live, because the result would be unbalanced once it returns.
+    pub fn plan_balance(&self) -> Result<Plan, PlanError> {
+        let mut hosts = self.partitions.iter().flat_map(|it| &it.replicas);
+        if let Some(broker) = hosts.find(|it| !self.brokers.contains_key(it)) {
+            return Err(PlanError::BrokerDown(*broker));
+        }
+        let brokers: Vec<_> = self.brokers.keys().copied().collect();
+        let mut draft = Draft::new(self);
+        for partition in 0..self.partitions.len() {
+            while let Some((source, target)) = rack_move(&draft, partition, &brokers) {
+                draft.replace(partition, source, target);
+            }
+        }
+        while let Some((partition, source, target)) = replica_move(&draft, &brokers) {
+            draft.replace(partition, source, target);
+        }
+        while let Some(changes) = leader_changes(&draft, &brokers) {
+            changes.into_iter().for_each(|(partition, leader)| draft.prefer(partition, leader));
+        }
+        Ok(draft.into_plan())
+    }
+}
+
+/// Returns the source and the target of a move that spreads the partition more evenly over the racks.
+fn rack_move(draft: &Draft<'_>, partition: usize, brokers: &[i32]) -> Option<(i32, i32)> {
+    let neighbors = |broker| draft.rack_count(partition, broker, broker);
+    let source =
+        draft.replicas(partition).iter().copied().max_by_key(|it| (neighbors(*it), draft.replica_count(*it)))?;
+    let target = draft.best_target(partition, source, brokers)?;
+    (draft.rack_count(partition, target, source) < neighbors(source)).then_some((source, target))
+}
+
+/// Returns the partition, source and target of a move that evens out the replica counts, between the most unequal
+/// brokers that allow one.
+fn replica_move(draft: &Draft<'_>, brokers: &[i32]) -> Option<(usize, i32, i32)> {
+    let mut by_load = brokers.to_vec();
+    by_load.sort_by_key(|it| draft.replica_count(*it));
+    by_load.iter().rev().find_map(|&source| {
+        let mut lighter = by_load.iter().take_while(|it| draft.replica_count(**it) + 1 < draft.replica_count(source));
+        lighter.find_map(|&target| Some((cheapest_partition(draft, source, target)?, source, target)))
+    })
+}
+
+/// Returns the best partition to move from `source` to `target`, among those whose spread over the racks stays as good.
+fn cheapest_partition(draft: &Draft<'_>, source: i32, target: i32) -> Option<usize> {
+    let movable = draft.hosted(source).filter(|&it| {
+        !draft.replicas(it).contains(&target)
+            && draft.rack_count(it, target, source) <= draft.rack_count(it, source, source)
+    });
+    movable.min_by_key(|&it| {
+        let placement = &draft.layout.partitions[it];
+        // Redirecting a replica that the plan already moves costs no further copy.
+        let needs_copy = placement.replicas.contains(&source);
+        // Without this, the smallest topic would end up entirely on a new broker, which would get no real traffic.
+        let topic_excess = draft.topic_count(it, source).cast_signed() - draft.topic_count(it, target).cast_signed();
+        // Taking the leadership along saves reordering another partition.
+        let is_leader = draft.replicas(it).first() == Some(&source);
+        let should_lead = draft.leader_count(target) + 1 < draft.leader_count(source);
+        (needs_copy, Reverse(topic_excess), is_leader != should_lead, placement.size_bytes.unwrap_or(u64::MAX))
+    })
+}
+
+/// Returns new preferred leaders that shift one leadership from a broker to one with at least two fewer.
+fn leader_changes(draft: &Draft<'_>, brokers: &[i32]) -> Option<Vec<(usize, i32)>> {
+    let mut by_load = brokers.to_vec();
+    by_load.sort_by_key(|it| draft.leader_count(*it));
+    let least = draft.leader_count(*by_load.first()?);
+    let mut sources = by_load.into_iter().rev().take_while(|it| draft.leader_count(*it) > least + 1);
+    sources.find_map(|source| leader_chain(draft, source))
+}
+
+/// Searches breadth-first, because the two brokers may share no partition. Each broker in between then takes over one
+/// partition and gives up another.
+fn leader_chain(draft: &Draft<'_>, source: i32) -> Option<Vec<(usize, i32)>> {
+    let mut chains = BTreeMap::from([(source, Vec::new())]);
+    let mut queue = VecDeque::from([source]);
+    while let Some(broker) = queue.pop_front() {
+        let (chain, known) = (chains[&broker].clone(), queue.len());
+        for partition in draft.hosted(broker).filter(|it| draft.replicas(*it).first() == Some(&broker)) {
+            for &follower in draft.replicas(partition) {
+                chains.entry(follower).or_insert_with(|| {
+                    queue.push_back(follower);
+                    [&chain[..], &[(partition, follower)]].concat()
+                });
+            }
+        }
+        let least = queue.iter().skip(known).min_by_key(|it| draft.leader_count(**it));
+        if let Some(target) = least.filter(|it| draft.leader_count(**it) + 1 < draft.leader_count(source)) {
+            return chains.remove(target);
+        }
+    }
+    None
+}

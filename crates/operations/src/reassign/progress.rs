@@ -1,0 +1,136 @@
+//! Follows reassignments until they are complete.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::try_join;
+use ottla_client::admin::{LogDir, Metadata, Reassignment, Results};
+use ottla_client::{Admin, NodeId, Result, TopicPartition};
+use serde::Serialize;
+
+use super::Move;
+use crate::{DETAIL_TIMEOUT, ids};
+
+/// How far some moves have come.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Progress {
+    /// The number of partitions that have their new replicas.
+    pub completed: usize,
+    /// The number of partitions that are being reassigned.
+    pub running: usize,
+    /// The number of partitions that are neither. Either the broker has not applied the completion yet, or the move was
+    /// cancelled or its topic deleted.
+    pub stopped: usize,
+    /// The number of bytes that have been copied, of the partitions whose size is known.
+    pub copied_bytes: u64,
+    /// The number of bytes to copy in total, of the same partitions.
+    pub total_bytes: u64,
+    /// The brokers that are down although a running move needs them.
+    pub waiting_for_brokers: Vec<i32>,
+}
+
+impl Progress {
+    /// Reads the progress of these moves.
+    ///
+    /// # Errors
+    /// Fails if the controller does not respond in time.
+    pub async fn read(admin: &Admin, moves: &[Move]) -> Result<Self> {
+        let (running, metadata) = try_join(admin.list_partition_reassignments(), admin.metadata()).await?;
+        let partitions: Vec<_> =
+            moves.iter().map(Move::topic_partition).filter(|it| running.contains_key(it)).collect();
+        let mut log_dirs = Results::new();
+        if !partitions.is_empty() {
+            // Without the sizes, a move counts only once it is complete.
+            log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await.unwrap_or_default();
+        }
+        Ok(Self::new(moves, &running, &metadata, &log_dirs))
+    }
+
+    fn new(
+        moves: &[Move],
+        running: &BTreeMap<TopicPartition, Reassignment>,
+        metadata: &Metadata,
+        log_dirs: &Results<NodeId, Vec<LogDir>>,
+    ) -> Self {
+        let mut progress = Self::default();
+        for it in moves {
+            let (partition, size_bytes) = (it.topic_partition(), it.size_bytes.unwrap_or(0));
+            let is_running = running.contains_key(&partition);
+            let is_complete =
+                !is_running && metadata.partition(&partition).is_some_and(|now| ids(&now.replicas) == it.to);
+            progress.running += usize::from(is_running);
+            progress.completed += usize::from(is_complete);
+            progress.stopped += usize::from(!is_running && !is_complete);
+            for broker in it.added().map(NodeId::new) {
+                let dirs = log_dirs.get(&broker).into_iter().flatten().flatten();
+                let copied = dirs.filter_map(|dir| dir.replica_bytes.get(&partition).copied()).max().unwrap_or(0);
+                // The partition keeps growing while it is copied.
+                let copied = if is_running { copied.min(size_bytes) } else { size_bytes };
+                progress.copied_bytes = progress.copied_bytes.saturating_add(copied);
+                progress.total_bytes = progress.total_bytes.saturating_add(size_bytes);
+                if is_running && !metadata.brokers.iter().any(|it| it.id == broker) {
+                    progress.waiting_for_brokers.push(broker.get());
+                }
+            }
+        }
+        progress.waiting_for_brokers.sort_unstable();
+        progress.waiting_for_brokers.dedup();
+        progress
+    }
+}
+
+impl Move {
+    /// Returns the reassignments that are in progress, whoever started them.
+    ///
+    /// # Errors
+    /// Fails if the controller does not respond in time.
+    pub async fn list_running(admin: &Admin) -> Result<Vec<Self>> {
+        let running = admin.list_partition_reassignments().await?;
+        let partitions: Vec<_> = running.keys().cloned().collect();
+        let log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await;
+        let sizes = crate::topics::partition_sizes(&log_dirs);
+        let moves = running.into_iter().map(|(partition, it)| {
+            let without =
+                |nodes: &[NodeId]| it.replicas.iter().filter(|it| !nodes.contains(it)).map(|it| it.get()).collect();
+            let size_bytes = sizes.get(&partition).copied();
+            let (from, to) = (without(&it.adding), without(&it.removing));
+            Self { topic: partition.topic, partition: partition.partition.get(), from, to, size_bytes }
+        });
+        Ok(moves.collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_client::PartitionId;
+    use ottla_client::admin::{PartitionDescription, TopicDescription};
+
+    use super::*;
+
+    #[test]
+    fn a_move_that_is_no_longer_running_is_complete_only_with_its_new_replicas() {
+        let moves = [0, 1, 2].map(|partition| Move {
+            topic: "t".into(),
+            partition,
+            from: vec![1],
+            to: vec![2],
+            size_bytes: Some(100),
+        });
+        let partitions = (0..).zip([2, 1, 1]).map(|(index, broker)| PartitionDescription {
+            id: PartitionId::new(index),
+            replicas: vec![NodeId::new(broker)],
+            ..Default::default()
+        });
+        let topic =
+            TopicDescription { name: "t".into(), id: None, is_internal: false, partitions: partitions.collect() };
+        let metadata = Metadata { topics: vec![topic], ..Default::default() };
+        let moving = TopicPartition::new("t", 2);
+        let running = [(moving.clone(), Reassignment { replicas: vec![], adding: vec![], removing: vec![] })].into();
+        let replica_bytes = [(moving, 30)].into();
+        let dir = LogDir { path: String::new(), is_online: true, total_bytes: None, usable_bytes: None, replica_bytes };
+        let progress = Progress::new(&moves, &running, &metadata, &[(NodeId::new(2), Ok(vec![dir]))].into());
+        let waiting_for_brokers = vec![2];
+        let expected =
+            Progress { completed: 1, running: 1, stopped: 1, copied_bytes: 230, total_bytes: 300, waiting_for_brokers };
+        assert_eq!(progress, expected);
+    }
+}

@@ -1,0 +1,165 @@
+//! Plans to move a group's committed offsets, or a topic's log start offsets, to a position.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_client::{Offset, TopicPartition};
+use serde::Serialize;
+
+use crate::offsets::Located;
+
+/// The change of one committed offset. Execute it with [`ottla_client::Admin::alter_group_offsets`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Seek {
+    /// The topic name.
+    pub topic: Arc<str>,
+    /// The partition index.
+    pub partition: i32,
+    /// The current committed offset, if there is one.
+    pub committed_offset: Option<i64>,
+    /// The offset to commit.
+    pub new_offset: i64,
+    /// The number of offsets that the group will consume again.
+    pub replayed_records: u64,
+    /// The number of offsets that the group will never consume. Both counts are 0 without a committed offset.
+    pub skipped_records: u64,
+    /// The group's lag afterwards.
+    pub lag_records: u64,
+    /// Whether the requested offset is outside the log, so that the nearest end is used instead.
+    pub is_clamped: bool,
+}
+
+/// The deletion of one partition's oldest records. Execute it with [`ottla_client::Admin::delete_records`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Trim {
+    /// The topic name.
+    pub topic: Arc<str>,
+    /// The partition index.
+    pub partition: i32,
+    /// The current log start offset.
+    pub log_start_offset: i64,
+    /// The first offset to keep.
+    pub new_log_start_offset: i64,
+    /// The number of offsets that are deleted.
+    pub deleted_records: u64,
+    /// The number of offsets that are kept.
+    pub kept_records: u64,
+}
+
+/// The reason that a partition has no plan.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum PositionError {
+    /// A seek by a number of records needs a committed offset to start from.
+    #[error("the group has no committed offset for {0} to count from")]
+    NoCommittedOffset(TopicPartition),
+    /// A trim beyond the end is probably a mistake, and would delete everything.
+    #[error("offset {offset} is beyond the end of {partition}, which is {end}")]
+    BeyondEnd {
+        /// The partition.
+        partition: TopicPartition,
+        /// The requested offset.
+        offset: Offset,
+        /// The high watermark.
+        end: Offset,
+    },
+}
+
+/// Plans to commit the located positions. A shift counts from the committed offset.
+///
+/// # Errors
+/// Fails if a partition needs a committed offset and has none.
+pub fn plan_seek(
+    targets: &BTreeMap<TopicPartition, Located>,
+    committed: &BTreeMap<TopicPartition, Offset>,
+) -> Result<Vec<Seek>, PositionError> {
+    let seek = |(partition, target): (&TopicPartition, &Located)| {
+        let committed = committed.get(partition).copied();
+        let requested = target.offset(committed).ok_or_else(|| PositionError::NoCommittedOffset(partition.clone()))?;
+        let new = target.clamp(requested);
+        // Deleted records can be neither replayed nor skipped.
+        let old = committed.map_or(new, |offset| target.clamp(offset));
+        Ok(Seek {
+            topic: Arc::clone(&partition.topic),
+            partition: partition.partition.get(),
+            committed_offset: committed.map(Offset::get),
+            new_offset: new.get(),
+            replayed_records: old.distance_from(new),
+            skipped_records: new.distance_from(old),
+            lag_records: target.bounds.high_watermark.distance_from(new),
+            is_clamped: new != requested,
+        })
+    };
+    targets.iter().map(seek).collect()
+}
+
+/// Plans to delete the records before the located positions. A shift counts from the end, so -100 keeps 100 offsets.
+///
+/// # Errors
+/// Fails if a position is beyond the end of its partition.
+pub fn plan_trim(targets: &BTreeMap<TopicPartition, Located>) -> Result<Vec<Trim>, PositionError> {
+    let trim = |(partition, target): (&TopicPartition, &Located)| {
+        let (start, end) = (target.bounds.log_start_offset, target.bounds.high_watermark);
+        let offset = target.offset(Some(end)).unwrap_or(start).max(start);
+        if offset > end {
+            return Err(PositionError::BeyondEnd { partition: partition.clone(), offset, end });
+        }
+        Ok(Trim {
+            topic: Arc::clone(&partition.topic),
+            partition: partition.partition.get(),
+            log_start_offset: start.get(),
+            new_log_start_offset: offset.get(),
+            deleted_records: offset.distance_from(start),
+            kept_records: end.distance_from(offset),
+        })
+    };
+    targets.iter().map(trim).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::offsets::Position;
+
+    /// A partition with the offsets from 10 to 100.
+    fn target(position: Position) -> BTreeMap<TopicPartition, Located> {
+        [(TopicPartition::new("t", 0), Located::new(10, 100, position))].into()
+    }
+
+    /// Returns the new offset, the replayed and the skipped records, and whether the offset is clamped.
+    fn seek(committed: Option<i64>, position: Position) -> Result<(i64, u64, u64, bool), PositionError> {
+        let committed = committed.map(|offset| (TopicPartition::new("t", 0), Offset::new(offset)));
+        let seek = plan_seek(&target(position), &committed.into_iter().collect())?.remove(0);
+        Ok((seek.new_offset, seek.replayed_records, seek.skipped_records, seek.is_clamped))
+    }
+
+    #[test]
+    fn seek_stays_within_the_log() {
+        assert_eq!(seek(Some(50), Position::Earliest), Ok((10, 40, 0, false)));
+        assert_eq!(seek(Some(50), Position::Latest), Ok((100, 0, 50, false)));
+        assert_eq!(seek(Some(50), Position::Shift(-5)), Ok((45, 5, 0, false)));
+        assert_eq!(seek(Some(50), Position::Shift(i64::MAX)), Ok((100, 0, 50, true)));
+        assert_eq!(seek(Some(50), Position::Offset(3)), Ok((10, 40, 0, true)));
+    }
+
+    #[test]
+    fn seek_counts_only_records_that_exist() {
+        assert_eq!(seek(Some(2), Position::Offset(15)), Ok((15, 0, 5, false)));
+        assert_eq!(seek(Some(500), Position::Offset(90)), Ok((90, 10, 0, false)));
+    }
+
+    #[test]
+    fn only_a_shift_needs_a_committed_offset() {
+        assert_eq!(seek(None, Position::Offset(20)), Ok((20, 0, 0, false)));
+        assert_eq!(seek(None, Position::Shift(1)), Err(PositionError::NoCommittedOffset(TopicPartition::new("t", 0))));
+    }
+
+    #[test]
+    fn trim_never_guesses_beyond_the_end() {
+        let trim = |position| plan_trim(&target(position)).map(|it| (it[0].deleted_records, it[0].kept_records));
+        assert_eq!(trim(Position::Shift(-30)), Ok((60, 30)));
+        assert_eq!(trim(Position::Shift(-500)), Ok((0, 90)));
+        assert_eq!(trim(Position::Latest), Ok((90, 0)));
+        assert!(matches!(trim(Position::Offset(101)), Err(PositionError::BeyondEnd { .. })));
+    }
+}
