@@ -17,7 +17,7 @@ const WITHOUT_TOTAL: &str = "{prefix}  {spinner:.cyan} {wide_msg}";
 pub(crate) struct Progress {
     bar: ProgressBar,
     refresher: Option<JoinHandle<()>>,
-    described_at: std::cell::Cell<Option<Instant>>,
+    updated_at: std::cell::Cell<Option<Instant>>,
 }
 
 impl Progress {
@@ -26,7 +26,7 @@ impl Progress {
         let bar = ProgressBar::with_draw_target(total, ProgressDrawTarget::hidden()).with_prefix(label);
         bar.set_style(style(if total.is_some() { WITH_TOTAL } else { WITHOUT_TOTAL }));
         let refresher = display.map(|display| tokio::spawn(refresh(display.clone(), bar.clone())));
-        Self { bar, refresher, described_at: None.into() }
+        Self { bar, refresher, updated_at: None.into() }
     }
 
     pub(crate) fn set_position(&self, position: u64) {
@@ -46,11 +46,13 @@ impl Progress {
         self.bar.set_message(message.into());
     }
 
-    /// Like `set_message`, for a hot loop: calls `message` only when the line is due to be redrawn.
-    pub(crate) fn describe(&self, message: impl FnOnce() -> String) {
-        if self.refresher.is_some() && self.described_at.get().is_none_or(|at| at.elapsed() >= REFRESH_INTERVAL) {
-            self.described_at.set(Some(Instant::now()));
-            self.set_message(message());
+    /// Sets the position and the message from a hot loop: calls `state` only when the line is due to be redrawn.
+    pub(crate) fn update(&self, state: impl FnOnce() -> (u64, String)) {
+        if self.refresher.is_some() && self.updated_at.get().is_none_or(|at| at.elapsed() >= REFRESH_INTERVAL) {
+            self.updated_at.set(Some(Instant::now()));
+            let (position, message) = state();
+            self.set_position(position);
+            self.set_message(message);
         }
     }
 }

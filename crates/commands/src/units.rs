@@ -118,7 +118,7 @@ pub(crate) fn parse_time(text: &str) -> Result<i64, String> {
     } else if let Some(timestamp_ms) = text.strip_prefix('@') {
         timestamp_ms.parse().ok()
     } else {
-        let local = || Some(text.parse::<DateTime>().ok()?.to_zoned(TimeZone::system()).ok()?.timestamp());
+        let local = || TimeZone::system().to_timestamp(text.parse::<DateTime>().ok()?).ok();
         text.parse::<Timestamp>().ok().or_else(local).map(|time| time.as_millisecond())
     };
     // In requests, negative timestamps have special meanings.
@@ -190,7 +190,7 @@ pub(crate) fn format_duration(duration: Duration) -> String {
 /// Formats milliseconds since the Unix epoch in the local time zone, in a form that [`parse_time`] accepts.
 pub(crate) fn format_time(timestamp_ms: i64) -> String {
     match Timestamp::from_millisecond(timestamp_ms) {
-        Ok(time) => time.to_zoned(TimeZone::system()).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
+        Ok(time) => time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
         // Producers can set any timestamp.
         Err(_) => format!("@{timestamp_ms}"),
     }

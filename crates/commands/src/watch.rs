@@ -29,7 +29,7 @@ impl Watch {
     /// Only an error of the first query ends the command. Later errors are shown in place of the report, because users
     /// watch a cluster precisely when it is failing.
     pub(crate) async fn run(self, cx: &Context, mut query: impl AsyncFnMut() -> Result<Report>) -> Result<()> {
-        let mut result = Ok(query().await?);
+        let mut result: Result<Report> = Ok(query().await?);
         let Some(interval) = self.watch else { return cx.print(&result?) };
         let is_table = cx.format() == Format::Table;
         let mut ticks = tokio::time::interval(interval);

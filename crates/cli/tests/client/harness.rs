@@ -60,10 +60,12 @@ impl Cluster {
     /// Like `own`, with more arguments for `ottla start`.
     pub(crate) fn own_with(count: u16, args: &[&str]) -> Self {
         let data = TempDir::new("cluster");
-        let (dir, nodes) = (data.join("data"), count.to_string());
-        let mut all = vec!["--data", &dir, "--nodes", &nodes, "--port", "0", "--http-port", "0"];
+        let nodes = count.to_string();
+        let mut all = vec!["--ephemeral", "--nodes", &nodes, "--port", "0", "--http-port", "0"];
         all.extend(QUICK_SETTINGS.iter().flat_map(|setting| ["--set", setting]).chain(args.iter().copied()));
-        let mut child = process::command(&all).env_remove(EXTERNAL_CLUSTER).stdin(Stdio::piped()).spawn().unwrap();
+        let mut command = process::command(&all);
+        // A killed process does not remove its temporary directory.
+        let mut child = command.env("TMPDIR", &data.0).env_remove(EXTERNAL_CLUSTER).stdin(Stdio::piped()).spawn().unwrap();
         let log = process::read_log(&mut child);
         let process = Mutex::new(KillOnDrop(child));
         let ready = log.find(if count == 1 { "Node is ready" } else { "nodes are ready" });
@@ -112,6 +114,13 @@ impl Cluster {
         // A command that fails may not read all of its input.
         thread::spawn(move || stdin.write_all(&input));
         running.wait()
+    }
+
+    /// Creates a topic with a unique name.
+    pub(crate) fn create_topic(&self, partitions: u32) -> String {
+        let topic = unique("topic");
+        self.ottla(&["topic", "create", &topic, "--partitions", &partitions.to_string()]).success();
+        topic
     }
 
     pub(crate) fn spawn(&self, args: &[&str]) -> Running {
