@@ -29,7 +29,7 @@ pub(crate) struct ConnectionArgs {
     bootstrap: Option<String>,
     /// Set a client property by its Kafka name; may be repeated.
     #[arg(short = 'X', long = "property", global = true, value_name = "KEY=VALUE", value_parser = parse_key_value)]
-    properties: Properties,
+    properties: Vec<(String, String)>,
     /// Read client properties from a file.
     #[arg(long = "config", global = true, value_name = "FILE", alias = "command-config")]
     config_file: Option<PathBuf>,
