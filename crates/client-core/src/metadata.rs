@@ -71,6 +71,11 @@ impl Metadata {
         }
     }
 
+    /// Drops the topic from the cache and from future Metadata requests.
+    pub(crate) fn untrack(&mut self, name: &str) {
+        self.topics.remove(name);
+    }
+
     pub(crate) const fn request_update(&mut self) {
         self.is_stale = true;
     }

@@ -58,9 +58,3 @@ pub(crate) fn by_topic<'a, P, T>(
     }
     topics.into_iter().map(|(name, id, entries)| topic(name.into(), id, entries)).collect()
 }
-
-/// Returns whether a topic in a response is the requested one. Depending on the version, responses identify topics by
-/// name or by id (KIP-516).
-pub(crate) fn is_same_topic(requested: (&str, TopicId), returned: (&str, TopicId)) -> bool {
-    if returned.1.is_zero() { requested.0 == returned.0 } else { requested.1 == returned.1 }
-}

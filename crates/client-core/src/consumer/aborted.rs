@@ -10,7 +10,7 @@ use ottla_protocol::messages::fetch_response::AbortedTransaction;
 use ottla_protocol::records::{BatchHeader, ControlType};
 
 /// The aborted transactions in one partition of a fetch response. There are none with `read_uncommitted`.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct AbortedTransactions {
     /// The first offset and the producer of each transaction that the batches have not reached yet.
     ahead: BTreeSet<(Offset, ProducerId)>,

@@ -140,7 +140,7 @@ impl Plan<'_> {
     }
 }
 
-fn partitions(topic: &Arc<str>, count: u32) -> impl ExactSizeIterator<Item = TopicPartition> {
+pub(super) fn partitions(topic: &Arc<str>, count: u32) -> impl ExactSizeIterator<Item = TopicPartition> {
     (0..count).map(|index| TopicPartition::new(Arc::clone(topic), index.cast_signed()))
 }
 

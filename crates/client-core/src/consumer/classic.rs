@@ -34,7 +34,7 @@ const FIRST_BATCHED_LEAVE_VERSION: i16 = 3;
 
 impl Consumer {
     pub(super) fn send_classic_request(&mut self, coordinator: Peer) -> Result<(), ErrorCode> {
-        self.assign()?;
+        self.run_assignor()?;
         match &mut self.member.phase {
             // Wait for the in-flight commit, so that its response is not attributed to the new generation.
             Phase::Joining if self.member.commits.front().is_some_and(|commit| commit.is_in_flight) => {}
@@ -145,7 +145,7 @@ impl Consumer {
     fn send_join(&mut self, coordinator: Peer) -> Result<(), ErrorCode> {
         let config = &self.config;
         let (last, generation) = &self.member.last_assignment;
-        let owned = if config.is_eager() { last.clone() } else { self.partitions.keys().cloned().collect() };
+        let owned = if config.is_eager() { last.clone() } else { self.partitions.names().cloned().collect() };
         let subscription = Subscription { topics: self.subscription.clone(), owned, generation: *generation };
         let metadata = embedded::encode_subscription(&subscription, config.assignor, config.client_rack.clone())
             .map_err(|_| ErrorCode::InvalidTopicException)?;
@@ -182,7 +182,7 @@ impl Consumer {
     }
 
     /// Runs the assignor on the group leader, once metadata for all subscribed topics has arrived.
-    fn assign(&mut self) -> Result<(), ErrorCode> {
+    fn run_assignor(&mut self) -> Result<(), ErrorCode> {
         let Phase::Assigning { member_ids, subscriptions, skip_assignment: is_skipped } = &self.member.phase else {
             return Ok(());
         };

@@ -1,8 +1,10 @@
 //! Offset commits. They are sent one at a time and in order, so that a retry never overwrites a later commit.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{Offset, TopicId};
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_protocol::messages::{ApiKey, OffsetCommitRequest, ResponseBody};
 
@@ -13,26 +15,61 @@ use super::queries::epoch_to_wire;
 use super::record::Position;
 use super::{Consumer, Request};
 use crate::clock::add_ms;
+use crate::driver::{Input, Now};
 use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::group::PartitionOffset;
 use crate::network::{Call, Peer, Response};
-use crate::topic::by_topic;
+use crate::topic::{TopicPartition, by_topic};
 
 /// Maximum number of pending commits.
 const COMMITS_MAX: usize = 1024;
+/// The generation in a commit from a consumer that is not a member. Only a group without members accepts it.
+const NO_GENERATION: i32 = -1;
 
 impl Consumer {
-    pub(super) fn request_commit(&mut self) -> CommitId {
+    /// Commits the current positions, retrying for up to `default.api.timeout.ms`. The outcome is reported as an event.
+    pub fn commit(&mut self, now: Now) -> CommitId {
+        self.begin_step(now, Input::Tick);
+        let commit = self.commit_positions();
+        self.end_step();
+        commit
+    }
+
+    /// Like [`Self::commit`], for the given offsets. Returns `None` if an offset is negative or its partition is not
+    /// assigned, because that commit could overwrite the offset of the partition's new owner.
+    pub fn commit_offsets(&mut self, now: Now, offsets: &[PartitionOffset]) -> Option<CommitId> {
+        let offsets = offsets.iter().map(|it| {
+            let assigned = self.partitions.get(&it.partition).filter(|_| it.offset >= Offset::ZERO)?;
+            let position = Position { offset: it.offset, epoch: it.leader_epoch };
+            Some((&it.partition, (it.topic_id.unwrap_or(assigned.topic_id), position)))
+        });
+        let offsets: BTreeMap<_, _> = offsets.collect::<Option<_>>()?;
+        self.begin_step(now, Input::Tick);
+        let commit = self.request_commit(offsets.into_iter().map(|(name, (id, at))| (name.clone(), id, at)).collect());
+        self.end_step();
+        Some(commit)
+    }
+
+    fn commit_positions(&mut self) -> CommitId {
+        let offsets =
+            self.partitions.iter().filter_map(|(name, it)| Some((name.clone(), it.topic_id, uncommitted(it)?)));
+        let offsets = offsets.collect();
+        self.request_commit(offsets)
+    }
+
+    fn request_commit(&mut self, offsets: Vec<(TopicPartition, TopicId, Position)>) -> CommitId {
         self.commit_count += 1;
         let id = CommitId(self.commit_count);
-        let offsets = self.partitions.iter_mut().filter_map(|(name, partition)| {
-            let position = uncommitted(partition)?;
-            partition.committed = None;
-            Some((name.clone(), partition.topic_id, position))
-        });
-        let offsets: Vec<_> = offsets.collect();
+        for (name, ..) in &offsets {
+            if let Some(partition) = self.partitions.get_mut(name) {
+                partition.committed = None;
+            }
+        }
         let reported = offsets.iter().map(|(name, _, position)| (name.clone(), position.offset)).collect();
         self.events.push_back(ConsumerEvent::CommitRequested { commit: id, offsets: reported });
-        if offsets.is_empty() {
+        if !self.config.has_group() {
+            self.report_commit(id, Err(ErrorCode::InvalidGroupId));
+        } else if offsets.is_empty() {
             self.report_commit(id, Ok(()));
         } else if self.member.is_lost {
             self.report_commit(id, Err(ErrorCode::UnknownMemberId));
@@ -54,7 +91,7 @@ impl Consumer {
 
     pub(super) fn auto_commit(&mut self) {
         if self.needs_auto_commit() {
-            self.request_commit();
+            self.commit_positions();
         }
     }
 
@@ -72,7 +109,7 @@ impl Consumer {
         };
         if self.member.commits.is_empty() && self.needs_auto_commit() && self.network.clock.is_due(self.auto_commit_us)
         {
-            self.request_commit();
+            self.commit_positions();
         }
         self.auto_commit_us = next_us;
     }
@@ -88,7 +125,11 @@ impl Consumer {
 
     /// Sends the oldest pending commit. During a rebalance, commits wait for the new generation.
     pub(super) fn send_commit(&mut self, coordinator: Peer) {
-        let (Phase::Stable, Some(generation)) = (&self.member.phase, self.member.generation) else { return };
+        let generation = match (&self.member.phase, self.member.generation) {
+            (Phase::Stable, Some(generation)) => generation,
+            _ if self.joins_group() => return,
+            _ => NO_GENERATION,
+        };
         let Some(commit) = self.member.commits.front_mut() else { return };
         if commit.is_in_flight || !self.network.clock.is_due(commit.retry_us) {
             return;
@@ -111,7 +152,7 @@ impl Consumer {
             group_id: self.config.group_id.clone(),
             generation_id_or_member_epoch: generation,
             member_id: self.member.id.clone(),
-            group_instance_id: self.config.group_instance_id.clone(),
+            group_instance_id: self.member.generation.and(self.config.group_instance_id.clone()),
             topics: by_topic(entries, topic),
             ..Default::default()
         });
@@ -142,8 +183,9 @@ impl Consumer {
 
     fn needs_auto_commit(&self) -> bool {
         self.config.enable_auto_commit
+            && self.config.has_group()
             && !self.member.is_lost
-            && self.partitions.values().any(|it| uncommitted(it).is_some())
+            && self.partitions.iter().any(|(_, it)| uncommitted(it).is_some())
     }
 
     fn complete_commit(&mut self, result: Result<(), ErrorCode>) {

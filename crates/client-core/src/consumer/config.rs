@@ -11,7 +11,7 @@ settings! {
     ConsumerConfig {
         /// Settings common to all clients.
         client: ClientConfig;
-        /// The consumer group to join. Required.
+        /// The consumer group that shares the partitions and stores the offsets. Without one, nothing is committed.
         "group.id" group_id: String = String::new();
         /// Makes the consumer a static member, which keeps its partitions if it restarts within the session timeout
         /// (KIP-345).
@@ -52,6 +52,14 @@ settings! {
         "fetch.max.bytes" fetch_max_bytes: u32 = 52_428_800;
         /// Maximum bytes per partition in a fetch response. The first batch may exceed the limit.
         "max.partition.fetch.bytes" max_partition_fetch_bytes: u32 = 1_048_576;
+        /// How many responses the consumer fetches ahead from each broker while the application works through an
+        /// earlier one. It buffers at most `(1 + depth) × fetch.max.bytes` per broker, not counting paused partitions.
+        /// With 0 it fetches only when a broker's records are consumed, like the Java consumer. Not a Kafka setting.
+        "fetch.prefetch.depth" prefetch_depth: u32 = 1;
+        /// Whether fetches list only the partitions that changed (KIP-227). Not a Kafka setting.
+        "enable.fetch.sessions" enable_fetch_sessions: bool = true;
+        /// Whether the consumer reports when it reaches the end of a partition. The name is librdkafka's.
+        "enable.partition.eof" enable_partition_eof: bool = false;
     }
 }
 
@@ -73,13 +81,21 @@ impl ConsumerConfig {
     /// Validates the consumer-specific settings.
     ///
     /// # Errors
-    /// Fails if a value is out of range, or if a classic member's session would expire between two heartbeats.
+    /// Fails if a value is out of range, if a static member has no group, or if a classic member's session would expire
+    /// between two heartbeats.
     pub fn validate(&self) -> Result<(), ConfigError> {
         self.check_ranges()?;
+        require(self.has_group() || self.group_instance_id.is_none(), "group.instance.id requires a group.id.")?;
         require(
             !self.is_classic() || self.heartbeat_interval_ms < self.session_timeout_ms,
             "heartbeat.interval.ms must be less than session.timeout.ms.",
         )
+    }
+
+    /// Returns whether a `group.id` is set.
+    #[must_use]
+    pub const fn has_group(&self) -> bool {
+        !self.group_id.is_empty()
     }
 
     pub(super) fn is_classic(&self) -> bool {

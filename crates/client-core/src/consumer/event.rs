@@ -1,6 +1,7 @@
 //! Events that a consumer reports to the application.
 
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
@@ -30,6 +31,12 @@ pub enum ConsumerEvent {
         /// The complete assignment, which may be empty.
         partitions: Vec<TopicPartition>,
     },
+    /// The next call to [`Consumer::receive`](super::Consumer::receive) revokes partitions. Until then the application
+    /// can still commit their offsets.
+    Revoking {
+        /// The affected partitions. Never empty.
+        partitions: Vec<TopicPartition>,
+    },
     /// The consumer revoked or lost partitions.
     Revoked {
         /// The affected partitions. Never empty.
@@ -56,6 +63,22 @@ pub enum ConsumerEvent {
         /// The first offset known to differ from the consumed records, or `None` if the leader does not know the leader
         /// epoch of the last consumed record.
         divergent_offset: Option<Offset>,
+    },
+    /// The application has received all records that the partition had at the latest fetch. Reported only with
+    /// `enable.partition.eof`, once per position.
+    PartitionEnd {
+        /// The partition.
+        partition: TopicPartition,
+        /// The position.
+        offset: Offset,
+    },
+    /// The cluster reports an error for a subscribed or assigned topic, for example that it does not exist. The consumer
+    /// keeps waiting for the topic.
+    TopicUnavailable {
+        /// The topic's name.
+        topic: Arc<str>,
+        /// The error code.
+        error: ErrorCode,
     },
     /// The application did not poll within `max.poll.interval.ms`. The consumer leaves the group and rejoins on the
     /// next poll.

@@ -8,11 +8,12 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use ottla_protocol::messages::{ApiKey, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 
 use super::event::ConsumerEvent;
-use super::member::{Phase, Target};
+use super::member::Phase;
 use super::{Consumer, Request};
 use crate::error::check;
 use crate::network::{Call, Peer};
@@ -62,8 +63,8 @@ impl Consumer {
         self.events.push_back(ConsumerEvent::HeartbeatAcked);
         if let Some(assignment) = response.assignment {
             let topics = assignment.topic_partitions.iter();
-            self.member.assigned =
-                Some(topics.flat_map(|it| it.partitions.iter().map(|index| (it.topic_id, *index))).collect());
+            let assigned = topics.flat_map(|it| it.partitions.iter().map(|index| (it.topic_id, *index)));
+            self.member.assigned = Some(by_topic_id(assigned));
         }
         Ok(())
     }
@@ -73,15 +74,17 @@ impl Consumer {
     pub(super) fn resolve_assignment(&mut self) {
         let Some(assigned) = &self.member.assigned else { return };
         let metadata = &mut self.network.metadata;
-        let named = assigned.iter().filter_map(|(id, index)| {
-            Some((TopicPartition::new(Arc::clone(metadata.name_of(*id)?), *index), Some(*id)))
-        });
-        let resolved: Target = named.collect();
+        let named =
+            assigned.iter().filter_map(|(id, all)| Some((Arc::clone(metadata.name_of(*id)?), *id, all.clone())));
+        let resolved: Vec<_> = named.collect();
         if resolved.len() < assigned.len() {
             metadata.request_update();
         }
         if self.member.resolved.as_ref() != Some(&resolved) {
-            self.member.target = Some(resolved.clone());
+            let target = resolved.iter().flat_map(|(name, id, indexes)| {
+                indexes.iter().map(move |index| (TopicPartition::new(Arc::clone(name), *index), Some(*id)))
+            });
+            self.member.target = Some(target.collect());
             self.member.resolved = Some(resolved);
         }
     }
@@ -90,20 +93,23 @@ impl Consumer {
     /// because a poll may start consuming them while the heartbeat is in flight.
     fn owned_partitions(&self) -> Vec<TopicPartitions> {
         let read = self.partitions.iter().map(|(name, it)| (it.topic_id, name.index()));
-        let mut topics: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        for (topic_id, index) in read.chain(self.member.assigned.iter().flatten().copied()) {
-            topics.entry(topic_id).or_default().insert(index);
-        }
-        let topic = |(topic_id, indexes)| TopicPartitions {
-            topic_id,
-            partitions: Vec::from_iter(indexes),
-            ..Default::default()
-        };
-        topics.into_iter().map(topic).collect()
+        let topics = self.member.assigned.iter().flatten();
+        let assigned = topics.flat_map(|(id, indexes)| indexes.iter().map(move |index| (*id, *index)));
+        let topic = |(topic_id, partitions)| TopicPartitions { topic_id, partitions, ..Default::default() };
+        by_topic_id(read.chain(assigned)).into_iter().map(topic).collect()
     }
 
     fn base_heartbeat(&self, member_id: String, member_epoch: i32) -> ConsumerGroupHeartbeatRequest {
         let (group_id, instance_id) = (self.config.group_id.clone(), self.config.group_instance_id.clone());
         ConsumerGroupHeartbeatRequest { group_id, member_id, member_epoch, instance_id, ..Default::default() }
     }
+}
+
+/// Groups partition indexes by topic, sorted and without duplicates.
+fn by_topic_id(partitions: impl Iterator<Item = (TopicId, i32)>) -> BTreeMap<TopicId, Vec<i32>> {
+    let mut topics: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (topic_id, index) in partitions.collect::<BTreeSet<_>>() {
+        topics.entry(topic_id).or_default().push(index);
+    }
+    topics
 }

@@ -10,8 +10,9 @@
 //! | `Syncing` | SyncGroup fails | `Joining` |
 //! | any | unknown member or stale generation; poll timeout; close | `Unjoined` |
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::TopicId;
@@ -40,6 +41,9 @@ pub(super) enum Phase {
 /// A target assignment: partitions with their topic ids. The ids are `None` with the classic protocol.
 pub(super) type Target = BTreeMap<TopicPartition, Option<TopicId>>;
 
+/// The name, the id and the assigned partition indexes of a topic.
+type ResolvedTopic = (Arc<str>, TopicId, Vec<i32>);
+
 /// The state of one membership. All fields except `id` are reset when the membership ends.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Member {
@@ -63,20 +67,23 @@ pub(super) struct Member {
     pub(super) target: Option<Target>,
     /// A revocation is waiting for pending commits to complete. No records are returned in the meantime.
     pub(super) is_revoking: bool,
+    /// The partitions whose revocation has been reported to the application but has not happened yet.
+    pub(super) announced: Vec<TopicPartition>,
 
     /// Classic protocol: the last assignment and its generation.
     pub(super) last_assignment: (Assignment, Option<i32>),
     /// Classic protocol: each topic's partition count in the whole group's assignment. If the metadata has a different
     /// count, the member rejoins. Set only on the group leader, and on a static member after DescribeGroups.
+    /// Without a group: the partition counts from which the last target assignment was built.
     pub(super) partition_counts: PartitionCounts,
     /// Classic protocol: DescribeGroups is needed, because this static member may have received its assignment without
     /// a rebalance.
     pub(super) needs_describe: bool,
 
-    /// Consumer protocol: the latest assignment from the coordinator.
-    pub(super) assigned: Option<BTreeSet<(TopicId, i32)>>,
+    /// Consumer protocol: the latest assignment from the coordinator, as sorted partition indexes by topic.
+    pub(super) assigned: Option<BTreeMap<TopicId, Vec<i32>>>,
     /// Consumer protocol: the subset of `assigned` whose topic names are known.
-    pub(super) resolved: Option<Target>,
+    pub(super) resolved: Option<Vec<ResolvedTopic>>,
     /// Consumer protocol: send the next heartbeat immediately to report a change.
     pub(super) needs_heartbeat: bool,
 }

@@ -81,6 +81,7 @@ impl Consumer {
     #[allow(clippy::wildcard_enum_match_arm, reason = "other error codes do not affect membership")]
     pub(super) fn handle_membership_error(&mut self, error: ErrorCode) -> bool {
         match error {
+            _ if !self.joins_group() => return false,
             ErrorCode::RebalanceInProgress => {
                 self.member.needs_join |= self.config.is_classic() && self.member.is_stable()
             }

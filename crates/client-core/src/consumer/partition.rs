@@ -8,17 +8,18 @@
 //! | `Fetching` | the log was truncated | `Fetching` at the divergent offset, or `AwaitingSeek` |
 //! | `Resetting` | the leader returns the offset | `Fetching` |
 //! | any | a seek | `Fetching` or `Resetting` |
-//! | any | the topic was re-created (classic protocol only) | `Initializing` |
+//! | any | the topic was re-created (unless it was assigned by id) | `Initializing` |
 //!
 //! Where the table lists `AwaitingSeek`, the partition enters that state if `auto.offset.reset` is `none`.
 
-use alloc::vec::Vec;
+use alloc::collections::VecDeque;
 
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, TopicId};
 
 use super::event::PositionReason;
-use super::record::{CompletedFetch, ConsumerRecord, Position};
+use super::record::{CompletedFetch, ConsumerRecord, CorruptBatch, Position};
 use crate::metadata::Leader;
+use crate::topic::TopicPartition;
 
 /// The target of a seek.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -79,8 +80,15 @@ pub(super) struct Partition {
     pub(super) served_by: u64,
     pub(super) failures: u32,
     pub(super) retry_us: u64,
-    /// Fetched records not yet returned to the application. If `Some`, it holds at least one record.
-    buffer: Option<CompletedFetch>,
+    pub(super) is_paused: bool,
+    /// Whether the next fetch waits until the buffer is empty.
+    pub(super) must_drain: bool,
+    /// The high watermark or last stable offset in the latest fetch response.
+    pub(super) end_offset: Option<Offset>,
+    /// The position at which the end of the partition was last reported.
+    pub(super) reported_end: Option<Offset>,
+    /// The fetches whose records the application has not received yet, oldest first. None of them is exhausted.
+    buffer: VecDeque<CompletedFetch>,
 }
 
 impl Partition {
@@ -90,6 +98,11 @@ impl Partition {
 
     pub(super) const fn position(&self) -> Option<Position> {
         if let FetchState::Fetching(position) = self.state { Some(position) } else { None }
+    }
+
+    /// Returns where the next fetch starts. It is ahead of the position while records are buffered.
+    pub(super) fn fetch_position(&self) -> Option<Position> {
+        self.buffer.back().map(|fetch| fetch.end).or(self.position())
     }
 
     pub(super) fn leader_epoch(&self) -> Option<LeaderEpoch> {
@@ -103,6 +116,7 @@ impl Partition {
             committed: self.committed,
             leader: self.leader,
             retry_us: self.retry_us,
+            is_paused: self.is_paused,
             ..Self::new(self.topic_id)
         };
     }
@@ -110,29 +124,61 @@ impl Partition {
     pub(super) fn update_leader(&mut self, leader: Leader) {
         if self.leader.replace(leader) != Some(leader) {
             (self.is_validated, self.read_replica, self.request) = (false, None, None);
-            (self.failures, self.retry_us) = (0, 0);
+            (self.failures, self.retry_us, self.end_offset) = (0, 0, None);
         }
     }
 
-    pub(super) const fn has_records(&self) -> bool {
-        self.buffer.is_some()
+    /// Starts over on a re-created topic.
+    pub(super) fn restart(&mut self, topic_id: TopicId) {
+        *self = Self { is_paused: self.is_paused, ..Self::new(topic_id) };
     }
 
+    pub(super) fn has_records(&self) -> bool {
+        !self.buffer.is_empty()
+    }
+
+    /// Returns the ids of the requests whose records are buffered, oldest first.
+    pub(super) fn buffered_fetches(&self) -> impl Iterator<Item = u64> {
+        self.buffer.iter().map(|fetch| fetch.request)
+    }
+
+    /// Appends a fetch that started at [`Self::fetch_position`].
     pub(super) fn buffer(&mut self, fetched: CompletedFetch) {
-        if fetched.records.is_empty() {
-            self.state = FetchState::Fetching(fetched.end);
+        self.must_drain = false;
+        if !fetched.is_exhausted() {
+            self.served_by = fetched.request;
+            self.buffer.push_back(fetched);
+        } else if let Some(last) = self.buffer.back_mut() {
+            last.end = fetched.end;
         } else {
-            self.buffer = Some(fetched);
+            self.state = FetchState::Fetching(fetched.end);
         }
     }
 
-    /// Moves up to `max_records` buffered records to `out` and advances the position past them.
-    pub(super) fn drain(&mut self, max_records: usize, out: &mut Vec<ConsumerRecord>) {
-        let Some(mut fetched) = self.buffer.take() else { return };
-        for record in fetched.records.drain(..max_records.min(fetched.records.len())) {
-            self.state = FetchState::Fetching(Position { offset: record.offset.next(), epoch: record.leader_epoch });
-            out.push(record);
+    /// Passes up to `max_records` records of one batch to `sink`, and advances the position past them. Returns their
+    /// number. A corrupt batch discards the buffer.
+    pub(super) fn drain_oldest_fetch(
+        &mut self,
+        name: &TopicPartition,
+        max_records: usize,
+        sink: &mut impl FnMut(ConsumerRecord),
+    ) -> Result<usize, CorruptBatch> {
+        let (Some(fetch), FetchState::Fetching(position)) = (self.buffer.front_mut(), &mut self.state) else {
+            return Ok(0);
+        };
+        let Ok(records) = fetch.next_records(name, position.offset) else {
+            self.buffer.clear();
+            return Err(CorruptBatch);
+        };
+        let count = max_records.min(records.len());
+        for record in records.by_ref().take(count) {
+            *position = Position { offset: record.offset.next(), epoch: record.leader_epoch };
+            sink(record);
         }
-        self.buffer(fetched);
+        if fetch.is_exhausted() {
+            *position = fetch.end;
+            self.buffer.pop_front();
+        }
+        Ok(count)
     }
 }

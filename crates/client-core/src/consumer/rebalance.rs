@@ -12,20 +12,27 @@ use super::member::{Phase, Target};
 use super::partition::Partition;
 use crate::topic::TopicPartition;
 
+/// Whether the application gets a chance to act before its partitions are revoked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Revocation {
+    Immediate,
+    /// One poll reports [`ConsumerEvent::Revoking`], and the next poll revokes.
+    Announced,
+}
+
 impl Consumer {
-    pub(super) fn advance_rebalance(&mut self) {
+    pub(super) fn advance_rebalance(&mut self, revocation: Revocation) {
         self.drop_lost_partitions();
         if let Some(target) = self.member.target.take() {
-            if !self.commit_and_revoke(&target) {
+            if !self.commit_and_revoke(&target, revocation) {
                 self.member.target = Some(target);
                 return;
             }
-            for (name, topic_id) in target {
-                self.partitions.entry(name).or_insert_with(|| Partition::new(topic_id.unwrap_or_default()));
-            }
-            self.events.push_back(ConsumerEvent::Assigned { partitions: self.partitions.keys().cloned().collect() });
+            self.partitions.add(target.into_iter().map(|(name, id)| (name, Partition::new(id.unwrap_or_default()))));
+            self.events.push_back(ConsumerEvent::Assigned { partitions: self.partitions.names().cloned().collect() });
         }
-        if self.member.awaits_join() && (!self.config.is_eager() || self.commit_and_revoke(&Target::new())) {
+        if self.member.awaits_join() && (!self.config.is_eager() || self.commit_and_revoke(&Target::new(), revocation))
+        {
             // Only a stable member rejoins immediately. A member that was removed from the group keeps its backoff.
             if self.member.is_stable() {
                 self.member.next_request_us = 0;
@@ -41,8 +48,9 @@ impl Consumer {
         if is_timed_out {
             self.fail_commits(ErrorCode::RequestTimedOut);
         }
+        self.close_sessions();
         self.drop_lost_partitions();
-        if self.commit_and_revoke(&Target::new()) {
+        if self.commit_and_revoke(&Target::new(), Revocation::Immediate) && self.member.commits.is_empty() {
             self.leave_group("the consumer is closing");
             if is_timed_out || self.leave.is_none() {
                 self.network.close();
@@ -51,24 +59,34 @@ impl Consumer {
     }
 
     fn drop_lost_partitions(&mut self) {
-        if mem::take(&mut self.member.is_lost) && !self.partitions.is_empty() {
-            let partitions = mem::take(&mut self.partitions).into_keys().collect();
+        if mem::take(&mut self.member.is_lost) && self.partitions.len() > 0 {
+            let partitions = self.partitions.remove(|_| true);
             self.events.push_back(ConsumerEvent::Revoked { partitions, is_lost: true });
         }
     }
 
-    /// Revokes all partitions not in `keep`. Returns false while commits are pending, because the next owner must see
-    /// their offsets.
-    fn commit_and_revoke(&mut self, keep: &Target) -> bool {
+    /// Revokes all partitions not in `keep`. Returns false if the revocation has only been announced, and while commits
+    /// are pending, because the next owner must see their offsets.
+    fn commit_and_revoke(&mut self, keep: &Target, revocation: Revocation) -> bool {
         let is_kept = |name, it: &Partition| keep.get(name).is_some_and(|id| id.is_none_or(|id| id == it.topic_id));
         let surplus = self.partitions.iter().filter(|(name, it)| !is_kept(*name, it));
         let partitions: Vec<TopicPartition> = surplus.map(|(name, _)| name.clone()).collect();
+        if revocation == Revocation::Announced && partitions != self.member.announced {
+            self.member.announced.clone_from(&partitions);
+            if !partitions.is_empty() {
+                // Start over, so that the automatic commit follows whatever the application does now.
+                self.member.is_revoking = false;
+                self.events.push_back(ConsumerEvent::Revoking { partitions });
+                return false;
+            }
+        }
         if !partitions.is_empty() && !self.member.is_revoking {
             self.auto_commit();
         }
         self.member.is_revoking = !partitions.is_empty() && !self.member.commits.is_empty();
         if !partitions.is_empty() && !self.member.is_revoking {
-            self.partitions.retain(|name, _| partitions.binary_search(name).is_err());
+            self.partitions.remove(|name| partitions.binary_search(name).is_ok());
+            self.member.announced.clear();
             self.events.push_back(ConsumerEvent::Revoked { partitions, is_lost: false });
             self.announce_change();
         }
@@ -77,6 +95,9 @@ impl Consumer {
 
     /// Schedules a rejoin or an immediate heartbeat to report a changed subscription or assignment.
     pub(super) fn announce_change(&mut self) {
+        if !self.joins_group() {
+            return;
+        }
         if self.config.is_classic() || matches!(self.member.phase, Phase::Unjoined) {
             self.member.needs_join = true;
         } else {

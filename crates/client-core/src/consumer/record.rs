@@ -2,21 +2,26 @@
 
 use alloc::borrow::Cow;
 use alloc::collections::VecDeque;
-use alloc::vec::Vec;
+use alloc::vec::{IntoIter, Vec};
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
-use ottla_protocol::records::{BatchError, BatchView, RecordIter, batches};
+use ottla_protocol::records::{BatchError, BatchHeader, BatchView, RecordIter, batches};
 
 use super::aborted::AbortedTransactions;
+use crate::group::PartitionOffset;
 use crate::topic::{Header, TopicPartition};
 
-/// Maximum decompressed size of a batch. Decoding also stops once a partition's batches reach this total; the rest is
-/// fetched again.
+/// Maximum decompressed size of a batch.
 const DECOMPRESSED_BYTES_MAX: u64 = 128 << 20;
+/// The encoded size of a record without key, value or headers.
+const RECORD_BYTES_MIN: usize = 7;
 
 /// A consumed record.
+///
+/// Its key, value and headers share the memory of the fetch response or of the decompressed batch. Copy them if you keep
+/// a few records for long.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsumerRecord {
     /// The record's topic and partition.
@@ -37,6 +42,15 @@ pub struct ConsumerRecord {
     pub broker: NodeId,
 }
 
+impl ConsumerRecord {
+    /// Returns the offset to commit once this record is processed, which is the one after it.
+    #[must_use]
+    pub fn next_offset(&self) -> PartitionOffset {
+        let partition = self.partition.clone();
+        PartitionOffset { partition, topic_id: None, offset: self.offset.next(), leader_epoch: self.leader_epoch }
+    }
+}
+
 /// The next offset to read, and the leader epoch of the record before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Position {
@@ -50,75 +64,121 @@ impl Position {
     }
 }
 
-/// The decoded result of a fetch for one partition.
+/// A batch that passed its checksum but cannot be decompressed or parsed.
+#[derive(Debug)]
+pub(super) struct CorruptBatch;
+
+/// The result of a fetch for one partition. Batches are decoded one at a time as the application reads them, so buffered
+/// records take no more memory than they did on the wire.
 #[derive(Debug, Clone)]
 pub(super) struct CompletedFetch {
-    pub(super) records: VecDeque<ConsumerRecord>,
+    /// The id of the request.
+    pub(super) request: u64,
     /// The position after the last batch. Compaction, control batches and aborted transactions can put it well past the
     /// last record.
     pub(super) end: Position,
+    broker: NodeId,
+    /// The remaining records of the batch that was decoded last.
+    records: IntoIter<ConsumerRecord>,
+    /// The batches after that one, except those that are hidden from the application.
+    batches: VecDeque<Bytes>,
 }
 
 impl CompletedFetch {
-    /// Decodes batches up to the first corrupt one. Fails only if no earlier batch has advanced the position past
+    /// Verifies batches up to the first corrupt one. Fails only if no earlier batch has advanced the position past
     /// `from`.
-    pub(super) fn decode(
+    pub(super) fn new(
         bytes: &Bytes,
         mut aborted: AbortedTransactions,
-        partition: &TopicPartition,
         from: Position,
+        request: u64,
         broker: NodeId,
     ) -> Result<Self, ErrorCode> {
-        let mut fetched = Self { records: VecDeque::new(), end: from };
-        let mut total_bytes = 0;
+        let mut fetched = Self { request, end: from, broker, records: Default::default(), batches: VecDeque::new() };
         // The broker may return a partial last batch.
         for batch in batches(bytes).take_while(|batch| !matches!(batch, Err(BatchError::Incomplete { .. }))) {
-            match batch.ok().and_then(|batch| fetched.append(&batch, &mut aborted, bytes, partition, broker)) {
-                Some(size_bytes) if total_bytes + size_bytes < DECOMPRESSED_BYTES_MAX => total_bytes += size_bytes,
+            match batch.ok().and_then(|batch| fetched.append(&batch, &mut aborted, bytes)) {
+                Some(()) => {}
                 None if fetched.end == from => return Err(ErrorCode::CorruptMessage),
-                _ => break,
+                None => break,
             }
         }
         Ok(fetched)
     }
 
-    /// Appends the batch's records. Returns its decompressed size in bytes, or `None` if it is corrupt.
-    fn append(
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.records.len() == 0 && self.batches.is_empty()
+    }
+
+    /// Returns the remaining records of the current batch. If there are none, first decodes the next batch, skipping
+    /// the records before `from`.
+    pub(super) fn next_records(
         &mut self,
-        batch: &BatchView<'_>,
-        aborted: &mut AbortedTransactions,
-        buffer: &Bytes,
         partition: &TopicPartition,
-        broker: NodeId,
-    ) -> Option<u64> {
+        from: Offset,
+    ) -> Result<&mut IntoIter<ConsumerRecord>, CorruptBatch> {
+        if self.records.len() == 0
+            && let Some(batch) = self.batches.pop_front()
+        {
+            self.records = decode(&batch, partition, from, self.broker).ok_or(CorruptBatch)?.into_iter();
+        }
+        Ok(&mut self.records)
+    }
+
+    /// Returns `None` if the batch is corrupt.
+    fn append(&mut self, batch: &BatchView<'_>, aborted: &mut AbortedTransactions, buffer: &Bytes) -> Option<()> {
         batch.check_crc().ok()?;
         let header = batch.header();
-        let end_offset = header.base_offset.checked_add(u32::try_from(header.last_offset_delta).ok()? + 1)?;
-        let body = match batch.decompressed(DECOMPRESSED_BYTES_MAX).ok()? {
-            Cow::Borrowed(body) => buffer.slice_ref(body),
-            Cow::Owned(body) => body.into(),
+        let end_offset = end_offset(header)?;
+        let is_visible = if header.attributes.is_control() {
+            let body = batch.decompressed(DECOMPRESSED_BYTES_MAX).ok()?;
+            let marker = RecordIter::new(header, &body).next().transpose().ok()?;
+            aborted.admit(header, marker.and_then(|it| it.key))
+        } else {
+            aborted.admit(header, None)
         };
-        let records: Vec<_> = RecordIter::new(header, &body).collect::<Result<_, _>>().ok()?;
-        // The first batch may begin before the position.
-        let unread = self.end.offset..end_offset;
-        let share = |field: &[u8]| body.slice_ref(field);
-        let is_visible = aborted.admit(header, records.first().and_then(|it| it.key));
-        let records = records.iter().filter(|it| is_visible && unread.contains(&it.offset));
-        self.records.extend(records.map(|record| ConsumerRecord {
-            partition: partition.clone(),
-            offset: record.offset,
-            key: record.key.map(share),
-            value: record.value.map(share),
-            headers: record.headers().map(|it| Header { key: share(it.key), value: it.value.map(share) }).collect(),
-            timestamp: record.timestamp,
-            leader_epoch: header.leader_epoch,
-            broker,
-        }));
-        if !unread.is_empty() {
+        if end_offset > self.end.offset {
             self.end = Position { offset: end_offset, epoch: header.leader_epoch };
+            if is_visible && header.record_count > 0 {
+                self.batches.push_back(buffer.slice_ref(batch.bytes()));
+            }
         }
-        Some(body.len() as u64)
+        Some(())
     }
+}
+
+/// Decodes the records of a batch, starting at offset `from`. Returns `None` if the batch is corrupt.
+fn decode(bytes: &Bytes, partition: &TopicPartition, from: Offset, broker: NodeId) -> Option<Vec<ConsumerRecord>> {
+    let batch = BatchView::parse(bytes).ok()?;
+    let header = batch.header();
+    let body = match batch.decompressed(DECOMPRESSED_BYTES_MAX).ok()? {
+        Cow::Borrowed(body) => bytes.slice_ref(body),
+        Cow::Owned(body) => body.into(),
+    };
+    let unread = from..end_offset(header)?;
+    let share = |field: &[u8]| body.slice_ref(field);
+    let mut records = Vec::with_capacity(usize::try_from(header.record_count).ok()?.min(body.len() / RECORD_BYTES_MIN));
+    for record in RecordIter::new(header, &body) {
+        let record = record.ok()?;
+        if unread.contains(&record.offset) {
+            records.push(ConsumerRecord {
+                partition: partition.clone(),
+                offset: record.offset,
+                key: record.key.map(share),
+                value: record.value.map(share),
+                headers: record.headers().map(|it| Header { key: share(it.key), value: it.value.map(share) }).collect(),
+                timestamp: record.timestamp,
+                leader_epoch: header.leader_epoch,
+                broker,
+            });
+        }
+    }
+    Some(records)
+}
+
+/// Returns the offset after the batch, or `None` if the header is invalid.
+fn end_offset(header: &BatchHeader) -> Option<Offset> {
+    header.base_offset.checked_add(u32::try_from(header.last_offset_delta).ok()? + 1)
 }
 
 #[cfg(test)]
@@ -142,14 +202,13 @@ mod tests {
     fn read(parts: &[&[u8]]) -> Result<(Vec<i64>, i64), ErrorCode> {
         let from = Position { offset: Offset::new(1), epoch: None };
         let aborted = AbortedTransactions::new(&[]);
-        let fetched = CompletedFetch::decode(
-            &parts.concat().into(),
-            aborted,
-            &TopicPartition::new("t", 0),
-            from,
-            NodeId::new(1),
-        )?;
-        Ok((fetched.records.iter().map(|it| it.offset.get()).collect(), fetched.end.offset.get()))
+        let mut fetched = CompletedFetch::new(&parts.concat().into(), aborted, from, 1, NodeId::new(1))?;
+        let mut offsets = Vec::new();
+        while !fetched.is_exhausted() {
+            let records = fetched.next_records(&TopicPartition::new("t", 0), from.offset).unwrap();
+            offsets.extend(records.map(|it| it.offset.get()));
+        }
+        Ok((offsets, fetched.end.offset.get()))
     }
 
     #[test]

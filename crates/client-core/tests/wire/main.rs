@@ -5,6 +5,7 @@
 mod append;
 mod config;
 mod connections;
+mod consumer;
 mod harness;
 mod producer;
 mod transactions;

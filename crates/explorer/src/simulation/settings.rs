@@ -29,9 +29,17 @@ const CONSUMERS: &[(&str, &str)] = &[("auto.offset.reset", "earliest"), ("sessio
 const MANUAL_CONSUMERS: &[(&str, &str)] = &[("max.poll.interval.ms", "3600000")];
 /// Properties that the explorer sets itself and that a spec cannot override.
 const RESERVED: &[&str] = &["bootstrap.servers", "client.id", "enable.auto.commit", "group.id", "group.instance.id"];
-/// Properties that the explorer treats as unknown, because it does not show transactions.
-const UNSUPPORTED: &[&str] =
-    &["enable.transaction.v2", "isolation.level", "transaction.timeout.ms", "transactional.id"];
+/// Properties that the explorer treats as unknown, because it does not show transactions or what a consumer fetches
+/// ahead.
+const UNSUPPORTED: &[&str] = &[
+    "enable.fetch.sessions",
+    "enable.partition.eof",
+    "fetch.prefetch.depth",
+    "enable.transaction.v2",
+    "isolation.level",
+    "transaction.timeout.ms",
+    "transactional.id",
+];
 
 impl ClusterSpec {
     pub(super) fn properties(&self) -> Properties {
@@ -64,7 +72,7 @@ impl ProducerSpec {
 
 impl GroupSpec {
     pub(super) fn client_config(&self) -> Result<ConsumerConfig, RequestError> {
-        let mut config = ConsumerConfig::default();
+        let mut config = ConsumerConfig { prefetch_depth: 0, enable_fetch_sessions: false, ..Default::default() };
         let manual = if self.commit == CommitMode::Manual { MANUAL_CONSUMERS } else { &[] };
         configure(&[CLIENTS, CONSUMERS, manual], &self.config, |key, value| config.set(key, value))?;
         config.group_id = self.id.to_string();

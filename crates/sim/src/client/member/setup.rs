@@ -91,6 +91,9 @@ impl MemberSetup {
             fetch_max_wait_ms: *io.random.pick(&[300, 1_000]),
             fetch_max_bytes: 1 << io.random.between(13, 22),
             max_partition_fetch_bytes: 1 << io.random.between(12, 20),
+            // The history attributes each record to its partition's latest fetch, which must list the partition.
+            prefetch_depth: 0,
+            enable_fetch_sessions: false,
             ..ConsumerConfig::default()
         }
     }
