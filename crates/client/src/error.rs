@@ -3,6 +3,7 @@
 use ottla_client_core::{ConfigError, ProduceError, TransactionError};
 use ottla_protocol::ErrorCode;
 
+use crate::consumer::ConsumeError;
 use crate::transport::ConnectionError;
 
 /// The result of a client call.
@@ -57,6 +58,9 @@ pub enum Error {
         /// After a timeout, the latest connection failure, which is the likely cause.
         connection: Option<ConnectionError>,
     },
+    /// A consumer cannot read some or all of its partitions.
+    #[error(transparent)]
+    Consume(#[from] ConsumeError),
     /// A transaction has failed, or a call is not valid in its state.
     #[error(transparent)]
     Transaction(#[from] TransactionError),
@@ -94,6 +98,9 @@ impl Error {
         if let Self::Broker { code, .. } | Self::NoResponse { code, .. } = self {
             return Some(*code);
         }
+        if let Self::Consume(error) = self {
+            return error.code();
+        }
         match self.produce_error() {
             Some(ProduceError::Request(code)) => Some(code),
             Some(ProduceError::Expired { last_error }) => last_error,
@@ -129,7 +136,11 @@ impl Error {
     pub const fn is_fatal(&self) -> bool {
         matches!(
             self,
-            Self::Config(_) | Self::Environment(_) | Self::Closed | Self::Transaction(TransactionError::Fatal(_))
+            Self::Config(_)
+                | Self::Environment(_)
+                | Self::Closed
+                | Self::Consume(ConsumeError::Fenced)
+                | Self::Transaction(TransactionError::Fatal(_))
         )
     }
 

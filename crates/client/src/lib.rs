@@ -7,6 +7,7 @@
 
 pub mod admin;
 mod builder;
+mod consumer;
 mod driver;
 mod error;
 mod producer;
@@ -14,9 +15,9 @@ mod promise;
 pub mod transport;
 
 pub use ottla_client_core::{
-    Acks, Address, AdminConfig, Broker, ClientConfig, ConfigError, GroupMember, GroupMetadata, Header, IsolationLevel,
-    PartitionOffset, Partitioner, ProduceError, ProducerConfig, Record, Target, TopicPartition, TransactionError,
-    TransactionState,
+    Acks, Address, AdminConfig, Assignor, AutoOffsetReset, Broker, ClientConfig, ConfigError, ConsumerConfig,
+    ConsumerRecord, GroupMember, GroupMetadata, GroupProtocol, Header, IsolationLevel, PartitionOffset, Partitioner,
+    ProduceError, ProducerConfig, Record, SeekTo, Target, TopicPartition, TransactionError, TransactionState,
 };
 pub use ottla_protocol as protocol;
 pub use ottla_protocol::ErrorCode;
@@ -25,6 +26,7 @@ pub use ottla_protocol::records::{Compression, RecordHeader};
 
 pub use self::admin::{Admin, AdminBuilder};
 pub use self::builder::{Builder, Settings};
+pub use self::consumer::{Commit, ConsumeError, Consumer, ConsumerBuilder, ConsumerEvent, Rebalance, TopicPattern};
 pub use self::error::{Error, Result};
 pub use self::producer::{Delivery, Producer, ProducerBuilder, RecordMetadata};
 pub use self::transport::{ConnectionError, ConnectionFailure};
