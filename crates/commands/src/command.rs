@@ -9,6 +9,26 @@ use crate::error::{Error, Exit, Result};
 
 #[derive(Debug, Subcommand)]
 enum Kind {
+    /// Create, inspect and delete topics.
+    #[command(alias = "topics")]
+    Topic(crate::topic::TopicArgs),
+    /// Inspect consumer groups and their lag, and move their offsets.
+    #[command(alias = "groups")]
+    Group(crate::group::GroupArgs),
+    /// Read and change the configs of topics, brokers and groups.
+    #[command(alias = "configs")]
+    Config(crate::config::ConfigArgs),
+    /// Inspect and abort transactions.
+    #[command(alias = "tx")]
+    Txn(crate::txn::TxnArgs),
+    /// Show the cluster's state and check its health.
+    Cluster(crate::cluster::ClusterArgs),
+    /// List and drain brokers.
+    #[command(alias = "brokers")]
+    Broker(crate::broker::BrokerArgs),
+    /// Move and balance partitions, and elect their leaders.
+    #[command(alias = "partitions")]
+    Partition(crate::partition::PartitionArgs),
     /// Save the connection settings of clusters under names.
     #[command(alias = "profiles")]
     Profile(crate::profile::ProfileArgs),
@@ -19,6 +39,13 @@ enum Kind {
 impl Kind {
     async fn run(self, cx: &Context, root: fn() -> clap::Command) -> Result<()> {
         match self {
+            Self::Topic(args) => Box::pin(crate::topic::run(args, cx)).await,
+            Self::Group(args) => Box::pin(crate::group::run(args, cx)).await,
+            Self::Config(args) => Box::pin(crate::config::run(args, cx)).await,
+            Self::Txn(args) => Box::pin(crate::txn::run(args, cx)).await,
+            Self::Cluster(args) => Box::pin(crate::cluster::run(args, cx)).await,
+            Self::Broker(args) => Box::pin(crate::broker::run(args, cx)).await,
+            Self::Partition(args) => Box::pin(crate::partition::run(args, cx)).await,
             Self::Profile(args) => crate::profile::run(args, cx),
             Self::Completion(args) => crate::completion::run(&args, root()),
         }

@@ -11,12 +11,20 @@ mod context;
 mod error;
 mod help;
 mod interrupt;
+mod outcome;
 mod output;
 mod progress;
 mod units;
 mod watch;
 
+mod broker;
+mod cluster;
 mod completion;
+mod config;
+mod group;
+mod partition;
 mod profile;
+mod topic;
+mod txn;
 
 pub use command::Command;

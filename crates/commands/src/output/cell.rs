@@ -1,6 +1,8 @@
 //! One value in a table.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anstyle::Style;
@@ -35,6 +37,11 @@ impl Cell {
         Self::number(format_duration(duration), duration.as_micros() as f64 / 1000.0)
     }
 
+    /// A duration in milliseconds.
+    pub(crate) fn millis(ms: u64) -> Self {
+        Self::duration(Duration::from_millis(ms))
+    }
+
     /// A point in time, in the local time zone. The raw value is in milliseconds since the Unix epoch.
     pub(crate) fn time(timestamp_ms: i64) -> Self {
         Self { is_number: false, ..Self::number(format_time(timestamp_ms), timestamp_ms) }
@@ -43,6 +50,17 @@ impl Cell {
     /// A comma-separated list.
     pub(crate) fn list(items: impl IntoIterator<Item: Display>) -> Self {
         items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(",").into()
+    }
+
+    /// The partitions of several topics: `orders:0,1 refunds:2`.
+    pub(crate) fn partitions(topics: &BTreeMap<Arc<str>, Vec<i32>>) -> Self {
+        let topics = topics.iter().map(|(topic, indexes)| format!("{topic}:{}", Self::list(indexes).raw));
+        topics.collect::<Vec<_>>().join(" ").into()
+    }
+
+    /// Adds a remark in parentheses, which only people see.
+    pub(crate) fn annotated(self, remark: &str) -> Self {
+        Self { text: format!("{} ({remark})", self.text), ..self }
     }
 
     pub(crate) fn good(self) -> Self {

@@ -59,6 +59,10 @@ impl Report {
         self
     }
 
+    pub(crate) fn with_warnings(self, warnings: impl IntoIterator<Item: Into<String>>) -> Self {
+        warnings.into_iter().fold(self, Self::warning)
+    }
+
     /// Sets a note that explains why nothing is printed if there are no items.
     pub(crate) fn if_empty(mut self, note: impl Into<String>) -> Self {
         self.if_empty = self.items.is_empty().then(|| note.into());

@@ -1,0 +1,149 @@
+//! `ottla cluster`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use futures_util::future::join3;
+use ottla_client::ErrorCode;
+use ottla_operations::health::{self, Check, Status};
+use ottla_operations::quorum::{QuorumStatus, Role};
+use serde::Serialize;
+
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::outcome::abbreviate;
+use crate::output::{Cell, Report, Table};
+use crate::watch::Watch;
+
+/// `info` must not hang if the quorum has no leader.
+const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(3);
+
+#[derive(Debug, Args)]
+pub(crate) struct ClusterArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Show the cluster's id, size and feature levels.
+    #[command(after_help = examples(&["ottla cluster info", "ottla cluster info -o json"]))]
+    Info(Watch),
+    /// Check the brokers, the quorum and the partitions. Exits with 10 if the cluster is degraded or failing.
+    #[command(after_help = examples(&["ottla cluster health", "ottla cluster health --watch"]))]
+    Health(Watch),
+    /// Show the active controller, and how far each node has replicated the metadata log.
+    #[command(after_help = examples(&["ottla cluster quorum"]))]
+    Quorum(Watch),
+}
+
+#[derive(Debug, Serialize)]
+struct Info {
+    cluster_id: Option<String>,
+    controller: Option<i32>,
+    brokers: Vec<i32>,
+    /// The counts exclude internal topics.
+    topic_count: usize,
+    partition_count: usize,
+    features: BTreeMap<String, i16>,
+}
+
+pub(crate) async fn run(args: ClusterArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::Info(watch) => watch.run(cx, async || info(cx).await).await,
+        Command::Health(watch) => health(watch, cx).await,
+        Command::Quorum(watch) => watch.run(cx, async || quorum(cx).await).await,
+    }
+}
+
+async fn info(cx: &Context) -> Result<Report> {
+    let admin = cx.admin().await?;
+    let limited = admin.limited_to(CONTROLLER_TIMEOUT);
+    let (metadata, features, quorum) =
+        join3(admin.metadata(), admin.describe_features(), limited.describe_quorum()).await;
+    let metadata = metadata?;
+    let (controller, warning) = match quorum {
+        Ok(quorum) => (Some(quorum.leader), None),
+        // With ZooKeeper, the metadata names the real controller.
+        Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => (metadata.controller, None),
+        Err(error) => (None, Some(format!("cannot determine the active controller: {error}"))),
+    };
+    let topics = metadata.topics.iter().filter(|topic| !topic.is_internal);
+    let info = Info {
+        controller: controller.map(|id| id.get()),
+        brokers: metadata.brokers.iter().map(|broker| broker.id.get()).collect(),
+        topic_count: topics.clone().count(),
+        partition_count: topics.map(|topic| topic.partitions.len()).sum(),
+        features: features?,
+        cluster_id: metadata.cluster_id,
+    };
+    let fields = [
+        ("Cluster id", info.cluster_id.as_ref().into()),
+        ("Controller", info.controller.into()),
+        ("Brokers", Cell::list(&info.brokers)),
+        ("Topics", Cell::count(info.topic_count)),
+        ("Partitions", Cell::count(info.partition_count)),
+    ];
+    let features = info.features.iter().map(|(name, level)| (name.as_str(), Cell::from(*level)));
+    Ok(Report::new("Cluster", [&info]).fields(fields).fields(features).with_warnings(warning))
+}
+
+async fn health(watch: Watch, cx: &Context) -> Result<()> {
+    let (admin, mut worst) = (cx.admin().await?, Status::Ok);
+    let query = async || {
+        let checks = health::check(&admin).await?;
+        worst = checks.items.iter().map(|it| it.status).max().unwrap_or(Status::Ok);
+        let table = Table::new(["CHECK", "STATUS", "DETAILS"], checks.items.iter().map(check_row));
+        Ok(Report::new("HealthCheck", &checks.items).table(table).with_warnings(&checks.warnings))
+    };
+    watch.run(cx, query).await?;
+    match worst {
+        Status::Ok | Status::Notice => Ok(()),
+        Status::Degraded => {
+            Err(Error::new(Exit::CheckFailed, "the cluster is degraded: it tolerates fewer failures than it should"))
+        }
+        Status::Failing => Err(Error::new(Exit::CheckFailed, "the cluster is failing: it cannot serve all requests")),
+    }
+}
+
+fn check_row(check: &Check) -> [Cell; 3] {
+    let status = match check.status {
+        Status::Ok => Cell::from("ok").good(),
+        Status::Notice => "notice".into(),
+        Status::Degraded => Cell::from("degraded").warn(),
+        Status::Failing => Cell::from("failing").bad(),
+    };
+    let details = check.problem.as_ref().map(|problem| format!("{problem}: {}", abbreviate(&check.subjects)));
+    [check.check.into(), status, details.into()]
+}
+
+async fn quorum(cx: &Context) -> Result<Report> {
+    let quorum = cx.admin().await?.describe_quorum().await;
+    let quorum =
+        QuorumStatus::from(&quorum.map_err(|error| Error::from(error).context("cannot describe the metadata quorum"))?);
+    let fields = [
+        ("Leader", quorum.leader.into()),
+        ("Epoch", quorum.leader_epoch.into()),
+        ("High watermark", quorum.high_watermark.into()),
+    ];
+    let rows = quorum.replicas.iter().map(|it| {
+        let role = match it.role {
+            Role::Leader => "leader",
+            Role::Follower => "follower",
+            Role::Observer => "observer",
+        };
+        [
+            it.node.into(),
+            role.into(),
+            it.log_end_offset.into(),
+            it.lag_records.map(Cell::count).into(),
+            it.last_fetch_ms_ago.map(Cell::millis).into(),
+            if it.is_behind() { Cell::from("behind").warn() } else { Cell::from("ok").good() },
+            it.directory_id.as_ref().into(),
+        ]
+    });
+    let table = Table::new(["NODE", "ROLE", "END", "LAG", "LAST-FETCH", "STATUS", "DIRECTORY"], rows);
+    Ok(Report::new("Quorum", [&quorum]).fields(fields).table(table))
+}

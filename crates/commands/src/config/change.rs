@@ -1,0 +1,143 @@
+//! `ottla config set` and `unset`.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use ottla_client::admin::{ConfigEntry, ConfigResource};
+use serde::Serialize;
+
+use super::{ResourceArgs, describe, find, parse_setting, readable};
+use crate::confirm::DryRun;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table, shell_word};
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla config set --topic orders retention.ms=3d segment.bytes=256MiB",
+    "ottla config set --cluster log.retention.ms=14d --dry-run",
+]))]
+pub(super) struct SetArgs {
+    #[command(flatten)]
+    resource: ResourceArgs,
+    /// The new values. Times and sizes accept units.
+    #[arg(required = true, value_name = "KEY=VALUE", value_parser = parse_setting)]
+    settings: Vec<(String, String)>,
+    #[command(flatten)]
+    dry_run: DryRun,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla config unset --topic orders retention.ms"]))]
+pub(super) struct UnsetArgs {
+    #[command(flatten)]
+    resource: ResourceArgs,
+    /// The configs to remove.
+    #[arg(required = true, value_name = "KEY")]
+    keys: Vec<String>,
+    #[command(flatten)]
+    dry_run: DryRun,
+}
+
+/// The values are `None` if they are not set for the resource itself, or are sensitive.
+#[derive(Debug, Serialize)]
+struct Change<'a> {
+    key: &'a str,
+    old_value: Option<&'a str>,
+    new_value: Option<&'a str>,
+    is_sensitive: bool,
+}
+
+pub(super) async fn set(args: SetArgs, cx: &Context) -> Result<()> {
+    let changes = args.settings.into_iter().map(|(key, value)| (key, Some(value)));
+    apply(cx, &args.resource.into(), changes.collect(), args.dry_run).await
+}
+
+pub(super) async fn unset(args: UnsetArgs, cx: &Context) -> Result<()> {
+    apply(cx, &args.resource.into(), args.keys.into_iter().map(|key| (key, None)).collect(), args.dry_run).await
+}
+
+async fn apply(
+    cx: &Context,
+    resource: &ConfigResource,
+    values: BTreeMap<String, Option<String>>,
+    dry_run: DryRun,
+) -> Result<()> {
+    let (admin, entries, values) = (cx.admin().await?, describe(cx, resource).await?, Vec::from_iter(values));
+    let mut warnings = Vec::new();
+    for setting @ (key, value) in &values {
+        // A broker accepts some configs that it does not list, such as those of a listener or a plugin.
+        if let Err(unknown) = find(&entries, key, resource) {
+            if value.is_none()
+                || admin
+                    .validate_configs(resource, std::slice::from_ref(setting))
+                    .await
+                    .is_err_and(|it| !it.is_retriable())
+            {
+                return Err(unknown);
+            }
+            warnings.push(format!("the broker accepts a config that it does not list: {unknown}"));
+        }
+    }
+    let result = if dry_run.is_set() {
+        admin.validate_configs(resource, &values).await
+    } else {
+        admin.alter_configs(resource, &values).await
+    };
+    result.map_err(|error| {
+        let is_invalid = error.code() == Some(ottla_client::ErrorCode::InvalidRequest);
+        let error = Error::from(error).context(format!("cannot change the configs of {resource}"));
+        if is_invalid { error.with_exit(Exit::Usage) } else { error }
+    })?;
+    let changes: Vec<_> = values.iter().map(|(key, value)| change(key, value.as_deref(), &entries, resource)).collect();
+    let rows = changes.iter().map(|it| [it.key.into(), it.cell(it.old_value), it.cell(it.new_value)]);
+    cx.print(
+        &Report::new("ConfigChange", &changes).table(Table::new(["KEY", "OLD", "NEW"], rows)).with_warnings(warnings),
+    )?;
+    if !dry_run.stops(cx) {
+        undo_commands(resource, &changes).for_each(|command| cx.note(format!("To undo: {command}")));
+    }
+    Ok(())
+}
+
+fn change<'a>(
+    key: &'a str,
+    value: Option<&'a str>,
+    entries: &'a [ConfigEntry],
+    resource: &ConfigResource,
+) -> Change<'a> {
+    let entry = entries.iter().find(|it| it.name == key);
+    // Brokers treat a config that they do not know as sensitive too.
+    let is_sensitive = entry.is_none_or(|it| it.is_sensitive);
+    let old_value = entry.filter(|it| it.source == resource.source()).and_then(|it| it.value.as_deref());
+    Change { key, old_value, new_value: value.filter(|_| !is_sensitive), is_sensitive }
+}
+
+impl Change<'_> {
+    fn cell(&self, value: Option<&str>) -> Cell {
+        match value {
+            _ if self.is_sensitive => "(hidden)".into(),
+            Some(_) => readable(self.key, value),
+            None => "(not set)".into(),
+        }
+    }
+}
+
+fn undo_commands(resource: &ConfigResource, changes: &[Change<'_>]) -> impl Iterator<Item = String> + use<> {
+    let flag = match resource {
+        ConfigResource::Topic(name) => format!("--topic {name}"),
+        ConfigResource::Broker(id) => format!("--broker {id}"),
+        ConfigResource::Cluster => "--cluster".to_owned(),
+        ConfigResource::Group(id) => format!("--group {}", shell_word(id)),
+    };
+    let (mut set, mut unset) = (Vec::new(), Vec::new());
+    for change in changes.iter().filter(|it| !it.is_sensitive && it.old_value != it.new_value) {
+        match change.old_value {
+            Some(value) => set.push(shell_word(&format!("{}={value}", change.key))),
+            None => unset.push(shell_word(change.key)),
+        }
+    }
+    let commands = [("set", set), ("unset", unset)].into_iter().filter(|(_, words)| !words.is_empty());
+    commands.map(move |(verb, words)| format!("ottla config {verb} {flag} {}", words.join(" ")))
+}

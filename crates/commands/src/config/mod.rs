@@ -1,0 +1,231 @@
+//! `ottla config`.
+
+mod change;
+mod values;
+
+use clap::{Args, Subcommand};
+use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
+use ottla_client::{ErrorCode, NodeId};
+use serde::Serialize;
+
+use self::values::plain_text;
+pub(crate) use self::values::{parse_setting, readable};
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table};
+
+#[derive(Debug, Args)]
+pub(crate) struct ConfigArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Show configs and where their values come from.
+    Get(GetArgs),
+    /// Set configs.
+    Set(change::SetArgs),
+    /// Remove configs, so that their defaults apply.
+    Unset(change::UnsetArgs),
+    /// Show what a config does, and every place that sets it.
+    Explain(ExplainArgs),
+}
+
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+struct ResourceArgs {
+    /// The configs of this topic.
+    #[arg(short, long)]
+    topic: Option<String>,
+    /// The configs of this broker.
+    #[arg(long, value_name = "ID")]
+    broker: Option<i32>,
+    /// The defaults for all brokers.
+    #[arg(long)]
+    cluster: bool,
+    /// The configs of this group.
+    #[arg(short, long)]
+    group: Option<String>,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla config get --topic orders --all",
+    "ottla config get --topic orders retention.ms cleanup.policy",
+    "ottla config get --broker 1",
+]))]
+struct GetArgs {
+    #[command(flatten)]
+    resource: ResourceArgs,
+    /// The configs to show [default: those that are set anywhere].
+    #[arg(value_name = "KEY")]
+    keys: Vec<String>,
+    /// Include the configs that have their built-in default.
+    #[arg(short, long, conflicts_with = "keys")]
+    all: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla config explain --topic orders retention.ms"]))]
+struct ExplainArgs {
+    #[command(flatten)]
+    resource: ResourceArgs,
+    /// The config.
+    key: String,
+}
+
+#[derive(Debug, Serialize)]
+struct Item<'a> {
+    key: &'a str,
+    value: Option<&'a str>,
+    source: &'static str,
+    is_read_only: bool,
+    is_sensitive: bool,
+}
+
+pub(crate) async fn run(args: ConfigArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::Get(args) => get(args, cx).await,
+        Command::Set(args) => change::set(args, cx).await,
+        Command::Unset(args) => change::unset(args, cx).await,
+        Command::Explain(args) => explain(args, cx).await,
+    }
+}
+
+async fn get(args: GetArgs, cx: &Context) -> Result<()> {
+    let resource = args.resource.into();
+    let entries = describe(cx, &resource).await?;
+    let shown: Vec<_> = if args.keys.is_empty() {
+        entries.iter().filter(|it| args.all || it.source != ConfigSource::Default).collect()
+    } else {
+        args.keys.iter().map(|key| find(&entries, key, &resource)).collect::<Result<_>>()?
+    };
+    let table = Table::new(
+        ["KEY", "SOURCE", "VALUE"],
+        shown.iter().map(|it| [(&it.name).into(), it.source.name().into(), value(it)]),
+    );
+    let report = Report::new("Config", shown.iter().map(|it| item(it))).table(table);
+    cx.print(&report.if_empty(format!("No config is set for {resource}. --all includes the defaults.")))
+}
+
+async fn explain(args: ExplainArgs, cx: &Context) -> Result<()> {
+    #[derive(Serialize)]
+    struct Explanation<'a> {
+        #[serde(flatten)]
+        item: Item<'a>,
+        r#type: Option<&'static str>,
+        documentation: Option<&'a str>,
+        synonyms: Vec<serde_json::Value>,
+    }
+
+    let resource = args.resource.into();
+    let entries = describe(cx, &resource).await?;
+    let entry = find(&entries, &args.key, &resource)?;
+    let synonyms = entry
+        .synonyms
+        .iter()
+        .map(|it| serde_json::json!({ "key": it.name, "value": it.value, "source": it.source.name() }));
+    let documentation = entry.documentation.as_deref();
+    let explanation =
+        Explanation { item: item(entry), r#type: entry.type_name, documentation, synonyms: synonyms.collect() };
+    let fields = [
+        ("Key", (&entry.name).into()),
+        ("Value", value(entry)),
+        ("Source", source_meaning(entry.source).into()),
+        ("Type", entry.type_name.into()),
+        ("Changes", if entry.is_read_only { "need a restart" } else { "apply without a restart" }.into()),
+    ];
+    let rows = entry.synonyms.iter().enumerate().map(|(index, it)| {
+        let effect = if index == 0 { Cell::from("applies").good() } else { "overridden".into() };
+        [it.source.name().into(), (&it.name).into(), readable(&it.name, it.value.as_deref()), effect]
+    });
+    let report = Report::new("ConfigExplanation", [explanation])
+        .fields(fields)
+        .text(plain_text(documentation.unwrap_or_default()));
+    cx.print(&report.table(Table::new(["SOURCE", "KEY", "VALUE", "EFFECT"], rows)))
+}
+
+impl From<ResourceArgs> for ConfigResource {
+    fn from(args: ResourceArgs) -> Self {
+        let broker = args.broker.map(|id| Self::Broker(NodeId::new(id)));
+        args.topic.map(Self::Topic).or(broker).or(args.group.map(Self::Group)).unwrap_or(Self::Cluster)
+    }
+}
+
+/// Returns all configs of a resource that the user named.
+async fn describe(cx: &Context, resource: &ConfigResource) -> Result<Vec<ConfigEntry>> {
+    let admin = cx.admin().await?;
+    let mut resources = vec![resource.clone()];
+    if matches!(resource, ConfigResource::Broker(_) | ConfigResource::Cluster) {
+        let brokers: Vec<_> = admin.describe_cluster().await?.brokers.into_iter().map(|it| it.id).collect();
+        match resource {
+            ConfigResource::Broker(id) if !brokers.contains(id) => {
+                let error = Error::new(Exit::NotFound, format!("broker {id} does not exist or is not running"));
+                return Err(error.hint("`ottla broker list` shows the brokers"));
+            }
+            // The cluster has only the configs that are set, so take the others from a broker.
+            ConfigResource::Cluster => resources.extend(brokers.first().copied().map(ConfigResource::Broker)),
+            ConfigResource::Broker(_) | ConfigResource::Topic(_) | ConfigResource::Group(_) => {}
+        }
+    }
+    let mut described = admin.describe_configs(resources).await;
+    let mut entries = match (described.remove(resource).transpose(), resource) {
+        (Ok(entries), _) => entries.unwrap_or_default(),
+        (Err(error), ConfigResource::Topic(name)) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
+            return Err(cx.topic_not_found(name).await);
+        }
+        (Err(error), _) => return Err(Error::from(error).context(format!("cannot read the configs of {resource}"))),
+    };
+    for entry in described.into_values().next().transpose()?.unwrap_or_default() {
+        if !entries.iter().any(|it| it.name == entry.name) {
+            entries.push(built_in_default(entry));
+        }
+    }
+    entries.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(entries)
+}
+
+/// Removes what only one broker sets.
+fn built_in_default(mut entry: ConfigEntry) -> ConfigEntry {
+    entry.synonyms.retain(|it| it.source == ConfigSource::Default);
+    if entry.source != ConfigSource::Default {
+        entry.value = entry.synonyms.iter().find(|it| it.name == entry.name).and_then(|it| it.value.clone());
+    }
+    ConfigEntry { source: ConfigSource::Default, ..entry }
+}
+
+fn find<'a>(entries: &'a [ConfigEntry], key: &str, resource: &ConfigResource) -> Result<&'a ConfigEntry> {
+    let entry = entries.iter().find(|it| it.name == key);
+    let error = || Error::new(Exit::NotFound, format!("{resource} has no config \"{key}\""));
+    entry.ok_or_else(|| error().suggest(key, entries.iter().map(|it| &it.name)))
+}
+
+fn item(entry: &ConfigEntry) -> Item<'_> {
+    let ConfigEntry { name, value, source, is_read_only, is_sensitive, .. } = entry;
+    Item {
+        key: name,
+        value: value.as_deref(),
+        source: source.name(),
+        is_read_only: *is_read_only,
+        is_sensitive: *is_sensitive,
+    }
+}
+
+fn value(entry: &ConfigEntry) -> Cell {
+    if entry.is_sensitive { "(hidden)".into() } else { readable(&entry.name, entry.value.as_deref()) }
+}
+
+#[allow(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
+const fn source_meaning(source: ConfigSource) -> &'static str {
+    match source {
+        ConfigSource::Topic => "set for this topic",
+        ConfigSource::Group => "set for this group",
+        ConfigSource::Broker => "set for the broker at runtime",
+        ConfigSource::Cluster => "set for all brokers at runtime",
+        ConfigSource::Static => "set when the broker started",
+        ConfigSource::Default => "the built-in default",
+        _ => "unknown",
+    }
+}

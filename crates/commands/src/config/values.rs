@@ -1,0 +1,75 @@
+//! Config values and their documentation, as people write and read them.
+
+use std::time::Duration;
+
+use crate::output::Cell;
+use crate::units::{format_bytes, format_duration, parse_bytes, parse_duration, parse_key_value};
+
+const LINE_WIDTH: usize = 100;
+
+/// Parses `KEY=VALUE`, and converts a value with a unit if the key names a time or a size. Any other value is left for
+/// the broker to judge.
+pub(crate) fn parse_setting(text: &str) -> Result<(String, String), String> {
+    let (key, value) = parse_key_value(text)?;
+    let converted = match key.rsplit('.').next().filter(|_| value.ends_with(char::is_alphabetic)) {
+        Some("ms") => parse_duration(&value)?.as_millis().to_string(),
+        Some("bytes") => parse_bytes(&value)?.to_string(),
+        _ => value,
+    };
+    Ok((key, converted))
+}
+
+/// Shows a value, followed by its equivalent in a larger unit if it is a time or a size.
+pub(crate) fn readable(key: &str, value: Option<&str>) -> Cell {
+    // The largest integer means "never" or "unlimited".
+    let number = value.and_then(|value| value.parse().ok()).filter(|it| (1024..i64::MAX.unsigned_abs()).contains(it));
+    match (key.rsplit('.').next(), number) {
+        (Some("ms"), Some(ms)) => Cell::from(value).annotated(&format_duration(Duration::from_millis(ms))),
+        (Some("bytes"), Some(bytes)) => Cell::from(value).annotated(&format_bytes(bytes)),
+        _ => value.into(),
+    }
+}
+
+/// Wraps a config's documentation, and removes the HTML tags that Apache Kafka's contains.
+pub(super) fn plain_text(documentation: &str) -> String {
+    let mut parts = documentation.split('<');
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let tag =
+            part.split_once('>').map(|(tag, rest)| (tag.trim_matches('/').split(' ').next().unwrap_or(tag), rest));
+        match tag {
+            Some(("a" | "b" | "code" | "em" | "i" | "strong", rest)) => text.push_str(rest),
+            Some(("br" | "li" | "ol" | "p" | "pre" | "ul", rest)) => text.extend([" ", rest]),
+            _ => text.extend(["<", part]),
+        }
+    }
+    let mut lines = Vec::<String>::new();
+    for word in text.split_whitespace() {
+        match lines.last_mut() {
+            Some(line) if line.len() + word.len() < LINE_WIDTH => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_times_and_sizes_have_units() {
+        let value = |text| parse_setting(text).map(|(_, value)| value).ok();
+        assert_eq!(value("retention.ms=7d").as_deref(), Some("604800000"));
+        assert_eq!(value("segment.bytes=1MiB").as_deref(), Some("1048576"));
+        assert_eq!(value("retention.ms=-1").as_deref(), Some("-1"));
+        assert_eq!(value("cleanup.policy=7d").as_deref(), Some("7d"));
+        assert_eq!(value("retention.ms=1GiB"), None);
+    }
+
+    #[test]
+    fn tags_are_removed_but_comparisons_and_placeholders_are_not() {
+        let text = "Use <code>a</code>.<p>If a < b, see <a href=\"#x\">this</a> <name>.";
+        assert_eq!(plain_text(text), "Use a. If a < b, see this <name>.");
+    }
+}

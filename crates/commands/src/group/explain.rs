@@ -1,0 +1,76 @@
+//! `ottla group explain`.
+
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use ottla_operations::lag::{Finding, GroupLag, LagMonitor, explain};
+
+use super::lag::{measure, verdict};
+use crate::context::Context;
+use crate::error::Result;
+use crate::help::examples;
+use crate::outcome::abbreviate;
+use crate::output::{Cell, Report};
+use crate::units::{format_duration, parse_duration, plural};
+
+const INTERVAL: Duration = Duration::from_millis(500);
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla group explain billing", "ottla group explain billing --observe 10s -o json"]))]
+pub(super) struct ExplainArgs {
+    /// The group.
+    group: String,
+    /// The longest time to observe an active group. It takes two commits to measure a consumer, and 30s without one to
+    /// call it stalled.
+    #[arg(long, value_name = "DURATION", default_value = "35s", value_parser = parse_duration)]
+    observe: Duration,
+}
+
+pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
+    let mut monitor = LagMonitor::new(cx.admin().await?);
+    let (mut lag, started) = (measure(cx, &mut monitor, &args.group).await?, Instant::now());
+    let progress = cx.progress(format!("Observing the commits of {}", args.group), None);
+    while !lag.is_conclusive() && started.elapsed() < args.observe {
+        progress.set_message(format!("{}s of at most {}", started.elapsed().as_secs(), format_duration(args.observe)));
+        tokio::time::sleep(INTERVAL).await;
+        lag = measure(cx, &mut monitor, &args.group).await?;
+    }
+    drop(progress);
+    let explanation = explain(&lag);
+    let report = Report::new("LagExplanation", [&explanation]).text(headline(&lag, explanation.findings.is_empty()));
+    cx.print(&explanation.findings.iter().fold(report, |report, finding| report.fields(fields(finding))))
+}
+
+fn headline(lag: &GroupLag, is_caught_up: bool) -> String {
+    let (group, records) = (&lag.group, plural(lag.lag_records_at_least, "record"));
+    match (lag.lag_records, lag.lag_ms) {
+        _ if lag.partitions.is_empty() => format!("Group {group} has no assigned partitions and no committed offsets."),
+        _ if is_caught_up => format!("Group {group} has consumed every record."),
+        (None, _) if lag.lag_records_at_least == 0 => format!("The lag of group {group} is unknown."),
+        (None, _) => format!("Group {group} is at least {records} behind."),
+        (Some(_), None | Some(0)) => format!("Group {group} is {records} behind."),
+        (Some(_), Some(ms)) => {
+            format!(
+                "Group {group} is {records} behind; the oldest is {} old.",
+                format_duration(Duration::from_millis(ms))
+            )
+        }
+    }
+}
+
+fn fields(finding: &Finding) -> impl Iterator<Item = (&str, Cell)> {
+    let rates = finding.rates.map(|it| {
+        format!("{:.0} records/s consumed, {:.0} records/s produced", it.consumed_per_second, it.produced_per_second)
+    });
+    let fields = [
+        ("Verdict", finding.verdict.map(|it| verdict(Some(it)))),
+        ("Partitions", Some(abbreviate(&finding.partitions).into())),
+        ("Lag", finding.lag_records.map(|records| plural(records, "record").into())),
+        ("Owners", (!finding.owners.is_empty()).then(|| abbreviate(&finding.owners).into())),
+        ("Rates", rates.map(Cell::from)),
+        ("Caught up in", finding.catch_up_ms.map(Cell::millis)),
+        ("Cause", Some((&finding.cause).into())),
+        ("Try", finding.advice.as_ref().map(Cell::from)),
+    ];
+    fields.into_iter().filter_map(|(label, cell)| Some((label, cell?)))
+}

@@ -1,0 +1,147 @@
+//! `ottla group`.
+
+mod explain;
+mod lag;
+mod seek;
+
+use std::collections::BTreeSet;
+
+use clap::{Args, Subcommand};
+use ottla_client::ErrorCode;
+use ottla_client::admin::GroupDescription;
+use ottla_operations::groups;
+use serde_json::json;
+
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::outcome::{abbreviate, all_succeeded};
+use crate::output::{Cell, Report, Table};
+use crate::units::plural;
+use crate::watch::Watch;
+
+const NO_GROUPS: &str =
+    "No groups. A group appears when a consumer joins it, as with `ottla consume TOPIC --group NAME`.";
+
+#[derive(Debug, Args)]
+pub(crate) struct GroupArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// List the groups.
+    #[command(alias = "ls")]
+    List(ListArgs),
+    /// Show a group's members, and its offsets and lag in each partition.
+    Describe(lag::DescribeArgs),
+    /// Show how far behind groups are.
+    Lag(lag::LagArgs),
+    /// Find out why a group is behind.
+    Explain(explain::ExplainArgs),
+    /// Move a group's committed offsets, to replay or skip records.
+    Seek(seek::SeekArgs),
+    /// Delete groups and their committed offsets.
+    Delete(DeleteArgs),
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla group list", "ottla group list -o name"]))]
+struct ListArgs {
+    #[command(flatten)]
+    watch: Watch,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla group delete billing --yes"]))]
+struct DeleteArgs {
+    /// The groups, which must have no members.
+    #[arg(required = true, value_name = "GROUP")]
+    groups: Vec<String>,
+    #[command(flatten)]
+    confirm: Confirm,
+}
+
+pub(crate) async fn run(args: GroupArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::List(args) => args.watch.run(cx, async || list(cx).await).await,
+        Command::Describe(args) => lag::describe(args, cx).await,
+        Command::Lag(args) => lag::run(args, cx).await,
+        Command::Explain(args) => explain::run(args, cx).await,
+        Command::Seek(args) => seek::run(args, cx).await,
+        Command::Delete(args) => delete(args, cx).await,
+    }
+}
+
+async fn list(cx: &Context) -> Result<Report> {
+    let groups = groups::list(&cx.admin().await?).await?;
+    let rows = groups.items.iter().map(|it| {
+        let state = it.state.as_deref().map(state).into();
+        [(&it.group).into(), state, (&it.group_type).into(), (&it.protocol_type).into(), it.coordinator.into()]
+    });
+    let table = Table::new(["GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR"], rows);
+    Ok(Report::new("Group", &groups.items).table(table).if_empty(NO_GROUPS).with_warnings(&groups.warnings))
+}
+
+async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
+    let (admin, ids) = (cx.admin().await?, BTreeSet::from_iter(args.groups));
+    for (id, group) in admin.describe_groups(ids.clone()).await {
+        match group {
+            Ok(group) => require_empty(&id, &group)?,
+            Err(error) => return Err(explain_error(cx, &id, error).await),
+        }
+    }
+    let offsets = admin.list_group_offsets(ids.clone()).await;
+    let topics = offsets.iter().map(|(id, offsets)| {
+        (id, offsets.as_ref().ok().map(|offsets| BTreeSet::from_iter(offsets.keys().map(|it| &*it.topic))))
+    });
+    let items = topics.clone().map(|(id, topics)| json!({ "group": id, "topics": topics }));
+    let table = Table::new(["GROUP", "TOPICS"], topics.map(|(id, topics)| [id.into(), topics.map(Cell::list).into()]));
+    cx.print(&Report::new("DeletedGroup", items).table(table))?;
+    if !args
+        .confirm
+        .ask(cx, format!("Permanently delete {} with all committed offsets?", abbreviate(&Vec::from_iter(&ids))))?
+    {
+        return Ok(());
+    }
+    let results = admin.delete_groups(ids).await;
+    results.iter().filter(|(_, result)| result.is_ok()).for_each(|(id, _)| cx.note(format!("Deleted group {id}.")));
+    all_succeeded("delete", "group", results)
+}
+
+fn require_empty(id: &str, group: &GroupDescription) -> Result<()> {
+    if group.members.is_empty() {
+        return Ok(());
+    }
+    let members: Vec<_> = group.members.iter().map(|it| format!("{} ({})", it.client_id, it.host)).collect();
+    Err(Error::new(Exit::Conflict, format!("group \"{id}\" is active"))
+        .why(format!("it has {}: {}", plural(members.len(), "member"), abbreviate(&members)))
+        .hint("stop its consumers; a member that was killed leaves when its session expires")
+        .code("GROUP_ACTIVE")
+        .kafka(ErrorCode::NonEmptyGroup))
+}
+
+/// Converts the error for a group that the user named.
+pub(crate) async fn explain_error(cx: &Context, id: &str, error: ottla_client::Error) -> Error {
+    if error.code() != Some(ErrorCode::GroupIdNotFound) {
+        return Error::from(error).context(format!("cannot describe group \"{id}\""));
+    }
+    // Without the list, the error only lacks its suggestion.
+    let groups =
+        async { groups::list(&cx.admin().await.ok()?).await.ok() }.await.map(|it| it.items).unwrap_or_default();
+    match groups.iter().find(|it| it.group == id && !it.has_consumer_lag()) {
+        Some(other) => Error::new(Exit::Unsupported, format!("\"{id}\" is a {} group", other.group_type))
+            .why("this command supports only classic groups and consumer groups"),
+        None => Error::not_found("group", id, groups.iter().map(|it| &it.group)).kafka(ErrorCode::GroupIdNotFound),
+    }
+}
+
+fn state(state: &str) -> Cell {
+    match state {
+        "Stable" => Cell::from(state).good(),
+        "Empty" => state.into(),
+        _ => Cell::from(state).warn(),
+    }
+}

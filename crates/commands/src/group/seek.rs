@@ -1,0 +1,167 @@
+//! `ottla group seek`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use clap::{ArgGroup, Args};
+use ottla_client::admin::GroupDescription;
+use ottla_client::{Admin, ErrorCode, Offset, TopicPartition};
+use ottla_operations::offsets::Located;
+use ottla_operations::seek::{Seek, plan_seek};
+
+use super::{explain_error, require_empty};
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::outcome::all_succeeded;
+use crate::output::{Cell, Report, Table};
+use crate::topic;
+use crate::units::{Position, plural};
+
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("target").required(true), after_help = examples(&[
+    "ottla group seek billing --to -2h --dry-run",
+    "ottla group seek billing --to @earliest --yes",
+    "ottla group seek billing --to +1 --topic orders --partition 0 --yes",
+    "ottla group seek audit --create --to @latest --topic orders --yes",
+]))]
+pub(super) struct SeekArgs {
+    /// The group, which must have no members.
+    group: String,
+    /// Where to continue: @earliest, @latest, an offset, a time such as -2h, or +N or -N records from the committed
+    /// offset.
+    #[arg(long, group = "target", value_name = "POSITION", allow_hyphen_values = true)]
+    to: Option<Position>,
+    /// Set the offset of each of these partitions, as in orders-0=42,orders-1=17.
+    #[arg(long, group = "target", value_name = "PARTITION=OFFSET,...", value_delimiter = ',', value_parser = parse_offset)]
+    offsets: Vec<(TopicPartition, i64)>,
+    /// Move the offsets of this topic; may be repeated [default: all partitions with a committed offset].
+    #[arg(short, long = "topic", value_name = "TOPIC", conflicts_with = "offsets")]
+    topics: Vec<String>,
+    /// Move only these partitions of the topics.
+    #[arg(short, long = "partition", value_name = "N,...", value_delimiter = ',', requires = "topics")]
+    partitions: Vec<i32>,
+    /// Create the group if it does not exist.
+    #[arg(long)]
+    create: bool,
+    #[command(flatten)]
+    confirm: Confirm,
+}
+
+pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
+    let (admin, id) = (cx.admin().await?, &args.group);
+    let group = match admin.describe_groups([id.clone()]).await.remove(id).transpose() {
+        Ok(group) => group.unwrap_or_default(),
+        Err(error) if args.create && error.code() == Some(ErrorCode::GroupIdNotFound) => GroupDescription::default(),
+        Err(error) => return Err(explain_error(cx, id, error).await),
+    };
+    // A preview is useful before the consumers are stopped.
+    let active = require_empty(id, &group).err();
+    if let Some(error) = active.clone().filter(|_| !args.confirm.dry_run.is_set()) {
+        return Err(error);
+    }
+    let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
+    let plan = plan_seek(&targets(&args, &committed, &admin, cx).await?, &committed)
+        .map_err(|error| Error::new(Exit::Conflict, error.to_string()).hint("give --to an offset or a time"))?;
+    cx.print(
+        &preview(&plan)
+            .with_warnings(active.map(|_| format!("group {id} is active; stop its consumers before you seek"))),
+    )?;
+    let changes: Vec<_> = plan.iter().filter(|it| it.committed_offset != Some(it.new_offset)).collect();
+    if changes.is_empty() {
+        cx.note("The group is already there.");
+        return Ok(());
+    }
+    if !args.confirm.ask(cx, format!("Move {} of group {id}?", plural(changes.len(), "offset")))? {
+        return Ok(());
+    }
+    let offsets =
+        changes.iter().map(|it| (TopicPartition::new(it.topic.clone(), it.partition), Offset::new(it.new_offset)));
+    let results = admin.alter_group_offsets(id, offsets).await.into_iter();
+    all_succeeded("move", "offset", results.map(|(partition, result)| (partition, result.map_err(explain))))?;
+    cx.note(format!("Moved {}.", plural(changes.len(), "offset")));
+    let undo = changes.iter().filter_map(|it| Some(format!("{}-{}={}", it.topic, it.partition, it.committed_offset?)));
+    let undo = undo.collect::<Vec<_>>().join(",");
+    if !undo.is_empty() {
+        cx.note(format!("To undo: ottla group seek {} --offsets {undo}", crate::output::shell_word(id)));
+    }
+    Ok(())
+}
+
+async fn targets(
+    args: &SeekArgs,
+    committed: &BTreeMap<TopicPartition, Offset>,
+    admin: &Admin,
+    cx: &Context,
+) -> Result<BTreeMap<TopicPartition, Located>> {
+    let Some(position) = args.to else { return exact_targets(&args.offsets.iter().cloned().collect(), cx).await };
+    let mut partitions = Vec::new();
+    for name in BTreeSet::from_iter(&args.topics) {
+        partitions.extend(topic::select(&topic::find(cx, name).await?, &args.partitions)?);
+    }
+    if args.topics.is_empty() {
+        // Offsets can outlive their topic.
+        let metadata = admin.metadata().await?;
+        partitions.extend(committed.keys().filter(|it| metadata.partition(it).is_some()).cloned());
+    }
+    if partitions.is_empty() {
+        return Err(Error::usage(format!("group \"{}\" has no committed offsets", args.group))
+            .hint("name a topic with --topic"));
+    }
+    topic::locate(cx, &partitions, position).await
+}
+
+async fn exact_targets(
+    offsets: &BTreeMap<TopicPartition, i64>,
+    cx: &Context,
+) -> Result<BTreeMap<TopicPartition, Located>> {
+    let partitions = Vec::from_iter(offsets.keys().cloned());
+    for (name, indexes) in partitions.chunk_by(|a, b| a.topic == b.topic).map(|it| (&it[0].topic, it.iter())) {
+        topic::select(&topic::find(cx, name).await?, &Vec::from_iter(indexes.map(|it| it.partition.get())))?;
+    }
+    let mut targets = topic::locate(cx, &partitions, Position::Latest).await?;
+    targets.iter_mut().for_each(|(partition, target)| *target = target.at(Offset::new(offsets[partition])));
+    Ok(targets)
+}
+
+fn preview(plan: &[Seek]) -> Report {
+    let rows = plan.iter().map(|it| {
+        let [replayed, skipped, lag] = [it.replayed_records, it.skipped_records, it.lag_records].map(Cell::count);
+        [
+            (*it.topic).into(),
+            it.partition.into(),
+            it.committed_offset.into(),
+            it.new_offset.into(),
+            replayed,
+            skipped,
+            lag,
+        ]
+    });
+    let total = |count: fn(&Seek) -> u64| plural(plan.iter().map(count).fold(0, u64::saturating_add), "record");
+    let (replayed, skipped) = (total(|it| it.replayed_records), total(|it| it.skipped_records));
+    let clamped = plan.iter().filter(|it| it.is_clamped).count();
+    let warning =
+        format!("the position is outside the log in {}; the nearest offset is used", plural(clamped, "partition"));
+    Report::new("Seek", plan)
+        .table(Table::new(["TOPIC", "PARTITION", "COMMITTED", "NEW", "REPLAY", "SKIP", "NEW-LAG"], rows))
+        .text(format!("The group will consume {replayed} again, and skip {skipped}."))
+        .with_warnings((clamped > 0).then_some(warning))
+}
+
+fn explain(error: ottla_client::Error) -> Error {
+    match error.code() {
+        Some(code @ (ErrorCode::UnknownMemberId | ErrorCode::RebalanceInProgress)) => {
+            Error::new(Exit::Conflict, "a consumer has joined the group").code("GROUP_ACTIVE").kafka(code)
+        }
+        _ => error.into(),
+    }
+}
+
+fn parse_offset(text: &str) -> Result<(TopicPartition, i64), String> {
+    let parse = || {
+        let (partition, offset) = text.split_once('=')?;
+        let (topic, index) = partition.rsplit_once('-')?;
+        Some((TopicPartition::new(topic, index.parse().ok()?), offset.parse().ok().filter(|offset| *offset >= 0)?))
+    };
+    parse().ok_or_else(|| "expected TOPIC-PARTITION=OFFSET, as in orders-0=42".to_owned())
+}

@@ -1,0 +1,169 @@
+//! `ottla partition`.
+
+mod elect;
+mod execution;
+
+use std::collections::BTreeSet;
+
+use clap::{Args, Subcommand};
+use ottla_client::TopicPartition;
+use ottla_operations::reassign::{Layout, Move, PlanError};
+
+pub(crate) use self::execution::Execution;
+use self::execution::{follow, moves_table};
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::outcome::{abbreviate, all_succeeded};
+use crate::output::Report;
+use crate::topic;
+use crate::units::plural;
+
+const NO_MOVES: &str = "No partitions are moving.";
+
+#[derive(Debug, Args)]
+pub(crate) struct PartitionArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Move partitions to other brokers, or change their replication factor.
+    Move(MoveArgs),
+    /// Even out the replicas and leaders of the brokers.
+    ///
+    /// The plan spreads each partition over the racks, and copies as few replicas as it can. It balances the number of
+    /// replicas, not their size or traffic.
+    Balance(BalanceArgs),
+    /// Hand leadership back to the preferred replicas, or force an election in offline partitions.
+    Elect(elect::ElectArgs),
+    /// Show the moves that are in progress.
+    Status(StatusArgs),
+    /// Cancel the moves that are in progress.
+    Cancel(CancelArgs),
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla partition move orders --partition 0 --to 3,1,2 --yes",
+    "ottla partition move orders --partition 1,2 --to 2,3 --dry-run",
+]))]
+struct MoveArgs {
+    /// The topic.
+    topic: String,
+    /// The partitions to move.
+    #[arg(short, long = "partition", value_name = "N,...", value_delimiter = ',', required = true)]
+    partitions: Vec<i32>,
+    /// The brokers for the replicas. The first one becomes the leader.
+    #[arg(long, value_name = "BROKER,...", value_delimiter = ',', required = true)]
+    to: Vec<i32>,
+    #[command(flatten)]
+    execution: Execution,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla partition balance --dry-run", "ottla partition balance --topic orders --yes"]))]
+struct BalanceArgs {
+    /// Balance only this topic; may be repeated [default: all topics].
+    #[arg(short, long = "topic", value_name = "TOPIC")]
+    topics: Vec<String>,
+    #[command(flatten)]
+    execution: Execution,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla partition status", "ottla partition status --wait"]))]
+struct StatusArgs {
+    /// Show their progress until they are complete.
+    #[arg(long)]
+    wait: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla partition cancel --topic orders --yes"]))]
+struct CancelArgs {
+    /// Cancel only the moves of this topic; may be repeated [default: all topics].
+    #[arg(short, long = "topic", value_name = "TOPIC")]
+    topics: Vec<String>,
+    #[command(flatten)]
+    confirm: Confirm,
+}
+
+pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::Move(args) => {
+            let partitions = topic::select(&topic::find(cx, &args.topic).await?, &args.partitions)?;
+            let plan = read_layout(cx, Some(partitions)).await?.plan_move(&args.to)?;
+            args.execution.run(cx, &plan, "The partitions already have these replicas.").await
+        }
+        Command::Balance(args) => {
+            let plan = read_layout(cx, partitions_of(cx, &args.topics).await?).await?.plan_balance()?;
+            args.execution.run(cx, &plan, "The replicas and the preferred leaders are already balanced.").await
+        }
+        Command::Elect(args) => elect::run(args, cx).await,
+        Command::Status(args) => {
+            let moves = Move::list_running(&cx.admin().await?).await?;
+            cx.print(&Report::new("Move", &moves).table(moves_table(&moves)).if_empty(NO_MOVES))?;
+            if args.wait && !moves.is_empty() { follow(cx, &moves).await } else { Ok(()) }
+        }
+        Command::Cancel(args) => cancel(args, cx).await,
+    }
+}
+
+async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
+    let (admin, selected) = (cx.admin().await?, partitions_of(cx, &args.topics).await?);
+    let mut moves = Move::list_running(&admin).await?;
+    moves.retain(|it| selected.is_none() || args.topics.iter().any(|topic| **topic == *it.topic));
+    cx.print(&Report::new("Move", &moves).table(moves_table(&moves)).if_empty(NO_MOVES))?;
+    let count = plural(moves.len(), "move");
+    if !moves.is_empty() && args.confirm.ask(cx, format!("Cancel {count}, and discard what has been copied?"))? {
+        let results = admin.alter_partition_reassignments(moves.iter().map(|it| (it.topic_partition(), None))).await;
+        all_succeeded("cancel", "move", results)?;
+        cx.note(format!("Cancelled {count}."));
+    }
+    Ok(())
+}
+
+/// Returns the partitions of the topics that the user named, or `None` if there are no names.
+async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<TopicPartition>>> {
+    let mut partitions = Vec::new();
+    for name in BTreeSet::from_iter(topics) {
+        partitions.extend(topic::find(cx, name).await?.topic_partitions());
+    }
+    Ok(Some(partitions).filter(|_| !topics.is_empty()))
+}
+
+/// Reads the layout of these partitions, or of all. Fails if one is being reassigned.
+pub(crate) async fn read_layout(cx: &Context, partitions: Option<Vec<TopicPartition>>) -> Result<Layout> {
+    let (admin, _progress) = (cx.admin().await?, cx.progress("Planning", None));
+    // In this order, a move that ends in between is not mistaken for a larger replication factor.
+    let running = admin.list_partition_reassignments().await?;
+    let metadata = admin.metadata().await?;
+    let partitions = partitions.unwrap_or_else(|| metadata.partitions().map(|(partition, _)| partition).collect());
+    let moving: Vec<_> = partitions.iter().filter(|it| running.contains_key(it)).collect();
+    if !moving.is_empty() {
+        return Err(Error::new(Exit::Conflict, format!("a move is already in progress for {}", abbreviate(&moving)))
+            .hint("wait with `ottla partition status --wait`, or stop it with `ottla partition cancel`")
+            .kafka(ottla_client::ErrorCode::ReassignmentInProgress));
+    }
+    Ok(Layout::read(&admin, &metadata, &partitions).await)
+}
+
+impl From<PlanError> for Error {
+    #[allow(clippy::wildcard_enum_match_arm, reason = "the enum is not exhaustive")]
+    fn from(error: PlanError) -> Self {
+        let message = error.to_string();
+        match error {
+            PlanError::UnknownBroker(_) => {
+                Self::new(Exit::NotFound, message).hint("`ottla broker list` shows the brokers")
+            }
+            PlanError::BrokerDown(id) => Self::new(Exit::Conflict, message)
+                .hint(format!("start it, or move its replicas away with `ottla broker drain {id}`")),
+            PlanError::TooFewBrokers { .. } => Self::new(Exit::Conflict, message)
+                .hint("add a broker first, or lower the replication factor with `ottla partition move`"),
+            _ => Self::usage(message),
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! `ottla topic create`, `delete` and `add-partitions`.
+
+use std::collections::BTreeSet;
+
+use clap::{ArgGroup, Args, value_parser};
+use ottla_client::ErrorCode;
+use ottla_client::admin::NewTopic;
+use ottla_operations::topics;
+use serde_json::json;
+
+use crate::config::parse_setting;
+use crate::confirm::{Confirm, DryRun};
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::outcome::{abbreviate, all_succeeded};
+use crate::output::{Cell, Report, Table};
+use crate::units::plural;
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla topic create payments",
+    "ottla topic create page-views -p 6 -r 3 -c retention.ms=7d",
+    "ottla topic create accounts -c cleanup.policy=compact --if-not-exists",
+]))]
+pub(super) struct CreateArgs {
+    /// The name of the new topic.
+    topic: String,
+    /// The number of partitions [default: the cluster's num.partitions].
+    #[arg(short, long, value_name = "N", value_parser = value_parser!(i32).range(1..))]
+    partitions: Option<i32>,
+    /// The number of replicas of each partition [default: the cluster's default.replication.factor].
+    #[arg(short, long, value_name = "N", value_parser = value_parser!(i16).range(1..), alias = "replicas")]
+    replication_factor: Option<i16>,
+    /// Set a topic config; may be repeated. Times and sizes accept units, as in retention.ms=7d.
+    #[arg(short = 'c', long = "set", value_name = "KEY=VALUE", value_parser = parse_setting)]
+    settings: Vec<(String, String)>,
+    /// Succeed without a change if the topic exists, whatever its settings are.
+    #[arg(long)]
+    if_not_exists: bool,
+    #[command(flatten)]
+    dry_run: DryRun,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla topic delete orders --dry-run", "ottla topic delete orders --yes"]))]
+pub(super) struct DeleteArgs {
+    /// The topics.
+    #[arg(required = true, value_name = "TOPIC")]
+    topics: Vec<String>,
+    /// Skip topics that do not exist.
+    #[arg(long)]
+    if_exists: bool,
+    #[command(flatten)]
+    confirm: Confirm,
+}
+
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("count").required(true), after_help = examples(&[
+    "ottla topic add-partitions orders --total 6 --yes",
+    "ottla topic add-partitions orders --add 2 --dry-run",
+]))]
+pub(super) struct AddPartitionsArgs {
+    /// The topic.
+    topic: String,
+    /// Add this many partitions.
+    #[arg(long, group = "count", value_name = "N", value_parser = value_parser!(i32).range(1..))]
+    add: Option<i32>,
+    /// Add partitions until the topic has this many.
+    #[arg(long, group = "count", value_name = "N", value_parser = value_parser!(i32).range(1..))]
+    total: Option<i32>,
+    #[command(flatten)]
+    confirm: Confirm,
+}
+
+pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
+    let (admin, name) = (cx.admin().await?, &args.topic);
+    let mut topic = args.settings.into_iter().fold(NewTopic::new(name), |topic, (key, value)| topic.config(key, value));
+    topic = args.partitions.into_iter().fold(topic, NewTopic::partitions);
+    topic = args.replication_factor.into_iter().fold(topic, NewTopic::replication_factor);
+    let result =
+        if args.dry_run.is_set() { admin.validate_topic(topic).await } else { admin.create_topic(topic).await };
+    let created = match result {
+        Ok(created) => created,
+        Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => {
+            return Err(Error::from(error).context(format!("cannot create topic \"{name}\"")));
+        }
+        Err(_) if args.if_not_exists => {
+            let report = Report::new("CreatedTopic", [json!({ "name": name, "is_created": false })]);
+            return cx.print(&report.text(format!("Topic {name} already exists.")));
+        }
+        Err(_) => {
+            let error = Error::new(Exit::Conflict, format!("topic \"{name}\" already exists"));
+            return Err(error.kafka(ErrorCode::TopicAlreadyExists).hint("add --if-not-exists to accept that"));
+        }
+    };
+    let partitions = created.partitions.or(args.partitions);
+    let replication_factor = created.replication_factor.or(args.replication_factor);
+    let item = json!({
+        "name": name,
+        "is_created": !args.dry_run.is_set(),
+        "id": created.id.map(|id| id.to_string()),
+        "partition_count": partitions,
+        "replication_factor": replication_factor,
+    });
+    let verb = if args.dry_run.is_set() { "Would create" } else { "Created" };
+    let shape = partitions.zip(replication_factor).map(|(partitions, replicas)| {
+        format!(" with {} and replication factor {replicas}", plural(partitions, "partition"))
+    });
+    cx.print(&Report::new("CreatedTopic", [item]).text(format!("{verb} topic {name}{}.", shape.unwrap_or_default())))?;
+    args.dry_run.stops(cx);
+    Ok(())
+}
+
+pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
+    let (admin, mut found) = (cx.admin().await?, Vec::new());
+    for name in BTreeSet::from_iter(&args.topics) {
+        match super::find(cx, name).await {
+            Ok(topic) if topic.is_internal => {
+                let error = Error::new(Exit::Unsafe, format!("topic \"{name}\" is internal"));
+                return Err(error.why("the brokers keep the state of groups or transactions in it"));
+            }
+            Ok(topic) => found.push(topics::describe(&admin, topic).await),
+            Err(error) if error.exit() == Exit::NotFound && args.if_exists => {}
+            Err(error) => return Err(error),
+        }
+    }
+    let rows = found.iter().map(|it| {
+        let (records, size) = (it.records.map(Cell::count), it.size_bytes.map(Cell::bytes));
+        [(*it.summary.name).into(), it.summary.partition_count.into(), records.into(), size.into()]
+    });
+    let table = Table::new(["TOPIC", "PARTITIONS", "RECORDS", "SIZE"], rows);
+    cx.print(&Report::new("TopicDetails", &found).table(table).if_empty("No topic to delete."))?;
+    let names: Vec<_> = found.iter().map(|it| &*it.summary.name).collect();
+    if names.is_empty()
+        || !args.confirm.ask(cx, format!("Permanently delete {} with all records?", abbreviate(&names)))?
+    {
+        return Ok(());
+    }
+    let mut results = Vec::new();
+    for name in names {
+        results.push((name, admin.delete_topic(name).await.inspect(|()| cx.note(format!("Deleted topic {name}.")))));
+    }
+    all_succeeded("delete", "topic", results)
+}
+
+pub(super) async fn add_partitions(args: AddPartitionsArgs, cx: &Context) -> Result<()> {
+    let name = &args.topic;
+    let current = i32::try_from(super::find(cx, name).await?.partitions.len()).unwrap_or(i32::MAX);
+    let total = args.total.unwrap_or_else(|| current.saturating_add(args.add.unwrap_or(0)));
+    let report = Report::new(
+        "AddedPartitions",
+        [json!({ "topic": name, "partitions_before": current, "partitions_after": total })],
+    );
+    let has_now = format!("{name} has {}", plural(current, "partition"));
+    if total < current {
+        let error = Error::new(Exit::Conflict, "partitions cannot be removed").why(format!("topic {has_now}"));
+        return Err(error.hint("create a topic with fewer partitions, and copy the records"));
+    } else if total == current {
+        return cx.print(&report.text(format!("Topic {has_now} already.")));
+    }
+    cx.print(&report.text(format!(
+        "Topic {has_now}, and will have {total}.\nThis cannot be undone. Many keys will map to another partition, so their new \
+         records can overtake their old ones."
+    )))?;
+    if args.confirm.ask(cx, format!("Add {}?", plural(total - current, "partition")))? {
+        let result = cx.admin().await?.create_partitions(name, total).await;
+        result.map_err(|error| Error::from(error).context(format!("cannot add partitions to topic \"{name}\"")))?;
+        cx.note(format!("Added {}.", plural(total - current, "partition")));
+    }
+    Ok(())
+}

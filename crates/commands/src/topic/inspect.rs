@@ -1,0 +1,123 @@
+//! `ottla topic list`, `describe` and `which-partition`.
+
+use std::ffi::OsString;
+use std::num::NonZeroU32;
+
+use clap::Args;
+use ottla_operations::partitioning::partitions_of;
+use ottla_operations::topics::{self, PartitionDetails, TopicDetails, TopicSummary};
+
+use crate::config::readable;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table};
+use crate::watch::Watch;
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla topic list", "ottla topic list --internal -o json"]))]
+pub(super) struct ListArgs {
+    /// Include internal topics, such as __consumer_offsets.
+    #[arg(short, long)]
+    internal: bool,
+    #[command(flatten)]
+    watch: Watch,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla topic describe orders", "ottla topic describe orders --watch"]))]
+pub(super) struct DescribeArgs {
+    /// The topic.
+    topic: String,
+    #[command(flatten)]
+    watch: Watch,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla topic which-partition orders --key user-42",
+    "ottla topic which-partition orders --key user-42 --partitions 6",
+]))]
+pub(super) struct WhichPartitionArgs {
+    /// The topic.
+    topic: String,
+    /// The key.
+    #[arg(short, long, allow_hyphen_values = true)]
+    key: OsString,
+    /// Assume that the topic has this many partitions.
+    #[arg(short, long, value_name = "N")]
+    partitions: Option<NonZeroU32>,
+}
+
+pub(super) async fn list(args: ListArgs, cx: &Context) -> Result<()> {
+    let admin = cx.admin().await?;
+    let query = async || {
+        let metadata = admin.metadata().await?;
+        let topics = metadata.topics.iter().filter(|topic| args.internal || !topic.is_internal);
+        let topics: Vec<_> = topics.map(TopicSummary::from).collect();
+        let rows = topics
+            .iter()
+            .map(|it| [(*it.name).into(), it.partition_count.into(), it.replication_factor.into(), status(it)]);
+        let table = Table::new(["TOPIC", "PARTITIONS", "REPLICAS", "STATUS"], rows);
+        Ok(Report::new("Topic", &topics).table(table).if_empty("No topics. Create one with `ottla topic create NAME`."))
+    };
+    args.watch.run(cx, query).await
+}
+
+pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {
+    let admin = cx.admin().await?;
+    args.watch.run(cx, async || Ok(details(&topics::describe(&admin, super::find(cx, &args.topic).await?).await))).await
+}
+
+pub(super) async fn which_partition(args: WhichPartitionArgs, cx: &Context) -> Result<()> {
+    let topic = super::find(cx, &args.topic).await?;
+    let count = args.partitions.or_else(|| NonZeroU32::new(topic.partitions.len().try_into().ok()?));
+    let count =
+        count.ok_or_else(|| Error::new(Exit::Failure, format!("topic \"{}\" has no partitions", args.topic)))?;
+    let choices = partitions_of(args.key.as_encoded_bytes(), count);
+    let rows = choices.iter().map(|it| {
+        [it.partition.map_or("any".into(), Cell::from), it.algorithm.into(), it.hash.into(), it.clients.into()]
+    });
+    cx.print(
+        &Report::new("KeyPartition", &choices).table(Table::new(["PARTITION", "ALGORITHM", "HASH", "CLIENTS"], rows)),
+    )
+}
+
+fn status(topic: &TopicSummary) -> Cell {
+    match (topic.offline_partitions, topic.under_replicated_partitions) {
+        (0, 0) => Cell::from("ok").good(),
+        (0, count) => Cell::from(format!("{count} under-replicated")).warn(),
+        (count, _) => Cell::from(format!("{count} offline")).bad(),
+    }
+}
+
+fn details(topic: &TopicDetails) -> Report {
+    let fields = [
+        ("Topic", (*topic.summary.name).into()),
+        ("Id", topic.summary.id.as_ref().into()),
+        ("Status", status(&topic.summary)),
+        ("Records", topic.records.map(Cell::count).into()),
+        ("Size", topic.size_bytes.map(Cell::bytes).into()),
+    ];
+    let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "RECORDS", "SIZE"];
+    let configs = topic.configs.iter().flatten().map(|(key, value)| [key.into(), readable(key, value.as_deref())]);
+    Report::new("TopicDetails", [topic])
+        .fields(fields)
+        .table(Table::new(header, topic.partitions.iter().map(partition_row)))
+        .table(Table::new(["CONFIG", "VALUE"], configs))
+        .with_warnings(&topic.warnings)
+}
+
+fn partition_row(partition: &PartitionDetails) -> [Cell; 8] {
+    let isr = Cell::list(&partition.isr);
+    [
+        partition.partition.into(),
+        partition.leader.map_or(Cell::from("none").bad(), Cell::from),
+        Cell::list(&partition.replicas),
+        if partition.isr.len() < partition.replicas.len() { isr.warn() } else { isr },
+        partition.log_start_offset.into(),
+        partition.high_watermark.into(),
+        partition.records.map(Cell::count).into(),
+        partition.size_bytes.map(Cell::bytes).into(),
+    ]
+}

@@ -1,0 +1,93 @@
+//! `ottla topic`.
+
+mod change;
+mod inspect;
+mod trim;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use clap::{Args, Subcommand};
+use ottla_client::admin::TopicDescription;
+use ottla_client::{ErrorCode, PartitionId, TopicPartition};
+use ottla_operations::offsets::{self, Located};
+
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::units::{Position, plural};
+
+#[derive(Debug, Args)]
+pub(crate) struct TopicArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// List the topics.
+    #[command(alias = "ls")]
+    List(inspect::ListArgs),
+    /// Create a topic.
+    Create(change::CreateArgs),
+    /// Show a topic's partitions, replicas, offsets and configs.
+    Describe(inspect::DescribeArgs),
+    /// Delete topics and all their records.
+    Delete(change::DeleteArgs),
+    /// Add partitions to a topic.
+    AddPartitions(change::AddPartitionsArgs),
+    /// Delete a topic's oldest records.
+    Trim(trim::TrimArgs),
+    /// Show the partition that each client library chooses for a key.
+    WhichPartition(inspect::WhichPartitionArgs),
+}
+
+pub(crate) async fn run(args: TopicArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::List(args) => inspect::list(args, cx).await,
+        Command::Create(args) => change::create(args, cx).await,
+        Command::Describe(args) => inspect::describe(args, cx).await,
+        Command::Delete(args) => change::delete(args, cx).await,
+        Command::AddPartitions(args) => change::add_partitions(args, cx).await,
+        Command::Trim(args) => trim::run(args, cx).await,
+        Command::WhichPartition(args) => inspect::which_partition(args, cx).await,
+    }
+}
+
+/// Describes a topic that the user named.
+pub(crate) async fn find(cx: &Context, name: &str) -> Result<TopicDescription> {
+    match cx.admin().await?.describe_topic(name).await {
+        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Err(cx.topic_not_found(name).await),
+        result => result.map_err(|error| Error::from(error).context(format!("cannot describe topic \"{name}\""))),
+    }
+}
+
+/// Returns the partitions of a topic that the user named, or all of them if `indexes` is empty.
+pub(crate) fn select(topic: &TopicDescription, indexes: &[i32]) -> Result<Vec<TopicPartition>> {
+    if let Some(index) = indexes.iter().find(|index| topic.partition(PartitionId::new(**index)).is_none()) {
+        let error = Error::new(Exit::NotFound, format!("topic \"{}\" has no partition {index}", topic.name));
+        return Err(error.why(format!("it has {}, numbered from 0", plural(topic.partitions.len(), "partition"))));
+    }
+    let indexes = BTreeSet::from_iter(indexes);
+    Ok(topic.topic_partitions().filter(|it| indexes.is_empty() || indexes.contains(&it.partition.get())).collect())
+}
+
+/// Looks up a position in each partition. Fails if one does not respond, because a plan must not skip it silently.
+pub(crate) async fn locate(
+    cx: &Context,
+    partitions: &[TopicPartition],
+    position: Position,
+) -> Result<BTreeMap<TopicPartition, Located>> {
+    let position = match position {
+        Position::Earliest => offsets::Position::Earliest,
+        Position::Latest => offsets::Position::Latest,
+        Position::Offset(offset) => offsets::Position::Offset(offset),
+        Position::Shift(count) => offsets::Position::Shift(count),
+        Position::Time(timestamp_ms) => offsets::Position::Time(timestamp_ms),
+    };
+    let _progress = cx.progress("Reading offsets", None);
+    let located = offsets::locate(&cx.admin().await?, partitions, position).await.into_iter();
+    let located = located.map(|(partition, located)| match located {
+        Ok(located) => Ok((partition, located)),
+        Err(error) => Err(Error::from(error).context(format!("cannot read the offsets of {partition}"))),
+    });
+    located.collect()
+}

@@ -1,0 +1,75 @@
+//! `ottla topic trim`.
+
+use clap::Args;
+use ottla_client::{ErrorCode, Offset, TopicPartition};
+use ottla_operations::seek::plan_trim;
+
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::outcome::all_succeeded;
+use crate::output::{Cell, Report, Table};
+use crate::units::{Position, plural};
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla topic trim orders --before -7d --dry-run",
+    "ottla topic trim orders --before -100 --partition 0 --yes",
+    "ottla topic trim orders --before @latest --yes",
+]))]
+pub(super) struct TrimArgs {
+    /// The topic.
+    topic: String,
+    /// The first record to keep: an offset, a time such as -7d, -N for the last N records of each partition, or @latest
+    /// to keep none.
+    #[arg(long, value_name = "POSITION", allow_hyphen_values = true)]
+    before: Position,
+    /// Trim only these partitions.
+    #[arg(short, long = "partition", value_name = "N,...", value_delimiter = ',')]
+    partitions: Vec<i32>,
+    #[command(flatten)]
+    confirm: Confirm,
+}
+
+pub(super) async fn run(args: TrimArgs, cx: &Context) -> Result<()> {
+    let partitions = super::select(&super::find(cx, &args.topic).await?, &args.partitions)?;
+    let plan = plan_trim(&super::locate(cx, &partitions, args.before).await?)
+        .map_err(|error| Error::usage(error.to_string()).hint("--before @latest deletes all records"))?;
+    let rows = plan.iter().map(|it| {
+        let [deleted, kept] = [it.deleted_records, it.kept_records].map(Cell::count);
+        [it.partition.into(), it.log_start_offset.into(), it.new_log_start_offset.into(), deleted, kept]
+    });
+    cx.print(
+        &Report::new("Trim", &plan).table(Table::new(["PARTITION", "START", "NEW-START", "DELETE", "KEEP"], rows)),
+    )?;
+    let total = plan.iter().map(|it| u128::from(it.deleted_records)).sum::<u128>();
+    if total == 0 {
+        cx.note("No records to delete.");
+        return Ok(());
+    }
+    let records = format!("{} of topic {}", plural(total, "record"), args.topic);
+    if !args.confirm.ask(cx, format!("Permanently delete {records}?"))? {
+        return Ok(());
+    }
+    let offsets = plan.iter().filter(|it| it.deleted_records > 0);
+    let offsets =
+        offsets.map(|it| (TopicPartition::new(it.topic.clone(), it.partition), Offset::new(it.new_log_start_offset)));
+    let results = cx.admin().await?.delete_records(offsets).await;
+    all_succeeded(
+        "trim",
+        "partition",
+        results.into_iter().map(|(partition, result)| (partition, result.map_err(explain))),
+    )?;
+    cx.note(format!("Deleted {records}."));
+    Ok(())
+}
+
+fn explain(error: ottla_client::Error) -> Error {
+    match error.code() {
+        Some(code @ ErrorCode::PolicyViolation) => {
+            Error::new(Exit::Conflict, "the topic's cleanup.policy does not include \"delete\"").kafka(code)
+        }
+        _ => error.into(),
+    }
+}

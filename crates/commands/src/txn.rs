@@ -1,0 +1,216 @@
+//! `ottla txn`.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use ottla_client::ErrorCode;
+use ottla_operations::transactions::{self, OpenTransaction, Transaction, TransactionStatus};
+
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table, shell_word};
+use crate::topic;
+use crate::watch::Watch;
+
+/// The default of `transaction.max.timeout.ms`. A producer that has been idle for longer cannot be in a transaction.
+const MAX_TRANSACTION_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+
+#[derive(Debug, Args)]
+pub(crate) struct TxnArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// List the transactional ids, or find hanging transactions.
+    #[command(alias = "ls")]
+    List(ListArgs),
+    /// Show the current or last transaction of a transactional id.
+    Describe(DescribeArgs),
+    /// Abort an open or hanging transaction.
+    Abort(AbortArgs),
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla txn list", "ottla txn list --open", "ottla txn list --hanging"]))]
+struct ListArgs {
+    /// List only the ids with an open transaction.
+    #[arg(long)]
+    open: bool,
+    /// Search all partitions for open transactions that no coordinator is going to end.
+    #[arg(long, conflicts_with = "open")]
+    hanging: bool,
+    #[command(flatten)]
+    watch: Watch,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla txn describe checkout-1  # exits with 3 if the id does not exist"]))]
+struct DescribeArgs {
+    /// The transactional id.
+    id: String,
+    #[command(flatten)]
+    watch: Watch,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla txn abort checkout-1 --yes  # exits with 3 if the id does not exist",
+    "ottla txn abort --topic orders --partition 0 --start-offset 42  # exits with 3 if no transaction starts there",
+]))]
+struct AbortArgs {
+    /// The transactional id. Its producer is fenced, and must be restarted.
+    #[arg(required_unless_present = "topic", conflicts_with_all = ["topic", "partition", "start_offset"])]
+    id: Option<String>,
+    /// The topic of a hanging transaction, from `ottla txn list --hanging`.
+    #[arg(short, long, requires_all = ["partition", "start_offset"])]
+    topic: Option<String>,
+    /// The partition of the hanging transaction.
+    #[arg(short, long, value_name = "N")]
+    partition: Option<i32>,
+    /// The first offset of the hanging transaction.
+    #[arg(long, value_name = "OFFSET")]
+    start_offset: Option<i64>,
+    #[command(flatten)]
+    confirm: Confirm,
+}
+
+pub(crate) async fn run(args: TxnArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::List(args) if args.hanging => args.watch.run(cx, async || list_hanging(cx).await).await,
+        Command::List(args) => args.watch.run(cx, async || list(cx, &args).await).await,
+        Command::Describe(args) => args.watch.run(cx, async || Ok(details(&find(cx, &args.id).await?))).await,
+        Command::Abort(AbortArgs { id: Some(id), confirm, .. }) => abort(cx, &id, confirm).await,
+        Command::Abort(AbortArgs {
+            topic: Some(topic),
+            partition: Some(index),
+            start_offset: Some(offset),
+            confirm,
+            ..
+        }) => abort_hanging(cx, &topic, index, offset, confirm).await,
+        Command::Abort(_) => Err(Error::usage("name a transactional id, or --topic, --partition and --start-offset")),
+    }
+}
+
+async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
+    let mut listing = transactions::list(&cx.admin().await?).await?;
+    listing.items.retain(|it| !args.open || it.open_ms.is_some());
+    let rows = listing.items.iter().map(|it| {
+        let (open_for, partitions) = (it.open_ms.map(Cell::millis).into(), Cell::partitions(&it.partitions));
+        [(&it.transactional_id).into(), (&it.state).into(), it.producer_id.into(), open_for, partitions]
+    });
+    let table = Table::new(["ID", "STATE", "PRODUCER", "OPEN-FOR", "PARTITIONS"], rows);
+    let report = Report::new("Transaction", &listing.items).table(table).with_warnings(&listing.warnings);
+    Ok(report.if_empty(if args.open { "No open transactions." } else { "No transactional ids." }))
+}
+
+async fn list_hanging(cx: &Context) -> Result<Report> {
+    let (admin, _progress) = (cx.admin().await?, cx.progress("Searching all partitions", None));
+    let metadata = admin.metadata().await?;
+    let (online, offline): (Vec<_>, Vec<_>) = metadata.partitions().partition(|(_, it)| it.leader.is_some());
+    let mut open =
+        transactions::find_open(&admin, online.into_iter().map(|(partition, _)| partition).collect()).await?;
+    open.items.retain(|it| it.status == TransactionStatus::Hanging);
+    open.warnings.extend((!offline.is_empty()).then(|| "offline partitions were not searched".to_owned()));
+    Ok(open_transactions(&open.items).with_warnings(&open.warnings).if_empty("No hanging transactions."))
+}
+
+async fn abort(cx: &Context, id: &str, confirm: Confirm) -> Result<()> {
+    let transaction = find(cx, id).await?;
+    if transaction.state != "Ongoing" {
+        let error = Error::new(Exit::Conflict, format!("\"{id}\" has no ongoing transaction"));
+        return Err(error.why(format!("its state is {}", transaction.state)));
+    }
+    cx.print(&details(&transaction))?;
+    if confirm.ask(cx, format!("Abort the transaction of {id}, and fence its producer?"))? {
+        let result = cx.admin().await?.fence_producer(id).await;
+        result.map_err(|error| Error::from(error).context(format!("cannot abort the transaction of \"{id}\"")))?;
+        cx.note(format!(
+            "Fenced the producer of {id}. Its transaction is aborted, unless it had just begun to commit."
+        ));
+    }
+    Ok(())
+}
+
+async fn abort_hanging(cx: &Context, name: &str, index: i32, offset: i64, confirm: Confirm) -> Result<()> {
+    let (admin, partitions) = (cx.admin().await?, topic::select(&topic::find(cx, name).await?, &[index])?);
+    let partition = partitions[0].clone();
+    let open = transactions::find_open(&admin, partitions).await?;
+    let found = open.items.iter().find(|it| it.first_offset == offset);
+    let transaction = match found.map(|it| (it, &it.status)) {
+        Some((transaction, TransactionStatus::Hanging)) => transaction,
+        // A marker in only one partition would break the atomicity of a transaction that can still commit.
+        Some((_, TransactionStatus::Open(id))) => {
+            return Err(Error::new(
+                Exit::Unsafe,
+                format!("the transaction at offset {offset} of {partition} is not hanging"),
+            )
+            .why(format!("it belongs to \"{id}\", and may still commit"))
+            .hint(format!("`ottla txn abort {}` aborts it in all its partitions", shell_word(id))));
+        }
+        None if open.warnings.is_empty() => {
+            let error =
+                Error::new(Exit::NotFound, format!("no open transaction starts at offset {offset} of {partition}"));
+            return Err(error.hint("`ottla txn list --hanging` shows the offsets"));
+        }
+        _ => {
+            let why = open.warnings.first().map_or("it has just ended", String::as_str);
+            return Err(Error::new(Exit::Failure, "cannot confirm that the transaction hangs").why(why));
+        }
+    };
+    let is_recent = transaction.idle_ms.is_none_or(|ms| Duration::from_millis(ms) < MAX_TRANSACTION_TIMEOUT);
+    let warning = "the producer has written in the last 15 minutes; make sure that it has stopped";
+    cx.print(&open_transactions(std::slice::from_ref(transaction)).with_warnings(is_recent.then_some(warning)))?;
+    if confirm.ask(cx, "Abort this transaction?")? {
+        let result = admin.abort_hanging_transaction(&partition, transaction.producer).await;
+        result.map_err(|error| Error::from(error).context("cannot abort the transaction"))?;
+        cx.note(format!("Aborted the transaction at offset {offset} of {partition}."));
+    }
+    Ok(())
+}
+
+/// Describes a transactional id that the user named.
+async fn find(cx: &Context, id: &str) -> Result<Transaction> {
+    let admin = cx.admin().await?;
+    match admin.describe_transactions([id.to_owned()]).await.remove(id).transpose() {
+        Ok(Some(description)) => Ok(Transaction::new(id.to_owned(), description)),
+        Err(error) if error.code() != Some(ErrorCode::TransactionalIdNotFound) => {
+            Err(Error::from(error).context(format!("cannot describe \"{id}\"")))
+        }
+        Ok(None) | Err(_) => {
+            // Without the list, the error only lacks its suggestion.
+            let listed = admin.list_transactions().await.unwrap_or_default().into_values().flatten().flatten();
+            let error = Error::not_found("transactional id", id, listed.map(|it| it.transactional_id));
+            Err(error.kafka(ErrorCode::TransactionalIdNotFound))
+        }
+    }
+}
+
+fn details(transaction: &Transaction) -> Report {
+    Report::new("Transaction", [transaction]).fields([
+        ("Transactional id", (&transaction.transactional_id).into()),
+        ("State", (&transaction.state).into()),
+        ("Producer id", transaction.producer_id.into()),
+        ("Producer epoch", transaction.producer_epoch.into()),
+        ("Open for", transaction.open_ms.map(Cell::millis).into()),
+        ("Timeout", u64::try_from(transaction.timeout_ms).ok().map(Cell::millis).into()),
+        ("Partitions", Cell::partitions(&transaction.partitions)),
+    ])
+}
+
+fn open_transactions(open: &[OpenTransaction]) -> Report {
+    let rows = open.iter().map(|it| {
+        [
+            (*it.topic).into(),
+            it.partition.into(),
+            it.first_offset.into(),
+            it.producer_id.into(),
+            it.idle_ms.map(Cell::millis).into(),
+        ]
+    });
+    Report::new("OpenTransaction", open)
+        .table(Table::new(["TOPIC", "PARTITION", "START-OFFSET", "PRODUCER", "IDLE-FOR"], rows))
+}
