@@ -4,6 +4,7 @@
 //! See `fuzz/run --help` for how to fuzz. `cargo test --manifest-path fuzz/Cargo.toml` replays the seeds and the
 //! corpus.
 
+pub mod clients;
 pub mod compression;
 pub mod frames;
 pub mod journal;
@@ -19,10 +20,11 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-pub const TARGETS: [Target; 5] = [
+pub const TARGETS: [Target; 6] = [
     Target { name: "records", run: records::run, seeds: seeds::records },
     Target { name: "compression", run: compression::run, seeds: seeds::compression },
     Target { name: "frames", run: frames::run, seeds: seeds::frames },
     Target { name: "journal", run: journal::run, seeds: seeds::journal },
     Target { name: "recovery", run: recovery::run, seeds: seeds::recovery },
+    Target { name: "clients", run: clients::run, seeds: seeds::clients },
 ];

@@ -99,3 +99,11 @@ pub fn journal() -> Vec<Vec<u8>> {
     let edits = (0..48_u8).flat_map(|at| (0..3).map(move |kind| vec![kind, at, 7, 1]));
     std::iter::once(Vec::new()).chain(edits).collect()
 }
+
+/// Returns each workload with a new and an old broker, with a harmless patch for every response that the fuzzer can
+/// turn into a harmful one.
+pub fn clients() -> Vec<Vec<u8>> {
+    let faults = [4, 8, 0].repeat(crate::clients::ROUNDS / 2);
+    let selectors = (0..crate::clients::WORKLOAD_COUNT).flat_map(|workload| [[workload, 0], [workload, 1]]);
+    selectors.map(|selector| [&selector[..], &faults].concat()).collect()
+}
