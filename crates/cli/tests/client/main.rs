@@ -11,4 +11,5 @@ mod ports;
 #[allow(dead_code, reason = "the tests of the node use the rest")]
 mod process;
 
+mod producer;
 mod profile;
