@@ -12,6 +12,9 @@ enum Kind {
     /// Create, inspect and delete topics.
     #[command(alias = "topics")]
     Topic(crate::topic::TopicArgs),
+    /// Print the records of topics.
+    #[command(alias = "tail")]
+    Consume(crate::consume::ConsumeArgs),
     /// Inspect consumer groups and their lag, and move their offsets.
     #[command(alias = "groups")]
     Group(crate::group::GroupArgs),
@@ -40,6 +43,7 @@ impl Kind {
     async fn run(self, cx: &Context, root: fn() -> clap::Command) -> Result<()> {
         match self {
             Self::Topic(args) => Box::pin(crate::topic::run(args, cx)).await,
+            Self::Consume(args) => Box::pin(crate::consume::run(args, cx)).await,
             Self::Group(args) => Box::pin(crate::group::run(args, cx)).await,
             Self::Config(args) => Box::pin(crate::config::run(args, cx)).await,
             Self::Txn(args) => Box::pin(crate::txn::run(args, cx)).await,

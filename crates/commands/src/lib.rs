@@ -14,6 +14,7 @@ mod interrupt;
 mod outcome;
 mod output;
 mod progress;
+mod record_json;
 mod units;
 mod watch;
 
@@ -21,6 +22,7 @@ mod broker;
 mod cluster;
 mod completion;
 mod config;
+mod consume;
 mod group;
 mod partition;
 mod profile;

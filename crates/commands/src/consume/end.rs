@@ -1,0 +1,137 @@
+//! Tracks which partitions have reached the position in `--to`.
+
+use std::collections::HashMap;
+
+use ottla_client::{ConsumerRecord, Offset, TopicPartition};
+
+/// Where to stop reading each partition. The first bound that a partition reaches applies.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Bounds {
+    /// The first offset that is not printed.
+    pub(super) offset: Option<Offset>,
+    /// A record with this timestamp or a later one ends its partition, and is not printed.
+    pub(super) time_ms: Option<i64>,
+    /// Whether to stop where the log ended when the partition was first read.
+    pub(super) log_end: bool,
+}
+
+impl Bounds {
+    pub(super) const fn is_bounded(&self) -> bool {
+        self.offset.is_some() || self.time_ms.is_some() || self.log_end
+    }
+}
+
+/// Where a record lies relative to the end of its partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Place {
+    Inside,
+    Last,
+    Beyond,
+}
+
+#[derive(Debug, Default)]
+struct Progress {
+    /// The end of the log when the partition was first read. A fast producer must not keep the command running.
+    log_end: Option<Offset>,
+    is_caught_up: bool,
+    is_finished: bool,
+}
+
+/// The progress of the assigned partitions towards the bounds.
+#[derive(Debug)]
+pub(super) struct Ends {
+    bounds: Bounds,
+    partitions: HashMap<TopicPartition, Progress>,
+}
+
+impl Ends {
+    pub(super) fn new(bounds: Bounds) -> Self {
+        Self { bounds, partitions: HashMap::new() }
+    }
+
+    pub(super) fn add(&mut self, partitions: &[TopicPartition]) {
+        self.partitions.extend(partitions.iter().map(|partition| (partition.clone(), Progress::default())));
+    }
+
+    pub(super) fn remove(&mut self, partitions: &[TopicPartition]) {
+        for partition in partitions {
+            self.partitions.remove(partition);
+        }
+    }
+
+    /// Locates a record. `log_end` returns the current end of its log.
+    pub(super) fn place(&mut self, record: &ConsumerRecord, log_end: impl FnOnce() -> Option<Offset>) -> Place {
+        let progress = self.bounds.is_bounded().then(|| self.partitions.get_mut(&record.partition));
+        let Some(progress) = progress.flatten() else { return Place::Inside };
+        if self.bounds.log_end && progress.log_end.is_none() {
+            progress.log_end = log_end();
+        }
+        let is_reached = |offset| [self.bounds.offset, progress.log_end].into_iter().flatten().any(|end| offset >= end);
+        let place = if is_reached(record.offset) || self.bounds.time_ms.is_some_and(|ms| record.timestamp.get() >= ms) {
+            Place::Beyond
+        } else if is_reached(record.offset.next()) {
+            Place::Last
+        } else {
+            Place::Inside
+        };
+        (progress.is_caught_up, progress.is_finished) = (false, place != Place::Inside);
+        place
+    }
+
+    /// Records that a partition has no records at `offset` yet. Returns whether that finishes it.
+    pub(super) fn catch_up(&mut self, partition: &TopicPartition, offset: Offset) -> bool {
+        let Some(progress) = self.partitions.get_mut(partition) else { return false };
+        progress.is_caught_up = true;
+        progress.is_finished |= self.bounds.log_end || self.bounds.offset.is_some_and(|end| offset >= end);
+        progress.is_finished
+    }
+
+    /// Returns whether there are partitions, and none of them has unread records.
+    pub(super) fn is_caught_up(&self) -> bool {
+        self.all(|it| it.is_caught_up || it.is_finished)
+    }
+
+    /// Returns whether there are partitions, and all have reached a bound. A partition without unread records reaches a
+    /// time when that time has passed.
+    pub(super) fn is_finished(&self, now_ms: i64) -> bool {
+        let has_time_passed = self.bounds.time_ms.is_some_and(|ms| now_ms >= ms);
+        self.all(|it| it.is_finished || (it.is_caught_up && has_time_passed))
+    }
+
+    fn all(&self, condition: impl Fn(&Progress) -> bool) -> bool {
+        !self.partitions.is_empty() && self.partitions.values().all(condition)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record_json::tests::record;
+
+    fn ends(bounds: Bounds) -> Ends {
+        let mut ends = Ends::new(bounds);
+        assert!(!ends.is_finished(i64::MAX), "a member without partitions keeps waiting");
+        ends.add(&[record().partition]);
+        ends
+    }
+
+    #[test]
+    fn log_end_is_fixed_by_the_first_record() {
+        let mut ends = ends(Bounds { log_end: true, ..Bounds::default() });
+        let mut place = |offset, log_end| {
+            ends.place(&ConsumerRecord { offset: Offset::new(offset), ..record() }, || Some(Offset::new(log_end)))
+        };
+        assert_eq!([place(0, 3), place(2, 9), place(3, 9)], [Place::Inside, Place::Last, Place::Beyond]);
+    }
+
+    #[test]
+    fn quiet_partition_finishes_only_when_its_bound_cannot_be_reached_by_a_record() {
+        let mut by_time = ends(Bounds { time_ms: Some(100), ..Bounds::default() });
+        assert!(!by_time.is_finished(100));
+        by_time.catch_up(&record().partition, Offset::ZERO);
+        assert_eq!([99, 100].map(|now_ms| by_time.is_finished(now_ms)), [false, true]);
+
+        let mut by_offset = ends(Bounds { offset: Some(Offset::new(2)), ..Bounds::default() });
+        assert_eq!([1, 2].map(|offset| by_offset.catch_up(&record().partition, Offset::new(offset))), [false, true]);
+    }
+}

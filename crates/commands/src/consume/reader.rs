@@ -1,0 +1,197 @@
+//! The loop that receives, prints and commits.
+//!
+//! The consumer's positions cover exactly the records that were handed to the printer. Automatic commits are off, and
+//! every commit directly follows a successful flush, so no commit covers a record that was not printed.
+
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use ottla_client::{Commit, Consumer, ConsumerEvent, ConsumerRecord, Rebalance, SeekTo, TopicPartition};
+use tokio::task::coop::unconstrained;
+use tokio::time::{Instant, sleep};
+
+use super::end::{Ends, Place};
+use super::printer::Printer;
+use super::start;
+use crate::context::Context;
+use crate::error::{Error, Result};
+use crate::interrupt::Interrupt;
+use crate::units::{Position, now_ms, plural};
+
+/// How often to check, while no records arrive, for a closed pipe, a due commit and a time bound.
+const IDLE_INTERVAL: Duration = Duration::from_millis(250);
+/// The number of partitions that a note lists by name.
+const LISTED_PARTITIONS_MAX: usize = 8;
+
+pub(super) struct Reader<'a> {
+    cx: &'a Context,
+    consumer: Consumer,
+    printer: Printer,
+    ends: Ends,
+    /// Applies to the first assignment. Partitions that are created later are read from their start.
+    from: Option<Position>,
+    limit: u64,
+    count: u64,
+    committed_at: Instant,
+    has_noted_end: bool,
+    /// The connection failure that was reported last.
+    warning: Option<String>,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(
+        cx: &'a Context,
+        consumer: Consumer,
+        printer: Printer,
+        ends: Ends,
+        from: Option<Position>,
+        limit: u64,
+    ) -> Self {
+        let committed_at = Instant::now();
+        Self { cx, consumer, printer, ends, from, limit, count: 0, committed_at, has_noted_end: false, warning: None }
+    }
+
+    /// Prints records until a bound, the limit, an error or a signal. Then commits and leaves the group.
+    pub(super) async fn run(mut self) -> Result<()> {
+        let interrupt = self.cx.catch_interrupt();
+        let read = tokio::select! {
+            result = self.read(&interrupt) => result,
+            signal = interrupt.wait() => Err(signal.into()),
+        };
+        let committed = match self.commit() {
+            Ok(Some(commit)) => commit.await.map_err(|error| Error::from(error).context("cannot commit the offsets")),
+            other => other.map(drop),
+        };
+        self.consumer.close().await?;
+        if committed.is_ok() && (read.is_ok() || interrupt.received().is_some()) {
+            self.cx.note(format!("Consumed {}.", plural(self.count, "record")));
+        }
+        // After a signal, a failed commit matters more. After an error, it is usually a consequence.
+        if interrupt.received().is_some() { committed.and(read) } else { read.and(committed) }
+    }
+
+    /// Cancel-safe: a received record reaches the printer without an await in between.
+    async fn read(&mut self, interrupt: &Interrupt) -> Result<()> {
+        // A manual assignment is not reported as a rebalance.
+        let assigned = self.consumer.assignment();
+        if !assigned.is_empty() {
+            self.begin(&assigned).await?;
+        }
+        while self.count < self.limit {
+            if let Some(signal) = interrupt.received() {
+                return Err(signal.into());
+            }
+            let may_be_finished = match self.next_event().await? {
+                Some(ConsumerEvent::Record(record)) => self.print(&record)? != Place::Inside,
+                Some(event) => self.handle(event).await.map(|()| true)?,
+                None => self.idle().map(|()| true)?,
+            };
+            if may_be_finished && self.ends.is_finished(now_ms()) {
+                break;
+            }
+            self.commit_if_due()?;
+        }
+        Ok(())
+    }
+
+    /// Flushes before it waits. Returns `None` if nothing happens for a while.
+    async fn next_event(&mut self) -> Result<Option<ConsumerEvent>> {
+        if let Some(event) = unconstrained(self.consumer.recv_event()).now_or_never() {
+            return Ok(Some(event?));
+        }
+        self.printer.flush()?;
+        tokio::select! {
+            event = self.consumer.recv_event() => Ok(Some(event?)),
+            () = sleep(IDLE_INTERVAL) => Ok(None),
+        }
+    }
+
+    fn print(&mut self, record: &ConsumerRecord) -> Result<Place> {
+        let place = self.ends.place(record, || self.consumer.end_offset(&record.partition));
+        if place == Place::Beyond {
+            // Take the record out of the position again.
+            self.consumer.seek(&record.partition, SeekTo::Offset(record.offset))?;
+        } else {
+            self.printer.push(record)?;
+            self.count += 1;
+        }
+        if place != Place::Inside {
+            self.consumer.pause([&record.partition])?;
+        }
+        Ok(place)
+    }
+
+    #[allow(clippy::wildcard_enum_match_arm, reason = "the enum is non-exhaustive")]
+    async fn handle(&mut self, event: ConsumerEvent) -> Result<()> {
+        match event {
+            ConsumerEvent::Rebalance(Rebalance::Assigned(partitions)) => {
+                self.begin(&partitions).await?;
+                if self.consumer.config().has_group() {
+                    self.cx.note(describe_assignment(&self.consumer.assignment()));
+                }
+            }
+            ConsumerEvent::Rebalance(Rebalance::Revoking(partitions)) => {
+                self.ends.remove(&partitions);
+                self.commit()?;
+            }
+            ConsumerEvent::Rebalance(Rebalance::Lost(partitions)) => {
+                self.ends.remove(&partitions);
+                self.cx.warn("the group has removed this member; the latest records may be consumed again");
+            }
+            ConsumerEvent::PartitionEnd { partition, offset } if self.ends.catch_up(&partition, offset) => {
+                self.consumer.pause([&partition])?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    async fn begin(&mut self, partitions: &[TopicPartition]) -> Result<()> {
+        self.ends.add(partitions);
+        match self.from.take() {
+            Some(from) => start::seek(&mut self.consumer, partitions, from).await,
+            None => Ok(()),
+        }
+    }
+
+    fn idle(&mut self) -> Result<()> {
+        self.printer.check_reader()?;
+        if !self.has_noted_end && self.ends.is_caught_up() && !self.ends.is_finished(now_ms()) {
+            self.has_noted_end = true;
+            self.cx.note("Waiting for new records. Press Ctrl-C to stop.");
+        }
+        if let Some(warning) = self.consumer.connection_error().map(|error| format!("{error}; retrying"))
+            && self.warning.as_ref() != Some(&warning)
+        {
+            self.cx.warn(self.warning.insert(warning));
+        }
+        Ok(())
+    }
+
+    /// Does not wait for the outcome. The next commit repeats the offsets of a failed one.
+    fn commit_if_due(&mut self) -> Result<()> {
+        let config = self.consumer.config();
+        let interval = Duration::from_millis(config.auto_commit_interval_ms.into());
+        if config.has_group() && self.committed_at.elapsed() >= interval {
+            self.commit()?;
+        }
+        Ok(())
+    }
+
+    /// Flushes, and starts a commit if there is a group.
+    fn commit(&mut self) -> Result<Option<Commit>> {
+        self.printer.flush()?;
+        self.committed_at = Instant::now();
+        Ok(self.consumer.config().has_group().then(|| self.consumer.commit()))
+    }
+}
+
+fn describe_assignment(partitions: &[TopicPartition]) -> String {
+    match partitions.len() {
+        0 => "The group has assigned no partitions to this member.".to_owned(),
+        1..=LISTED_PARTITIONS_MAX => {
+            format!("Assigned {}.", partitions.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+        }
+        count => format!("Assigned {}.", plural(count, "partition")),
+    }
+}

@@ -1,0 +1,175 @@
+//! The JSON form of a record, which `consume` writes and `produce` reads, one object per line:
+//!
+//! ```json
+//! {"topic":"t","partition":0,"offset":5,"timestamp":1700000000000,"key":"k","value":{"base64":"/wA="},"headers":[]}
+//! ```
+//!
+//! A key, a value, and the `key` and `value` of a header are each `null`, a string if the bytes are valid UTF-8, or an
+//! object with the bytes in base64. Any record therefore survives the round trip.
+
+use std::fmt;
+
+use base64::Engine as _;
+use base64::display::Base64Display;
+use base64::prelude::BASE64_STANDARD;
+use bytes::Bytes;
+use ottla_client::{ConsumerRecord, Header};
+use serde::de::{self, MapAccess, Visitor};
+use serde::ser::SerializeMap as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+const BASE64_FIELD: &str = "base64";
+
+/// A record as input. Every field is optional.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct JsonRecord {
+    pub(crate) topic: Option<String>,
+    pub(crate) partition: Option<i32>,
+    /// Milliseconds since the Unix epoch.
+    pub(crate) timestamp: Option<i64>,
+    pub(crate) key: Option<Bytes>,
+    pub(crate) value: Option<Bytes>,
+    pub(crate) headers: Vec<Header>,
+}
+
+/// Parses one line. Unknown fields are rejected, because a misspelled `value` would otherwise become a tombstone.
+pub(crate) fn parse(line: &[u8]) -> Result<JsonRecord, serde_json::Error> {
+    let Line::<String> { topic, partition, timestamp, key, value, headers, .. } = serde_json::from_slice(line)?;
+    let headers = headers.into_iter().map(|it| Header { key: it.key.0, value: it.value.map(|it| it.0) }).collect();
+    Ok(JsonRecord { topic, partition, timestamp, key: key.map(|it| it.0), value: value.map(|it| it.0), headers })
+}
+
+/// Appends the record as one line.
+pub(crate) fn write(record: &ConsumerRecord, out: &mut Vec<u8>) {
+    let header = |it: &Header| LineHeader { key: Data(it.key.clone()), value: it.value.clone().map(Data) };
+    let line = Line {
+        topic: Some(&*record.partition.topic),
+        partition: Some(record.partition.partition.get()),
+        offset: Some(record.offset.get()),
+        // A producer can leave the timestamp out, which the protocol represents as -1.
+        timestamp: Some(record.timestamp.get()).filter(|ms| *ms >= 0),
+        key: record.key.clone().map(Data),
+        value: record.value.clone().map(Data),
+        headers: record.headers.iter().map(header).collect(),
+    };
+    serde_json::to_writer(&mut *out, &line).expect("all keys are strings, and writing to memory cannot fail");
+    out.push(b'\n');
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with fields such as \"key\" and \"value\"")]
+struct Line<Name> {
+    topic: Option<Name>,
+    partition: Option<i32>,
+    offset: Option<i64>,
+    timestamp: Option<i64>,
+    key: Option<Data>,
+    value: Option<Data>,
+    #[serde(default)]
+    headers: Vec<LineHeader>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a header with the fields \"key\" and \"value\"")]
+struct LineHeader {
+    key: Data,
+    value: Option<Data>,
+}
+
+/// Bytes, as a string or as `{"base64": "..."}`.
+struct Data(Bytes);
+
+impl Serialize for Data {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if let Ok(text) = str::from_utf8(&self.0) {
+            return serializer.serialize_str(text);
+        }
+        let mut map = serializer.serialize_map(Some(1))?;
+        map.serialize_entry(BASE64_FIELD, &format_args!("{}", Base64Display::new(&self.0, &BASE64_STANDARD)))?;
+        map.end()
+    }
+}
+
+impl<'de> Deserialize<'de> for Data {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(DataVisitor)
+    }
+}
+
+struct DataVisitor;
+
+impl<'de> Visitor<'de> for DataVisitor {
+    type Value = Data;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string or {\"base64\": \"...\"}")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<Data, E> {
+        Ok(Data(Bytes::copy_from_slice(text.as_bytes())))
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Data, A::Error> {
+        let invalid = || de::Error::invalid_type(de::Unexpected::Map, &self);
+        map.next_key::<String>()?.filter(|key| key == BASE64_FIELD).ok_or_else(invalid)?;
+        let encoded: String = map.next_value()?;
+        if map.next_key::<de::IgnoredAny>()?.is_some() {
+            return Err(invalid());
+        }
+        let mut bytes = vec![0; base64::decoded_len_estimate(encoded.len())];
+        let decoded = BASE64_STANDARD.decode_slice(encoded, &mut bytes);
+        bytes.truncate(decoded.map_err(|_| de::Error::custom("invalid base64"))?);
+        Ok(Data(bytes.into()))
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use ottla_client::{NodeId, Offset, Timestamp, TopicPartition};
+
+    use super::*;
+
+    /// A record with a text key, a binary value and two headers.
+    pub(crate) fn record() -> ConsumerRecord {
+        ConsumerRecord {
+            partition: TopicPartition::new("orders", 2),
+            offset: Offset::new(5),
+            key: Some("k\n".into()),
+            value: Some(Bytes::from_static(b"\xff\0")),
+            headers: vec![Header { key: "a".into(), value: Some("".into()) }, Header { key: "a".into(), value: None }],
+            timestamp: Timestamp::new(1_700_000_000_123),
+            leader_epoch: None,
+            broker: NodeId::new(1),
+        }
+    }
+
+    #[test]
+    fn binary_data_and_nulls_round_trip() {
+        let mut line = Vec::new();
+        write(&record(), &mut line);
+        let expected = concat!(
+            r#"{"topic":"orders","partition":2,"offset":5,"timestamp":1700000000123,"key":"k\n","#,
+            r#""value":{"base64":"/wA="},"headers":[{"key":"a","value":""},{"key":"a","value":null}]}"#,
+            "\n"
+        );
+        assert_eq!(String::from_utf8_lossy(&line), expected);
+        let ConsumerRecord { key, value, headers, .. } = record();
+        let (topic, partition, timestamp) = (Some("orders".into()), Some(2), Some(1_700_000_000_123));
+        assert_eq!(parse(&line).unwrap(), JsonRecord { topic, partition, timestamp, key, value, headers });
+        assert_eq!(parse(b"{}").unwrap(), JsonRecord::default());
+    }
+
+    #[test]
+    fn invalid_lines_are_explained() {
+        for (line, message) in [
+            (r#"{"valeu":"v"}"#, "unknown field `valeu`"),
+            (r#"{"value":{"total":12}}"#, r#"expected a string or {"base64": "..."}"#),
+            (r#"{"value":{"base64":"","more":1}}"#, r#"expected a string or {"base64": "..."}"#),
+            (r#"{"value":{"base64":"!"}}"#, "invalid base64"),
+            ("12", "expected an object"),
+        ] {
+            let error = parse(line.as_bytes()).unwrap_err().to_string();
+            assert!(error.contains(message), "{line}: {error}");
+        }
+    }
+}
