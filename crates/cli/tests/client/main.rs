@@ -11,5 +11,6 @@ mod ports;
 #[allow(dead_code, reason = "the tests of the node use the rest")]
 mod process;
 
+mod admin;
 mod producer;
 mod profile;

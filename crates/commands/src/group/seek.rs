@@ -139,12 +139,16 @@ fn preview(plan: &[Seek]) -> Report {
     });
     let total = |count: fn(&Seek) -> u64| plural(plan.iter().map(count).fold(0, u64::saturating_add), "record");
     let (replayed, skipped) = (total(|it| it.replayed_records), total(|it| it.skipped_records));
+    let summary = match plan.iter().any(|it| it.committed_offset.is_some()) {
+        true => format!("The group will consume {replayed} again, and skip {skipped}."),
+        false => format!("The group will start {} behind.", total(|it| it.lag_records)),
+    };
     let clamped = plan.iter().filter(|it| it.is_clamped).count();
     let warning =
         format!("the position is outside the log in {}; the nearest offset is used", plural(clamped, "partition"));
     Report::new("Seek", plan)
         .table(Table::new(["TOPIC", "PARTITION", "COMMITTED", "NEW", "REPLAY", "SKIP", "NEW-LAG"], rows))
-        .text(format!("The group will consume {replayed} again, and skip {skipped}."))
+        .text(summary)
         .with_warnings((clamped > 0).then_some(warning))
 }
 

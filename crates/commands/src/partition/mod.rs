@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
 use ottla_client::TopicPartition;
-use ottla_operations::reassign::{Layout, Move, PlanError};
+use ottla_operations::reassign::{Layout, Move, Plan, PlanError};
 
 pub(crate) use self::execution::Execution;
 use self::execution::{follow, moves_table};
@@ -96,6 +96,8 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
         Command::Move(args) => {
             let partitions = topic::select(&topic::find(cx, &args.topic).await?, &args.partitions)?;
             let plan = read_layout(cx, Some(partitions)).await?.plan_move(&args.to)?;
+            // The loads would count only the selected partitions.
+            let plan = Plan { brokers: Vec::new(), ..plan };
             args.execution.run(cx, &plan, "The partitions already have these replicas.").await
         }
         Command::Balance(args) => {

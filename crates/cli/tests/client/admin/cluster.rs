@@ -1,0 +1,55 @@
+//! `ottla cluster`, and the other commands while a broker is down.
+
+use serde_json::{Value, json};
+
+use super::column;
+use crate::harness::{Cluster, eventually};
+
+/// Waits until exactly these checks of `cluster health` have findings, and returns its exit code.
+fn wait_for_findings(cluster: &Cluster, expected: &[&str]) -> i32 {
+    eventually(|| {
+        let outcome = cluster.run("cluster health -o ndjson");
+        let checks: Vec<Value> = outcome.text().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+        // A voter counts as behind only after some time.
+        let findings = checks.iter().filter(|it| it["status"] != "ok" && it["check"] != "quorum");
+        (!checks.is_empty() && findings.map(|it| &it["check"]).eq(expected)).then_some(outcome.code)
+    })
+}
+
+#[test]
+fn info_and_quorum_agree_on_the_controller() {
+    let cluster = Cluster::with_three_brokers();
+    let (info, quorum) = (cluster.items("cluster info")[0].take(), cluster.items("cluster quorum")[0].take());
+    assert_eq!(info["brokers"], column(&cluster.items("broker list"), "id"));
+    assert!(info["features"]["metadata.version"].is_number(), "{info}");
+    let leader = quorum["replicas"].as_array().unwrap().iter().find(|it| it["role"] == "leader").unwrap();
+    assert_eq!((&leader["node"], &leader["lag_records"]), (&info["controller"], &json!(0)));
+}
+
+#[tokio::test]
+async fn commands_report_a_dead_broker_and_its_recovery() {
+    let cluster = Cluster::own(3);
+    let (single, replicated) =
+        (cluster.topic_with("-p 3 -r 1"), cluster.topic_with("-p 3 -r 3 -c min.insync.replicas=3"));
+    cluster.run(&format!("group seek billing --to 0 -t {single} --create --yes")).success();
+    assert_eq!(wait_for_findings(&cluster, &[]), 0);
+    let leaders = cluster.partitions(&replicated, "leader");
+
+    // The commands start at once, so they have to retry with the new controller, leaders and coordinator.
+    let victim = i32::try_from(cluster.items("cluster info")[0]["controller"].as_i64().unwrap()).unwrap();
+    cluster.kill(victim);
+    cluster.run("topic create after-failure -r 2").success();
+    cluster.run(&format!("group seek audit --to @latest -t {replicated} --create --yes")).success();
+    assert_eq!(wait_for_findings(&cluster, &["brokers", "offline_partitions", "min_isr", "replication"]), 10);
+    let lag = &cluster.items("group lag billing")[0];
+    assert_eq!((&lag["verdict"], &lag["lag_records"]), (&json!("partition_offline"), &json!(null)));
+    assert_eq!(cluster.items(&format!("topic describe {single}"))[0]["records"], json!(null));
+    cluster.run("topic delete after-failure --yes").success();
+
+    cluster.restart(victim);
+    eventually(|| {
+        cluster.run("partition elect").success();
+        (cluster.partitions(&replicated, "leader") == leaders).then_some(())
+    });
+    eventually(|| (cluster.run("cluster health").code == 0).then_some(()));
+}

@@ -1,0 +1,41 @@
+//! `ottla config`.
+
+use serde_json::json;
+
+use crate::harness::{Cluster, eventually};
+
+#[test]
+fn a_config_is_set_explained_and_restored() {
+    let cluster = Cluster::with_three_brokers();
+    let topic = cluster.topic_with("-p 1 -c segment.bytes=64MiB");
+    // A broker applies a change shortly after the controller.
+    let wait_for_source = |source| {
+        let explain = || cluster.items(&format!("config explain -t {topic} retention.ms"))[0].take();
+        eventually(|| Some(explain()).filter(|config| config["source"] == source))
+    };
+    let set = cluster.run(&format!("config set -t {topic} retention.ms=3d"));
+    set.success();
+    let config = wait_for_source("topic");
+    assert_eq!((&config["value"], &config["type"]), (&json!("259200000"), &json!("long")));
+    assert!(config["documentation"].is_string());
+
+    cluster.run(set.stderr.trim().strip_prefix("To undo: ottla ").unwrap()).success();
+    wait_for_source("default");
+    assert_eq!(cluster.items(&format!("config get -t {topic} segment.bytes"))[0]["value"], "67108864");
+
+    for command in ["get", "unset"]
+        .map(|verb| format!("{verb} -t {topic} retention.sm"))
+        .into_iter()
+        .chain([format!("set -t {topic} retention.sm=1")])
+    {
+        let error = cluster.run(&format!("config {command}")).failure(3);
+        assert!(error.contains("did you mean \"retention.ms\"?"), "{error}");
+    }
+    cluster.run(&format!("config set -t {topic} cleanup.policy=never")).failure(2);
+    cluster.run(&format!("config get -t {topic}x")).failure(3);
+
+    for broker in cluster.run("broker list -o name").success().lines() {
+        assert_eq!(cluster.items(&format!("config get --broker {broker} node.id"))[0]["value"], broker);
+    }
+    cluster.run("config get --broker 99").failure(3);
+}

@@ -1,0 +1,73 @@
+//! `ottla group`.
+
+use serde_json::{Value, json};
+
+use super::column;
+use crate::harness::{Cluster, eventually, unique};
+
+fn describe(cluster: &Cluster, group: &str) -> Value {
+    cluster.items(&format!("group describe {group}"))[0].take()
+}
+
+#[tokio::test]
+async fn seek_moves_the_offsets_and_lag_follows() {
+    let (cluster, group) = (Cluster::with_three_brokers(), unique("billing"));
+    let topic = cluster.topic_with("-p 2 -r 3 -c retention.ms=-1");
+    cluster.append(&topic, 0, [1000, 2000, 3000]).await;
+    cluster.append(&topic, 1, [1000]).await;
+    let committed = || column(&describe(&cluster, &group)["partitions"], "committed_offset");
+    let seek = |flags: &str| cluster.run(&format!("group seek {group} {flags}"));
+
+    seek(&format!("--to @earliest -t {topic} --yes")).failure(3);
+    seek(&format!("--to @earliest -t {topic} --create --yes")).success();
+    let lag = &cluster.items(&format!("group lag {group}"))[0];
+    assert_eq!((&lag["lag_records"], &lag["verdict"]), (&json!(4), &json!("no_members")));
+    assert!(lag["lag_ms"].as_u64().unwrap() > 1_000_000_000_000, "the records are from 1970: {lag}");
+    cluster.run(&format!("group lag {group} --max-lag 4")).success();
+    cluster.run(&format!("group lag {group} --max-lag 3")).failure(10);
+
+    assert_eq!(
+        column(&cluster.items(&format!("group seek {group} --to @2000 --dry-run")), "new_offset"),
+        json!([1, 1])
+    );
+    seek("--to @2000").failure(11);
+    assert_eq!(committed(), json!([0, 0]));
+    let moved = seek("--to +2 --yes");
+    moved.success();
+    assert_eq!(committed(), json!([2, 1]));
+    let (_, undo) = moved.stderr.trim().split_once("To undo: ottla ").unwrap();
+    cluster.run(&format!("{undo} --yes")).success();
+    assert_eq!(committed(), json!([0, 0]));
+
+    let error = cluster.run(&format!("group lag {group}x")).failure(3);
+    assert!(error.contains(&format!("did you mean \"{group}\"?")), "{error}");
+    assert!(column(&cluster.items("group lag"), "group").as_array().unwrap().contains(&json!(group)));
+    cluster.run(&format!("group delete {group} --yes")).success();
+    assert!(!cluster.run("group list -o name").success().contains(&group));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn an_active_group_of_either_protocol_is_described_and_protected() {
+    let cluster = Cluster::with_three_brokers();
+    let topic = cluster.topic_with("-p 2 -r 3 -c retention.ms=-1");
+    cluster.append(&topic, 0, [1000]).await;
+    for protocol in ["classic", "consumer"] {
+        let group = unique(protocol);
+        cluster.run(&format!("group seek {group} --to 0 -t {topic} --create --yes")).success();
+        let mut consumer = cluster.member(&group, protocol, &topic).await;
+        consumer.recv().await.unwrap();
+        let described = eventually(|| Some(describe(&cluster, &group)).filter(|it| it["state"] == "Stable"));
+        assert_eq!(described["group_type"], protocol);
+        assert_eq!(described["members"][0]["assignment"], json!({ &topic: [0, 1] }));
+        assert_eq!(described["partitions"][0]["owner"]["client_id"], "reader");
+        // One measurement cannot tell a slow consumer from one that hangs.
+        assert_eq!(column(&described["partitions"], "verdict"), json!([null, "caught_up"]));
+
+        cluster.run(&format!("group seek {group} --to @latest --dry-run")).success();
+        cluster.run(&format!("group seek {group} --to @latest --yes")).failure(8);
+        cluster.run(&format!("group delete {group} --yes")).failure(8);
+        consumer.close().await.unwrap();
+        let explanation = cluster.run(&format!("group explain {group}")).success();
+        assert!(explanation.contains("is 1 record behind") && explanation.contains("no_members"), "{explanation}");
+    }
+}

@@ -1,0 +1,68 @@
+//! `ottla partition` and `ottla broker drain`.
+
+use serde_json::{Value, json};
+
+use super::column;
+use crate::harness::{Cluster, Signal, eventually};
+
+fn sorted(values: &Value) -> Vec<i64> {
+    let mut values: Vec<_> = values.as_array().unwrap().iter().filter_map(Value::as_i64).collect();
+    values.sort_unstable();
+    values
+}
+
+#[tokio::test]
+async fn partitions_are_moved_and_balanced_with_their_records() {
+    let cluster = Cluster::with_three_brokers();
+    let (topic, brokers) =
+        (cluster.topic_with("-p 3 -r 1 -c retention.ms=-1"), sorted(&column(&cluster.items("broker list"), "id")));
+    cluster.append(&topic, 0, [1000, 2000]).await;
+    let (a, b) = (brokers[0], brokers[1]);
+    cluster.run(&format!("partition move {topic} -p 0 --to {a},99 --yes")).failure(3);
+    cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b}")).failure(11);
+    cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b} --yes")).success();
+    eventually(|| (cluster.partitions(&topic, "leader") == json!([a, a, a])).then_some(()));
+    eventually(|| (cluster.partitions(&topic, "replicas") == json!([[a, b], [a, b], [a, b]])).then_some(()));
+
+    let plan = &cluster.items(&format!("partition balance -t {topic} --yes"))[0];
+    assert_eq!(column(&plan["brokers"], "replicas_after"), json!([2, 2, 2]));
+    eventually(|| (sorted(&cluster.partitions(&topic, "leader")) == brokers).then_some(()));
+    eventually(|| (cluster.partitions(&topic, "records") == json!([2, 0, 0])).then_some(()));
+    assert_eq!(cluster.items(&format!("partition balance -t {topic}"))[0]["moves"], json!([]));
+}
+
+#[test]
+fn a_dead_broker_is_drained() {
+    let cluster = Cluster::own(3);
+    let (topic, full) = (cluster.topic_with("-p 3 -r 2"), cluster.topic_with("-p 1 -r 3"));
+    assert!(cluster.run("broker drain 3 --yes").failure(8).contains(&full));
+    cluster.run(&format!("topic delete {full} --yes")).success();
+    cluster.kill(3);
+    eventually(|| (cluster.items("broker list")[2]["state"] == "down").then_some(()));
+    cluster.run("partition balance --yes").failure(8);
+    cluster.run("broker drain 3 --yes").success();
+    let is_drained = || cluster.partitions(&topic, "isr").as_array().unwrap().iter().all(|isr| sorted(isr) == [1, 2]);
+    eventually(|| is_drained().then_some(()));
+}
+
+#[test]
+fn a_move_outlives_its_command_until_it_is_cancelled() {
+    let cluster = Cluster::own(3);
+    let topic = cluster.topic_with("-p 1 -r 1");
+    cluster.run(&format!("partition move {topic} -p 0 --to 3 --yes")).success();
+    // The new replica has no leader to copy from.
+    cluster.kill(3);
+    eventually(|| (cluster.partitions(&topic, "leader") == json!([null])).then_some(()));
+    let moving = cluster.spawn(&["partition", "move", &topic, "-p", "0", "--to", "2", "--yes"]);
+    let running = eventually(|| cluster.items("partition status").get(0).cloned());
+    assert_eq!((&running["from"], &running["to"]), (&json!([3]), &json!([2])));
+    moving.signal(Signal::INT);
+    assert_eq!(moving.wait().code, 130);
+    cluster.run("broker drain 3 --yes").failure(8);
+
+    let mut waiting = cluster.spawn(&["partition", "status", "--wait"]);
+    waiting.read_line();
+    cluster.run("partition cancel --yes").success();
+    waiting.wait().failure(9);
+    assert_eq!(cluster.partitions(&topic, "replicas"), json!([[3]]));
+}

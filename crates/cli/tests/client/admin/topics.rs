@@ -1,0 +1,55 @@
+//! `ottla topic`.
+
+use serde_json::json;
+
+use crate::harness::{Cluster, unique};
+
+#[test]
+fn a_topic_is_created_grown_and_deleted() {
+    let (cluster, topic) = (Cluster::with_three_brokers(), unique("orders"));
+    let exists = || cluster.run("topic list -o name").success().lines().any(|name| name == topic);
+    let create = format!("topic create {topic} -p 2 -r 3 -c retention.ms=2h");
+    cluster.run(&format!("{create} --dry-run")).success();
+    assert!(!exists());
+    assert_eq!(
+        cluster.run(&create).success(),
+        format!("Created topic {topic} with 2 partitions and replication factor 3.\n")
+    );
+    cluster.run(&create).failure(8);
+    assert_eq!(cluster.items(&format!("{create} --if-not-exists"))[0]["is_created"], false);
+
+    let described = &cluster.items(&format!("topic describe {topic}"))[0];
+    assert_eq!((&described["replication_factor"], &described["records"]), (&json!(3), &json!(0)));
+    assert_eq!(described["configs"], json!({ "retention.ms": "7200000" }));
+
+    cluster.run(&format!("topic add-partitions {topic} --total 1 --yes")).failure(8);
+    cluster.run(&format!("topic add-partitions {topic} --add 1 --yes")).success();
+    assert_eq!(cluster.partitions(&topic, "partition"), json!([0, 1, 2]));
+    assert_eq!(cluster.items(&format!("topic which-partition {topic} --key user-42"))[0]["partition"], 1);
+
+    let error = cluster.run(&format!("topic delete {topic}x --yes")).failure(3);
+    assert!(error.contains(&format!("did you mean \"{topic}\"?")), "{error}");
+    cluster.run(&format!("topic delete {topic}")).failure(11);
+    assert!(exists());
+    cluster.run(&format!("topic delete {topic} {topic}x --if-exists --yes")).success();
+    assert!(!exists());
+    cluster.run(&format!("topic create {topic} -r 99")).failure(2);
+}
+
+#[tokio::test]
+async fn trim_deletes_records_by_time_by_count_and_by_offset() {
+    let cluster = Cluster::with_three_brokers();
+    let topic = cluster.topic_with("-p 2 -r 3 -c retention.ms=-1");
+    cluster.append(&topic, 0, [1000, 2000, 3000, 4000]).await;
+    cluster.append(&topic, 1, [1000]).await;
+    let trim = |flags| {
+        cluster.run(&format!("topic trim {topic} {flags}")).success();
+        cluster.partitions(&topic, "log_start_offset")
+    };
+    assert_eq!(trim("--before @latest --dry-run"), json!([0, 0]));
+    assert_eq!(trim("--before -3 --yes"), json!([1, 0]));
+    cluster.run(&format!("topic trim {topic} --before 2 --yes")).failure(2);
+    cluster.run(&format!("topic trim {topic} --before 2 -p 2 --yes")).failure(3);
+    assert_eq!(trim("--before 2 -p 0 --yes"), json!([2, 0]));
+    assert_eq!(trim("--before @3500 --yes"), json!([3, 1]));
+}
