@@ -84,12 +84,17 @@ impl Consumer {
         if !partitions.iter().all(|name| self.is_assigned(name)) {
             return false;
         }
+        let mut has_records = false;
         for name in partitions {
             if let Some(partition) = self.partitions.get_mut(name) {
                 partition.is_paused = is_paused;
+                has_records |= partition.has_records();
             }
         }
-        self.step(now, Input::Tick);
+        // A step visits every partition. Pausing a drained one needs none, because it only shortens the next fetch.
+        if has_records || !is_paused {
+            self.step(now, Input::Tick);
+        }
         true
     }
 }

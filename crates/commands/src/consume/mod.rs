@@ -78,7 +78,6 @@ pub(crate) struct ConsumeArgs {
     ///   %K length of the key          %V length of the value, or -1 for null
     ///   %% %{ \n \r \t \0 \\ \xNN     literal characters
     #[arg(short, long, verbatim_doc_comment)]
-    #[allow(rustdoc::broken_intra_doc_links, reason = "the brackets are help text")]
     format: Option<Template>,
 }
 

@@ -3,6 +3,7 @@
 //! The consumer's positions cover exactly the records that were handed to the printer. Automatic commits are off, and
 //! every commit directly follows a successful flush, so no commit covers a record that was not printed.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
@@ -34,8 +35,10 @@ pub(super) struct Reader<'a> {
     count: u64,
     committed_at: Instant,
     has_noted_end: bool,
-    /// The connection failure that was reported last.
-    warning: Option<String>,
+    /// The assignment that was reported last.
+    assignment: Option<Vec<TopicPartition>>,
+    /// The connection failures that were reported since the last time that all brokers responded.
+    warnings: HashSet<String>,
 }
 
 impl<'a> Reader<'a> {
@@ -48,7 +51,19 @@ impl<'a> Reader<'a> {
         limit: u64,
     ) -> Self {
         let committed_at = Instant::now();
-        Self { cx, consumer, printer, ends, from, limit, count: 0, committed_at, has_noted_end: false, warning: None }
+        Self {
+            cx,
+            consumer,
+            printer,
+            ends,
+            from,
+            limit,
+            count: 0,
+            committed_at,
+            has_noted_end: false,
+            assignment: None,
+            warnings: HashSet::new(),
+        }
     }
 
     /// Prints records until a bound, the limit, an error or a signal. Then commits and leaves the group.
@@ -126,8 +141,9 @@ impl<'a> Reader<'a> {
         match event {
             ConsumerEvent::Rebalance(Rebalance::Assigned(partitions)) => {
                 self.begin(&partitions).await?;
-                if self.consumer.config().has_group() {
-                    self.cx.note(describe_assignment(&self.consumer.assignment()));
+                let assignment = self.consumer.assignment();
+                if self.consumer.config().has_group() && self.assignment.as_ref() != Some(&assignment) {
+                    self.cx.note(describe_assignment(self.assignment.insert(assignment)));
                 }
             }
             ConsumerEvent::Rebalance(Rebalance::Revoking(partitions)) => {
@@ -160,10 +176,10 @@ impl<'a> Reader<'a> {
             self.has_noted_end = true;
             self.cx.note("Waiting for new records. Press Ctrl-C to stop.");
         }
-        if let Some(warning) = self.consumer.connection_error().map(|error| format!("{error}; retrying"))
-            && self.warning.as_ref() != Some(&warning)
-        {
-            self.cx.warn(self.warning.insert(warning));
+        match self.consumer.connection_error() {
+            Some(error) if self.warnings.insert(error.to_string()) => self.cx.warn(format!("{error}; retrying")),
+            Some(_) => {}
+            None => self.warnings.clear(),
         }
         Ok(())
     }
