@@ -18,8 +18,10 @@ use crate::process::{self, KillOnDrop, LogLines, TEST_TIMEOUT, TempDir};
 const EXTERNAL_CLUSTER: &str = "OTTLA_TEST_BOOTSTRAP";
 
 /// Settings that make groups, transactions and failovers quick.
-const QUICK_SETTINGS: [&str; 5] = [
+const QUICK_SETTINGS: [&str; 7] = [
     "group.initial.rebalance.delay.ms=0",
+    "group.consumer.heartbeat.interval.ms=100",
+    "group.consumer.min.heartbeat.interval.ms=100",
     "offsets.topic.num.partitions=3",
     "transaction.state.log.num.partitions=3",
     "broker.session.timeout.ms=3000",
@@ -65,7 +67,8 @@ impl Cluster {
         all.extend(QUICK_SETTINGS.iter().flat_map(|setting| ["--set", setting]).chain(args.iter().copied()));
         let mut command = process::command(&all);
         // A killed process does not remove its temporary directory.
-        let mut child = command.env("TMPDIR", &data.0).env_remove(EXTERNAL_CLUSTER).stdin(Stdio::piped()).spawn().unwrap();
+        let mut child =
+            command.env("TMPDIR", &data.0).env_remove(EXTERNAL_CLUSTER).stdin(Stdio::piped()).spawn().unwrap();
         let log = process::read_log(&mut child);
         let process = Mutex::new(KillOnDrop(child));
         let ready = log.find(if count == 1 { "Node is ready" } else { "nodes are ready" });

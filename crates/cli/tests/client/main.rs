@@ -12,5 +12,7 @@ mod ports;
 mod process;
 
 mod admin;
+mod consume;
+mod consumer;
 mod producer;
 mod profile;

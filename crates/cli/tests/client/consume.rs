@@ -1,0 +1,112 @@
+//! `ottla consume`.
+
+use ottla_client::{Producer, Record};
+use serde_json::{Value, json};
+
+use crate::consumer::write;
+use crate::harness::{Cluster, Signal, unique};
+
+/// Runs the command, whose arguments are separated by spaces, and returns the printed numbers in ascending order.
+fn numbers(cluster: &Cluster, topic: &str, flags: &str) -> Vec<i32> {
+    let args: Vec<_> = ["consume", topic].into_iter().chain(flags.split_whitespace()).collect();
+    let mut numbers: Vec<_> = cluster.ottla(&args).success().lines().map(|line| line.parse().unwrap()).collect();
+    numbers.sort_unstable();
+    numbers
+}
+
+#[tokio::test]
+async fn ranges_select_records() {
+    let cluster = Cluster::start();
+    // The third partition stays empty.
+    let topic = cluster.create_topic(3);
+    let start_ms = write(&cluster, &topic, 2, 0..10).await;
+    let times = format!("--from @{} --to @{}", start_ms + 3, start_ms + 6);
+    for (flags, expected) in [
+        ("--exit-at-end", Vec::from_iter(0..10)),
+        ("--to now", Vec::from_iter(0..10)),
+        ("--from @latest --to @latest", vec![]),
+        ("--from -1 -e", vec![8, 9]),
+        ("--from -100 -p 1 -n 2", vec![1, 3]),
+        ("--from +4 -e", vec![8, 9]),
+        ("--from 100 -e", vec![]),
+        ("--from 1 --to 3 --partition 0,1", vec![2, 3, 4, 5]),
+        (&times, vec![3, 4, 5]),
+    ] {
+        assert_eq!(numbers(&cluster, &topic, flags), expected, "{flags}");
+    }
+    assert_eq!(numbers(&cluster, &format!("{topic}|other.*"), "--regex -e").len(), 10);
+    let format = cluster.ottla(&["consume", &topic, "-p", "1", "-n", "1", "-f", r"%t[%p]@%o %K %v{hex}\n"]).success();
+    assert_eq!(format, format!("{topic}[1]@0 -1 31\n"));
+}
+
+#[tokio::test]
+async fn json_round_trips_binary_records_through_produce() {
+    let cluster = Cluster::start();
+    let (source, copy) = (cluster.create_topic(1), cluster.create_topic(1));
+    let producer = Producer::builder(cluster.bootstrap()).build().unwrap();
+    let all_bytes = Vec::from_iter(0..=u8::MAX);
+    drop(producer.send(Record::new(&source).key("k\n").value(&all_bytes).header("h", b"\xff")).await.unwrap());
+    drop(producer.send(Record::new(&source).key("")).await.unwrap());
+    producer.close().await.unwrap();
+
+    let dump = |topic| cluster.ottla(&["consume", topic, "-e", "-o", "json"]).success();
+    let original = dump(&source);
+    let records: Vec<Value> = original.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    assert_eq!(records[0]["headers"], json!([{"key": "h", "value": {"base64": "/w=="}}]));
+    assert_eq!((&records[1]["key"], &records[1]["value"]), (&json!(""), &Value::Null));
+    cluster.ottla_with_input(&["produce", &copy, "--json"], &original).success();
+    assert_eq!(dump(&copy), original.replace(&source, &copy));
+}
+
+#[tokio::test]
+async fn group_commits_exactly_what_was_printed() {
+    let cluster = Cluster::start();
+    let (topic, group) = (cluster.create_topic(1), unique("group"));
+    let start_ms = write(&cluster, &topic, 1, 0..10).await;
+    let consume = |flags: &str| numbers(&cluster, &topic, &format!("--group {group} {flags}"));
+    assert_eq!(consume("--limit 2"), [0, 1]);
+    // The command has to receive record 4 to see that it is too late.
+    assert_eq!(consume(&format!("--to @{}", start_ms + 4)), [2, 3]);
+
+    let mut running = cluster.spawn(&["consume", &topic, "--group", &group]);
+    (4..10).for_each(|number| assert_eq!(running.read_line(), number.to_string()));
+    running.signal(Signal::INT);
+    let outcome = running.wait();
+    assert_eq!((outcome.code, outcome.text()), (130, String::new()), "{}", outcome.stderr);
+    assert_eq!(consume("--exit-at-end"), [0; 0]);
+}
+
+#[tokio::test]
+async fn closed_pipe_ends_the_command_without_a_commit() {
+    let cluster = Cluster::start();
+    let (topic, group) = (cluster.create_topic(1), unique("group"));
+    let args = ["consume", &topic, "--group", &group, "--quiet", "-X", "auto.commit.interval.ms=0"];
+    // Without records, the command notices the closed pipe while it waits. With records, it notices when it writes.
+    for count in [0, 3] {
+        write(&cluster, &topic, 1, 0..count).await;
+        let mut running = cluster.spawn(&args);
+        running.close_stdout();
+        let outcome = running.wait();
+        assert_eq!((outcome.code, outcome.stderr.as_str()), (0, ""));
+    }
+    assert_eq!(numbers(&cluster, &topic, &format!("--group {group} -e")), [0, 1, 2]);
+}
+
+#[test]
+fn bad_input_is_explained() {
+    let cluster = Cluster::start();
+    let topic = cluster.create_topic(1);
+    let misspelled = format!("{topic}x");
+    for (args, code, message) in [
+        (&[&*misspelled][..], 3, "did you mean"),
+        (&[&topic, "-p", "1"], 3, "no partition 1"),
+        (&["no-such-.*", "--regex", "-e"], 3, "no topic matches"),
+        (&["(", "--regex"], 2, "invalid topic pattern"),
+        (&[&topic, "-f", "%s"], 2, "%v"),
+        (&[&topic, "-g", "g", "--from", "-2h"], 2, "ottla group seek g"),
+        (&[&topic, "--to", "+5"], 2, "--limit"),
+    ] {
+        let stderr = cluster.ottla(&[&["consume"], args].concat()).failure(code);
+        assert!(stderr.contains(message), "{stderr}");
+    }
+}
