@@ -27,7 +27,8 @@ fn subscribed(builder: ConsumerBuilder, topic: &str) -> Consumer {
     consumer
 }
 
-/// Writes each number to the partition `number % partitions`, with the timestamp `start_ms + number`. Returns `start_ms`.
+/// Writes each number to the partition `number % partitions`, with the timestamp `start_ms + number`. Returns
+/// `start_ms`.
 pub(crate) async fn write(cluster: &Cluster, topic: &str, partitions: i32, numbers: std::ops::Range<i32>) -> i64 {
     let producer = Producer::builder(cluster.bootstrap()).compression(Compression::Lz4).build().unwrap();
     let start_ms = i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap() - 60_000;

@@ -72,8 +72,8 @@ pub enum ConsumerEvent {
         /// The position.
         offset: Offset,
     },
-    /// The cluster reports an error for a subscribed or assigned topic, for example that it does not exist. The consumer
-    /// keeps waiting for the topic.
+    /// The cluster reports an error for a subscribed or assigned topic, for example that it does not exist. The
+    /// consumer keeps waiting for the topic.
     TopicUnavailable {
         /// The topic's name.
         topic: Arc<str>,

@@ -34,8 +34,8 @@ enum Need {
 #[derive(Default)]
 struct Demand {
     due: BTreeMap<(Peer, ApiKey), Vec<Slot>>,
-    /// The brokers with a partition that is about to become fetchable. A fetch can block at the broker, so it is delayed
-    /// until then. That partition would otherwise have to wait until the fetch returns.
+    /// The brokers with a partition that is about to become fetchable. A fetch can block at the broker, so it is
+    /// delayed until then. That partition would otherwise have to wait until the fetch returns.
     held_back: BTreeSet<Peer>,
     /// The ids of each broker's fetches whose records are still buffered.
     buffered: BTreeMap<Peer, BTreeSet<u64>>,

@@ -139,8 +139,8 @@ impl Consumer {
         self.close(now);
     }
 
-    /// Turns `enable.auto.commit` off. Call it before closing if the application may not have processed the last records
-    /// that it received.
+    /// Turns `enable.auto.commit` off. Call it before closing if the application may not have processed the last
+    /// records that it received.
     pub const fn disable_auto_commit(&mut self) {
         self.config.enable_auto_commit = false;
     }

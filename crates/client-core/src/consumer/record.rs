@@ -20,8 +20,8 @@ const RECORD_BYTES_MIN: usize = 7;
 
 /// A consumed record.
 ///
-/// Its key, value and headers share the memory of the fetch response or of the decompressed batch. Copy them if you keep
-/// a few records for long.
+/// Its key, value and headers share the memory of the fetch response or of the decompressed batch. Copy them if you
+/// keep a few records for long.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsumerRecord {
     /// The record's topic and partition.
@@ -68,8 +68,8 @@ impl Position {
 #[derive(Debug)]
 pub(super) struct CorruptBatch;
 
-/// The result of a fetch for one partition. Batches are decoded one at a time as the application reads them, so buffered
-/// records take no more memory than they did on the wire.
+/// The result of a fetch for one partition. Batches are decoded one at a time as the application reads them, so
+/// buffered records take no more memory than they did on the wire.
 #[derive(Debug, Clone)]
 pub(super) struct CompletedFetch {
     /// The id of the request.

@@ -40,8 +40,8 @@ impl Consumer {
         true
     }
 
-    /// Stops fetching and returning the records of these partitions, until they are resumed or revoked. Buffered records
-    /// are kept. Returns false, and pauses nothing, if a partition is not assigned.
+    /// Stops fetching and returning the records of these partitions, until they are resumed or revoked. Buffered
+    /// records are kept. Returns false, and pauses nothing, if a partition is not assigned.
     pub fn pause(&mut self, now: Now, partitions: &[TopicPartition]) -> bool {
         self.set_paused(now, partitions, true)
     }
@@ -73,8 +73,8 @@ impl Consumer {
         self.partitions.get(partition).is_some_and(|it| it.state == FetchState::AwaitingSeek)
     }
 
-    /// Returns the partition's high watermark or, with `read_committed`, its last stable offset, as of the latest fetch.
-    /// Returns `None` before the first fetch after an assignment, a seek or a leader change.
+    /// Returns the partition's high watermark or, with `read_committed`, its last stable offset, as of the latest
+    /// fetch. Returns `None` before the first fetch after an assignment, a seek or a leader change.
     #[must_use]
     pub fn end_offset(&self, partition: &TopicPartition) -> Option<Offset> {
         self.partitions.get(partition)?.end_offset

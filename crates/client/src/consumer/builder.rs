@@ -12,8 +12,8 @@ use crate::error::Result;
 pub type ConsumerBuilder = Builder<ConsumerConfig>;
 
 impl ConsumerBuilder {
-    /// Sets `group.id`. The members of a group share the partitions of their topics, and resume at the group's committed
-    /// offsets. Without a group, the consumer reads all partitions and commits nothing.
+    /// Sets `group.id`. The members of a group share the partitions of their topics, and resume at the group's
+    /// committed offsets. Without a group, the consumer reads all partitions and commits nothing.
     pub fn group_id(self, id: impl AsRef<str>) -> Self {
         self.set("group.id", id)
     }
@@ -35,8 +35,8 @@ impl ConsumerBuilder {
         self.edit(|config| config.assignor = assignor)
     }
 
-    /// Sets `auto.offset.reset`: where to start without a committed offset, and where to continue if the position is out
-    /// of range. The default is [`AutoOffsetReset::Latest`], which skips all existing records.
+    /// Sets `auto.offset.reset`: where to start without a committed offset, and where to continue if the position is
+    /// out of range. The default is [`AutoOffsetReset::Latest`], which skips all existing records.
     pub fn auto_offset_reset(self, reset: AutoOffsetReset) -> Self {
         self.edit(|config| config.auto_offset_reset = reset)
     }
@@ -51,8 +51,8 @@ impl ConsumerBuilder {
         self.edit(|config| config.enable_auto_commit = is_enabled)
     }
 
-    /// Sets `auto.commit.interval.ms`. After a crash, the group receives about this much of its input again. The default
-    /// is 5 seconds.
+    /// Sets `auto.commit.interval.ms`. After a crash, the group receives about this much of its input again. The
+    /// default is 5 seconds.
     pub fn auto_commit_interval(self, interval: Duration) -> Self {
         self.set_ms("auto.commit.interval.ms", interval)
     }

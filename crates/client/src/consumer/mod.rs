@@ -87,8 +87,8 @@ impl Consumer {
         check_selection(self.driver.with(|state, now| state.core.subscribe(now, &topics)))
     }
 
-    /// Like [`Self::subscribe`], for all topics that match, except internal ones. The consumer notices new topics within
-    /// `metadata.max.age.ms`.
+    /// Like [`Self::subscribe`], for all topics that match, except internal ones. The consumer notices new topics
+    /// within `metadata.max.age.ms`.
     ///
     /// # Errors
     /// Fails after [`Self::assign`].
@@ -138,8 +138,8 @@ impl Consumer {
         self.driver.with(|state, _| state.core.group_metadata())
     }
 
-    /// Returns the latest failure to reach a broker that has not responded since. The consumer retries without limit, so
-    /// this is the way to tell an outage from a quiet topic.
+    /// Returns the latest failure to reach a broker that has not responded since. The consumer retries without limit,
+    /// so this is the way to tell an outage from a quiet topic.
     #[must_use]
     pub fn connection_error(&self) -> Option<ConnectionError> {
         self.driver.connection_error()

@@ -15,8 +15,8 @@ impl Consumer {
     /// background, and [`Self::position`] waits for the result.
     ///
     /// # Errors
-    /// Fails if the partition is not assigned or the offset is negative. A subscribed consumer gets its partitions while
-    /// it receives, so seek in [`Self::on_rebalance`].
+    /// Fails if the partition is not assigned or the offset is negative. A subscribed consumer gets its partitions
+    /// while it receives, so seek in [`Self::on_rebalance`].
     pub fn seek(&mut self, partition: &TopicPartition, to: SeekTo) -> Result<()> {
         self.seek_all([(partition.clone(), to)])
     }
@@ -75,14 +75,15 @@ impl Consumer {
     }
 
     /// Returns the position of each assigned partition that has one. A position is past every record that the
-    /// application has received, and before every other record. Pass them to a producer to commit them in a transaction.
+    /// application has received, and before every other record. Pass them to a producer to commit them in a
+    /// transaction.
     #[must_use]
     pub fn positions(&self) -> Vec<PartitionOffset> {
         self.driver.with(|state, _| state.core.positions().collect())
     }
 
-    /// Returns the partition's high watermark or, with `read_committed`, its last stable offset, as of the latest fetch.
-    /// The distance from the position to this offset is the consumer's lag.
+    /// Returns the partition's high watermark or, with `read_committed`, its last stable offset, as of the latest
+    /// fetch. The distance from the position to this offset is the consumer's lag.
     ///
     /// Returns `None` until the partition is fetched after an assignment, a seek or a leader change.
     #[must_use]

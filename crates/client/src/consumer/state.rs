@@ -19,8 +19,8 @@ pub(super) type Notice = Result<ConsumerEvent, ConsumeError>;
 
 pub(super) struct State {
     pub(super) core: client_core::Consumer,
-    /// The application gets all notices before any further record. Repetitions are merged, so their number is bounded by
-    /// the size of the assignment.
+    /// The application gets all notices before any further record. Repetitions are merged, so their number is bounded
+    /// by the size of the assignment.
     pub(super) notices: VecDeque<Notice>,
     /// The partitions that were reported as assigned, and not yet as revoking or lost.
     reported: BTreeSet<TopicPartition>,
@@ -71,8 +71,7 @@ impl State {
             // An orderly revocation has been reported as `Revoking` before, and then nothing is left to release.
             CoreEvent::Revoked { partitions, .. } => self.release(partitions, Rebalance::Lost),
             CoreEvent::PartitionEnd { partition, offset } => {
-                let is_earlier = |it: &Notice| matches!(it, Ok(ConsumerEvent::PartitionEnd { partition: it, .. }) if *it == partition);
-                self.notices.retain(|notice| !is_earlier(notice));
+                self.notices.retain(|notice| !is_end_of(notice, &partition));
                 self.notices.push_back(Ok(ConsumerEvent::PartitionEnd { partition, offset }));
             }
             CoreEvent::Committed { commit } => self.complete_commit(commit, Ok(())),
@@ -177,4 +176,8 @@ impl Machine for State {
     fn abandon(&mut self) {
         self.commits.clear();
     }
+}
+
+fn is_end_of(notice: &Notice, name: &TopicPartition) -> bool {
+    matches!(notice, Ok(ConsumerEvent::PartitionEnd { partition, .. }) if partition == name)
 }
