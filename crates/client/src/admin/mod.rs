@@ -134,7 +134,7 @@ impl Admin {
     /// | error | meaning |
     /// |---|---|
     /// | [`Error::Connection`] | Not sent: an attempt to connect to the target failed. |
-    /// | [`Error::TimedOut`] | Not sent: the target was not ready within `request.timeout.ms`, or is not a live broker. |
+    /// | [`Error::TimedOut`] | Not sent: the target was unknown or not ready for `request.timeout.ms`. |
     /// | `UNSUPPORTED_VERSION` | Not sent: no common version, or the request cannot be encoded in the highest one. |
     /// | [`Error::NoResponse`] | Sent. The broker may have executed it. |
     pub async fn call<R: Request>(&self, target: Target, request: R) -> Result<R::Response> {
