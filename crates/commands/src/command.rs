@@ -12,6 +12,8 @@ enum Kind {
     /// Create, inspect and delete topics.
     #[command(alias = "topics")]
     Topic(crate::topic::TopicArgs),
+    /// Send records from arguments, files or standard input.
+    Produce(Box<crate::produce::ProduceArgs>),
     /// Print the records of topics.
     #[command(alias = "tail")]
     Consume(crate::consume::ConsumeArgs),
@@ -32,6 +34,10 @@ enum Kind {
     /// Move and balance partitions, and elect their leaders.
     #[command(alias = "partitions")]
     Partition(crate::partition::PartitionArgs),
+    /// Check every step from the bootstrap address to each broker.
+    Doctor(crate::doctor::DoctorArgs),
+    /// Measure throughput and latency.
+    Bench(crate::bench::BenchArgs),
     /// Save the connection settings of clusters under names.
     #[command(alias = "profiles")]
     Profile(crate::profile::ProfileArgs),
@@ -50,6 +56,9 @@ impl Kind {
             Self::Cluster(args) => Box::pin(crate::cluster::run(args, cx)).await,
             Self::Broker(args) => Box::pin(crate::broker::run(args, cx)).await,
             Self::Partition(args) => Box::pin(crate::partition::run(args, cx)).await,
+            Self::Produce(args) => Box::pin(crate::produce::run(*args, cx)).await,
+            Self::Doctor(_) => Box::pin(crate::doctor::run(cx)).await,
+            Self::Bench(args) => Box::pin(crate::bench::run(args, cx)).await,
             Self::Profile(args) => crate::profile::run(args, cx),
             Self::Completion(args) => crate::completion::run(&args, root()),
         }

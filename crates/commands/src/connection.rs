@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use ottla_client_core::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig};
+use ottla_client::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig};
 
 use crate::error::{Error, Result};
 use crate::profile::Profiles;

@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, ColorChoice};
 use indicatif::MultiProgress;
-use ottla_client::{Admin, ErrorCode, Target};
-use ottla_protocol::messages::MetadataRequest;
+use ottla_client::{Admin, ErrorCode};
 
 use crate::connection::{ClientKind, Connection, ConnectionArgs, Properties};
 use crate::error::{Error, Exit, Result};
@@ -113,16 +112,8 @@ impl Context {
     /// Returns the error for a topic that does not exist, with the most similar name of one that does.
     pub(crate) async fn topic_not_found(&self, name: &str) -> Error {
         // Without the list, the error only lacks its suggestion.
-        let metadata = async {
-            self.admin()
-                .await
-                .ok()?
-                .call(Target::Any, MetadataRequest { topics: None, ..Default::default() })
-                .await
-                .ok()
-        }
-        .await;
-        let names = metadata.iter().flat_map(|metadata| &metadata.topics).filter_map(|topic| topic.name.as_deref());
+        let metadata = async { self.admin().await.ok()?.metadata().await.ok() }.await;
+        let names = metadata.iter().flat_map(|metadata| &metadata.topics).map(|topic| &topic.name);
         Error::not_found("topic", name, names).kafka(ErrorCode::UnknownTopicOrPartition)
     }
 

@@ -13,20 +13,27 @@ mod help;
 mod interrupt;
 mod outcome;
 mod output;
+mod pace;
+mod producer_args;
 mod progress;
 mod record_json;
 mod units;
 mod watch;
 
+mod bench;
 mod broker;
 mod cluster;
 mod completion;
 mod config;
 mod consume;
+mod demo;
+mod doctor;
 mod group;
 mod partition;
+mod produce;
 mod profile;
 mod topic;
 mod txn;
 
 pub use command::Command;
+pub use demo::run as run_demo;

@@ -33,10 +33,6 @@ impl Progress {
         self.bar.set_position(position);
     }
 
-    pub(crate) fn inc(&self, amount: u64) {
-        self.bar.inc(amount);
-    }
-
     pub(crate) fn set_total(&self, total: u64) {
         self.bar.set_length(total);
         self.bar.set_style(style(WITH_TOTAL));

@@ -155,10 +155,6 @@ impl Error {
         self.0.exit
     }
 
-    pub(crate) fn is_closed_pipe(&self) -> bool {
-        self.0.stop == Some(Stop::ClosedPipe)
-    }
-
     pub(crate) fn exit_code(&self) -> u8 {
         match self.0.stop {
             // The reader has all that it wants, as in `ottla topic list | head -1`.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anstyle::Style;
 
 use super::{BAD, GOOD, WARNING, printable};
-use crate::units::{format_bytes, format_count, format_duration, format_time};
+use crate::units::{format_bytes, format_count, format_duration};
 
 /// A value, as people read it and as scripts do.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,11 +40,6 @@ impl Cell {
     /// A duration in milliseconds.
     pub(crate) fn millis(ms: u64) -> Self {
         Self::duration(Duration::from_millis(ms))
-    }
-
-    /// A point in time, in the local time zone. The raw value is in milliseconds since the Unix epoch.
-    pub(crate) fn time(timestamp_ms: i64) -> Self {
-        Self { is_number: false, ..Self::number(format_time(timestamp_ms), timestamp_ms) }
     }
 
     /// A comma-separated list.

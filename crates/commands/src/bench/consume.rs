@@ -1,0 +1,57 @@
+//! `ottla bench consume`.
+
+use std::collections::BTreeSet;
+use std::time::Instant;
+
+use ottla_client::{AutoOffsetReset, Consumer, ConsumerEvent, TopicPartition};
+
+use super::Bench;
+use super::measurement::Measurement;
+use crate::connection::ClientKind;
+use crate::error::{Error, Exit, Result};
+
+/// Reading the clock for every record would cost as much as receiving it.
+const RECORDS_PER_PROGRESS_UPDATE: u64 = 1024;
+
+/// Returns a consumer without a group that is assigned the whole topic.
+pub(super) async fn connect(bench: &Bench<'_>, start: AutoOffsetReset) -> Result<(Consumer, Vec<TopicPartition>)> {
+    let topic = bench.cx.admin().await?.describe_topic(bench.topic).await?;
+    let partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
+    let builder = Consumer::builder("").set_all(bench.cx.properties(ClientKind::Consumer)?);
+    let builder = builder.auto_offset_reset(start).partition_end_events(true);
+    // With the group of a profile, the benchmark would commit that group's offsets.
+    let mut consumer = bench.cx.connect(builder.group_id("").connect()).await?;
+    consumer.assign(partitions.iter().cloned())?;
+    Ok((consumer, partitions))
+}
+
+/// Reads `records` records, or up to the end of every partition.
+pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measurement> {
+    let (mut consumer, partitions) = connect(bench, AutoOffsetReset::Earliest).await?;
+    let mut unfinished = BTreeSet::from_iter(partitions);
+    let progress = bench.cx.progress("Consuming", None);
+    let (mut measurement, started_at) = (Measurement::new("consume"), Instant::now());
+    let receive_all = async {
+        while measurement.records < records && !unfinished.is_empty() {
+            let stalled = |_| Error::new(Exit::TimedOut, "no record arrived in time").hint("ottla cluster health");
+            let event = tokio::time::timeout(bench.cx.timeout(), consumer.recv_event()).await.map_err(stalled)??;
+            #[allow(clippy::wildcard_enum_match_arm, reason = "a consumer without a group has no other events")]
+            match event {
+                ConsumerEvent::Record(record) => {
+                    measurement.records += 1;
+                    measurement.bytes +=
+                        [record.key, record.value].iter().flatten().map(|it| it.len() as u64).sum::<u64>();
+                    if measurement.records.is_multiple_of(RECORDS_PER_PROGRESS_UPDATE) {
+                        progress.update(|| measurement.progress(started_at.elapsed()));
+                    }
+                }
+                ConsumerEvent::PartitionEnd { partition, .. } => drop(unfinished.remove(&partition)),
+                _ => {}
+            }
+        }
+        Ok(())
+    };
+    bench.until_interrupted(receive_all).await?;
+    measurement.elapsed = started_at.elapsed();
+    Ok(measurement)
+}

@@ -1,0 +1,123 @@
+//! The workload of `ottla start --demo`: three producers write to the topic `orders`, and two groups read it.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use ottla_client::admin::NewTopic;
+use ottla_client::{Admin, Consumer, Producer, Record, Result};
+use ottla_protocol::random::split_mix;
+use serde_json::json;
+use tokio::time::MissedTickBehavior;
+
+const TOPIC: &str = "orders";
+const PARTITIONS: i32 = 3;
+const USERS: u64 = 50;
+
+/// The log stays at a few megabytes, however long the demo runs. Retention deletes only closed segments.
+const RETENTION: [(&str, &str); 2] = [("retention.ms", "600000"), ("segment.ms", "120000")];
+
+/// How long a client waits after an error, for example while the user has stopped most of the brokers.
+const RESTART_DELAY: Duration = Duration::from_secs(2);
+
+#[derive(Debug)]
+struct Source {
+    client_id: &'static str,
+    properties: &'static [(&'static str, &'static str)],
+    interval: Duration,
+    /// Makes a key and a value from a random number.
+    record: fn(u64) -> (Option<String>, serde_json::Value),
+}
+
+const SOURCES: [Source; 3] = [
+    Source {
+        client_id: "orders",
+        properties: &[("acks", "all"), ("enable.idempotence", "true")],
+        interval: Duration::from_millis(250),
+        record: |random| {
+            let (order, total) = (format!("order-{}", random % 100_000), random / USERS % 200 + 1);
+            (Some(order), json!({ "event": "order_placed", "user": user(random), "total": total }))
+        },
+    },
+    Source {
+        client_id: "payments",
+        properties: &[],
+        interval: Duration::from_millis(400),
+        record: |random| {
+            (Some(user(random)), json!({ "event": "payment_received", "amount": random / USERS % 200 + 1 }))
+        },
+    },
+    Source {
+        client_id: "web",
+        properties: &[("linger.ms", "20")],
+        interval: Duration::from_millis(150),
+        record: |random| (None, json!({ "event": "cart_viewed", "user": user(random) })),
+    },
+];
+
+/// Each group's id, number of members and `auto.commit.interval.ms`. The long interval gives `analytics` a visible lag.
+const GROUPS: [(&str, u32, &str); 2] = [("billing", 3, "1000"), ("analytics", 2, "10000")];
+
+/// Creates the topic on a new cluster of `brokers` brokers, and runs the clients until the future is dropped.
+///
+/// # Errors
+/// The topic cannot be created. Later errors are logged, and the failed client restarts.
+pub async fn run(bootstrap: &str, brokers: usize) -> Result<Infallible> {
+    let replication_factor = i16::try_from(brokers).unwrap_or(i16::MAX).min(3);
+    let topic = NewTopic::new(TOPIC).partitions(PARTITIONS).replication_factor(replication_factor);
+    let topic = RETENTION.into_iter().fold(topic, |topic, (key, value)| topic.config(key, value));
+    Admin::builder(bootstrap).connect().await?.create_topic(topic).await?;
+
+    let producers =
+        SOURCES.iter().map(|source| keep_running(source.client_id.to_owned(), || produce(bootstrap, source)));
+    let members = GROUPS.into_iter().flat_map(|(group, count, commit_interval_ms)| {
+        (1..=count).map(move |number| {
+            keep_running(format!("{group}-{number}"), move || consume(bootstrap, group, number, commit_interval_ms))
+        })
+    });
+    tokio::join!(join_all(producers), join_all(members));
+    unreachable!("the clients never stop")
+}
+
+async fn keep_running<F: Future<Output = Result<Infallible>>>(client_id: String, client: impl Fn() -> F) {
+    loop {
+        let Err(error) = client().await;
+        tracing::warn!(client_id, %error, "A demo client failed and will restart");
+        tokio::time::sleep(RESTART_DELAY).await;
+    }
+}
+
+async fn produce(bootstrap: &str, source: &Source) -> Result<Infallible> {
+    let builder = Producer::builder(bootstrap).client_id(source.client_id).set("allow.auto.create.topics", "false");
+    let producer = builder.set_all(source.properties.iter().copied()).build()?;
+    let mut seed = crate::units::now_ms().unsigned_abs() ^ u64::from(source.interval.subsec_nanos());
+    let mut ticks = tokio::time::interval(source.interval);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        let (key, value) = (source.record)(split_mix(&mut seed));
+        let value = value.to_string();
+        let mut record = Record::new(TOPIC).value(&value);
+        record.key = key.as_deref().map(str::as_bytes);
+        producer.send(record).await?.await?;
+    }
+}
+
+async fn consume(bootstrap: &str, group: &str, number: u32, commit_interval_ms: &str) -> Result<Infallible> {
+    let properties = [
+        ("group.id", group),
+        ("auto.offset.reset", "earliest"),
+        ("auto.commit.interval.ms", commit_interval_ms),
+        ("allow.auto.create.topics", "false"),
+    ];
+    let mut consumer =
+        Consumer::builder(bootstrap).client_id(format!("{group}-{number}")).set_all(properties).build()?;
+    consumer.subscribe([TOPIC])?;
+    loop {
+        consumer.recv().await?;
+    }
+}
+
+fn user(random: u64) -> String {
+    format!("user-{}", random % USERS)
+}

@@ -1,0 +1,166 @@
+//! `ottla doctor`: takes the steps that every client takes to reach a cluster, and names the one that fails.
+//!
+//! A client uses the bootstrap address only to fetch metadata. Everything else goes to the addresses that the brokers
+//! advertise in it, so a cluster can list its topics and still be unusable.
+
+mod probe;
+
+use std::time::Duration;
+
+use clap::Args;
+use futures_util::future::join_all;
+use ottla_client::{Address, AdminConfig};
+use ottla_protocol::messages::metadata_response::MetadataResponseBroker;
+use serde::Serialize;
+
+use self::probe::{Failure, Reached, Step};
+use crate::connection::ClientKind;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table};
+use crate::units::plural;
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla doctor",
+    "ottla doctor -b localhost:1    # exits with 10 if a check fails",
+]))]
+pub(crate) struct DoctorArgs {}
+
+/// The result for one address.
+#[derive(Debug)]
+struct Hop {
+    /// `None` for a bootstrap address.
+    broker_id: Option<i32>,
+    address: Address,
+    result: Result<Reached, Failure>,
+}
+
+#[derive(Debug, Serialize)]
+struct Item<'a> {
+    broker_id: Option<i32>,
+    address: String,
+    failed_step: Option<Step>,
+    error: Option<&'a str>,
+    round_trip_ms: Option<f64>,
+}
+
+pub(crate) async fn run(cx: &Context) -> Result<()> {
+    let mut config = AdminConfig::default();
+    for (key, value) in cx.properties(ClientKind::Admin)? {
+        config.set(&key, &value).map_err(ottla_client::Error::Config)?;
+    }
+    let progress = cx.progress("Checking", None);
+    progress.set_message("the bootstrap addresses");
+    let mut hops = check_bootstrap(&config, cx.timeout()).await;
+    if let Some(first) = hops.iter().find_map(|hop| hop.result.as_ref().ok()) {
+        progress.set_message("the advertised addresses");
+        let mut brokers: Vec<_> = first.metadata.brokers.iter().collect();
+        brokers.sort_by_key(|broker| broker.node_id);
+        let checks = brokers.into_iter().map(|broker| check_broker(&config, broker, first, cx.timeout()));
+        let advertised = join_all(checks).await;
+        hops.extend(advertised);
+    }
+    drop(progress);
+    let printed = cx.print(&report(&hops));
+    diagnose(&hops).map_or(printed, Err)
+}
+
+async fn check_bootstrap(config: &AdminConfig, timeout: Duration) -> Vec<Hop> {
+    let check = async |address: &Address| Hop {
+        broker_id: None,
+        address: address.clone(),
+        result: probe::reach(config, address, timeout).await,
+    };
+    let mut hops = join_all(config.client.bootstrap_servers.iter().map(check)).await;
+    let cluster_id = hops.iter().find_map(|hop| hop.result.as_ref().ok()).map(Reached::cluster_id);
+    for hop in &mut hops {
+        if let (Ok(reached), Some(cluster_id)) = (&hop.result, &cluster_id)
+            && let Err(failure) = reached.check_cluster(cluster_id)
+        {
+            hop.result = Err(failure);
+        }
+    }
+    hops
+}
+
+async fn check_broker(
+    config: &AdminConfig,
+    broker: &MetadataResponseBroker,
+    first: &Reached,
+    timeout: Duration,
+) -> Hop {
+    // No connection to port 0 succeeds, so an invalid port is reported like any other wrong one.
+    let address = Address { host: broker.host.clone(), port: broker.port.try_into().unwrap_or(0) };
+    let check = async {
+        let reached = probe::reach(config, &address, timeout).await?;
+        reached.check_cluster(&first.cluster_id())?;
+        reached.check_broker_id(broker.node_id).await?;
+        Ok(reached)
+    };
+    let result = check.await;
+    Hop { broker_id: Some(broker.node_id), address, result }
+}
+
+fn report(hops: &[Hop]) -> Report {
+    let items = hops.iter().map(|hop| Item {
+        broker_id: hop.broker_id,
+        address: hop.address.to_string(),
+        failed_step: hop.result.as_ref().err().map(|failure| failure.step),
+        error: hop.result.as_ref().err().map(|failure| failure.cause.as_str()),
+        round_trip_ms: hop.result.as_ref().ok().map(|reached| reached.round_trip.as_micros() as f64 / 1000.0),
+    });
+    let row = |hop: &Hop| {
+        let role = hop.broker_id.map_or_else(|| "bootstrap".to_owned(), |id| format!("broker {id}"));
+        let failed = hop.result.as_ref().err().map(|failure| failure.step);
+        let [resolve, connect, protocol, metadata, identity] = Step::ALL.map(|step| match failed {
+            Some(failed) if step == failed => Cell::from("FAILED").bad(),
+            Some(failed) if step > failed => "".into(),
+            Some(_) | None => Cell::from("ok").good(),
+        });
+        let round_trip = hop.result.as_ref().ok().map(|reached| Cell::duration(reached.round_trip)).into();
+        [hop.address.to_string().into(), role.into(), resolve, connect, protocol, metadata, identity, round_trip]
+    };
+    let header = ["ADDRESS", "ROLE", "DNS", "TCP", "KAFKA", "METADATA", "IDENTITY", "ROUND-TRIP"];
+    let report = Report::new("ConnectionCheck", items).table(Table::new(header, hops.iter().map(row)));
+    match hops.first().map(|hop| &hop.result) {
+        Some(Ok(reached)) if hops.iter().all(|hop| hop.result.is_ok()) => {
+            let (cluster, brokers) = (reached.cluster_id(), plural(reached.metadata.brokers.len(), "broker"));
+            report.text(format!("Cluster {cluster} is reachable from this machine: {brokers}."))
+        }
+        Some(_) | None => report,
+    }
+}
+
+/// Explains the first failure.
+fn diagnose(hops: &[Hop]) -> Option<Error> {
+    let (Hop { broker_id, address, .. }, failure) =
+        hops.iter().find_map(|hop| Some((hop, hop.result.as_ref().err()?)))?;
+    let problem = match failure.step {
+        Step::Dns => "does not resolve on this machine",
+        Step::Tcp => "does not accept connections from this machine",
+        Step::Kafka => "does not respond like a Kafka broker",
+        Step::Metadata => "does not return the cluster's metadata",
+        Step::Identity if broker_id.is_some() => "leads to another broker",
+        Step::Identity => "belongs to another cluster",
+    };
+    let message = match broker_id {
+        Some(id) => format!("broker {id} advertises {address}, which {problem}"),
+        None => format!("the bootstrap address {address} {problem}"),
+    };
+    let hint = match (broker_id, failure.step) {
+        (_, Step::Kafka) => "check that this is the port for Kafka clients, and that it does not expect TLS".to_owned(),
+        (_, Step::Metadata) => "check that this is a broker listener, not a controller's, and needs no SASL".to_owned(),
+        (None, Step::Dns) => "check the host name".to_owned(),
+        (None, Step::Tcp) => "check the port, and that the broker is running and listens on this interface".to_owned(),
+        (None, Step::Identity) => "list the brokers of only one cluster".to_owned(),
+        (Some(id), Step::Tcp) => {
+            format!("check advertised.listeners on broker {id}, that it is running, and that no firewall blocks it")
+        }
+        (Some(id), Step::Dns | Step::Identity) => {
+            format!("set advertised.listeners on broker {id} to an address that reaches it from here")
+        }
+    };
+    Some(Error::new(Exit::CheckFailed, message).why(&failure.cause).hint(hint))
+}

@@ -1,0 +1,110 @@
+//! The steps from an address to a broker that serves requests.
+
+use std::fmt::Display;
+use std::time::{Duration, Instant};
+
+use ottla_client::{Address, Admin, AdminBuilder, AdminConfig, ConnectionFailure, ErrorCode, Target, transport};
+use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
+use ottla_protocol::messages::{DescribeConfigsRequest, MetadataRequest, MetadataResponse};
+use serde::Serialize;
+
+use crate::units::format_duration;
+
+/// The resource type `BROKER` in DescribeConfigs.
+const BROKER_RESOURCE: i8 = 4;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Step {
+    Dns,
+    Tcp,
+    /// The ApiVersions exchange.
+    Kafka,
+    Metadata,
+    /// The address leads to the expected cluster and broker.
+    Identity,
+}
+
+impl Step {
+    pub(super) const ALL: [Self; 5] = [Self::Dns, Self::Tcp, Self::Kafka, Self::Metadata, Self::Identity];
+
+    fn failed(self, cause: impl Display) -> Failure {
+        Failure { step: self, cause: cause.to_string() }
+    }
+
+    async fn run<T, E: Display>(self, limit: Duration, work: impl Future<Output = Result<T, E>>) -> Result<T, Failure> {
+        match tokio::time::timeout(limit, work).await {
+            Ok(result) => result.map_err(|error| self.failed(error)),
+            Err(_) => Err(self.failed(format_args!("no response within {}", format_duration(limit)))),
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Failure {
+    pub(super) step: Step,
+    pub(super) cause: String,
+}
+
+/// A broker that has responded.
+#[derive(Debug)]
+pub(super) struct Reached {
+    /// Connected only to the probed address, so `Target::Any` stands for that address.
+    admin: Admin,
+    pub(super) metadata: MetadataResponse,
+    pub(super) round_trip: Duration,
+}
+
+/// Takes the steps up to [`Step::Metadata`], each within `timeout`.
+pub(super) async fn reach(config: &AdminConfig, address: &Address, timeout: Duration) -> Result<Reached, Failure> {
+    // The client reports the same timeout for a silent network and a silent server, so try the connection alone first.
+    let connect = async {
+        match transport::connect(address).await {
+            Err(error) if error.failure == ConnectionFailure::Resolve => Ok(Err(Step::Dns.failed(error))),
+            connected => connected.map(|_| Ok(())),
+        }
+    };
+    Step::Tcp.run(timeout, connect).await??;
+    let builder = AdminBuilder::from_config(config.clone()).set("bootstrap.servers", address.to_string());
+    let admin = Step::Kafka.run(timeout, builder.connect()).await?;
+    let sent_at = Instant::now();
+    let request = MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
+    let metadata = Step::Metadata.run(timeout, admin.call(Target::Any, request)).await?;
+    if metadata.brokers.is_empty() {
+        return Err(Step::Metadata.failed("the metadata lists no brokers for this listener"));
+    }
+    Ok(Reached { admin, metadata, round_trip: sent_at.elapsed() })
+}
+
+impl Reached {
+    pub(super) fn cluster_id(&self) -> String {
+        self.metadata.cluster_id.clone().unwrap_or_default()
+    }
+
+    pub(super) fn check_cluster(&self, expected: &str) -> Result<(), Failure> {
+        match self.cluster_id() {
+            actual if actual == expected => Ok(()),
+            actual => Err(Step::Identity.failed(format_args!("its cluster id is {actual} instead of {expected}"))),
+        }
+    }
+
+    /// No response names the broker that sent it, but a broker refuses to describe the configuration of another one.
+    /// Any other error, such as a missing permission, says nothing about the address.
+    pub(super) async fn check_broker_id(&self, expected: i32) -> Result<(), Failure> {
+        let resource = DescribeConfigsResource {
+            resource_type: BROKER_RESOURCE,
+            resource_name: expected.to_string(),
+            configuration_keys: Some(vec!["node.id".to_owned()]),
+            ..Default::default()
+        };
+        let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
+        let results = self.admin.call(Target::Any, request).await.map(|response| response.results).unwrap_or_default();
+        match results.into_iter().find(|result| result.error_code == ErrorCode::InvalidRequest.code()) {
+            Some(refusal) => Err(Step::Identity.failed(format_args!(
+                "the broker at this address replied: {}",
+                refusal.error_message.as_deref().unwrap_or(ErrorCode::InvalidRequest.name())
+            ))),
+            None => Ok(()),
+        }
+    }
+}

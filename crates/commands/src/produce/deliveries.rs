@@ -1,0 +1,118 @@
+//! Follows each record from the producer's buffer to its acknowledgement.
+
+use std::collections::VecDeque;
+use std::fmt;
+
+use ottla_client::{Delivery, ErrorCode, ProduceError, Producer, Record, RecordMetadata};
+use serde::Serialize;
+
+use super::input::Location;
+use crate::error::{Error, Result};
+use crate::units::{format_bytes, plural};
+
+/// What has been delivered.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Totals {
+    pub(super) records: u64,
+    /// The size of the keys and values.
+    pub(super) bytes: u64,
+    /// Records that were handed to the producer and failed.
+    pub(super) failed: u64,
+    pub(super) last_partition: Option<i32>,
+    pub(super) last_offset: Option<i64>,
+}
+
+impl fmt::Display for Totals {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}, {}", plural(self.records, "record"), format_bytes(self.bytes))
+    }
+}
+
+#[derive(Debug)]
+struct Pending {
+    delivery: Delivery,
+    location: Location,
+    bytes: u64,
+}
+
+/// The records in flight, in input order, so that an error names the first one that failed.
+#[derive(Debug, Default)]
+pub(super) struct Deliveries {
+    pending: VecDeque<Pending>,
+    totals: Totals,
+    first_error: Option<Error>,
+}
+
+impl Deliveries {
+    pub(super) const fn totals(&self) -> &Totals {
+        &self.totals
+    }
+
+    /// Sends a record, unless an earlier one is known to have failed. Cancel safe.
+    pub(super) async fn send(&mut self, producer: &Producer, record: Record<'_>, location: &Location) -> Result<()> {
+        while self.pending.front().is_some_and(|oldest| oldest.delivery.is_complete()) {
+            self.complete_oldest().await;
+        }
+        self.first_error.clone().map_or(Ok(()), Err)?;
+        let bytes = [record.key, record.value].into_iter().flatten().map(|field| field.len() as u64).sum();
+        match producer.send(record).await {
+            Ok(delivery) => self.pending.push_back(Pending { delivery, location: location.clone(), bytes }),
+            Err(error) => {
+                self.totals.failed += 1;
+                return Err(explain(error, location, bytes));
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until a record has failed, which may be never. Cancel safe.
+    pub(super) async fn failure(&mut self) -> Error {
+        loop {
+            match &self.first_error {
+                Some(error) => return error.clone(),
+                None if self.pending.is_empty() => std::future::pending().await,
+                None => self.complete_oldest().await,
+            }
+        }
+    }
+
+    /// Waits for the outcome of every record.
+    pub(super) async fn finish(mut self, producer: &Producer) -> (Result<()>, Totals) {
+        let flushed = producer.flush().await;
+        while !self.pending.is_empty() {
+            self.complete_oldest().await;
+        }
+        (self.first_error.map_or(flushed.map_err(Error::from), Err), self.totals)
+    }
+
+    async fn complete_oldest(&mut self) {
+        let Some(oldest) = self.pending.front_mut() else { return };
+        match (&mut oldest.delivery).await {
+            Ok(RecordMetadata { partition, offset, .. }) => {
+                self.totals.records += 1;
+                self.totals.bytes += oldest.bytes;
+                self.totals.last_partition = Some(partition.get());
+                self.totals.last_offset = offset.map(|offset| offset.get());
+            }
+            Err(error) => {
+                self.totals.failed += 1;
+                self.first_error.get_or_insert_with(|| explain(error, &oldest.location, oldest.bytes));
+            }
+        }
+        self.pending.pop_front();
+    }
+}
+
+fn explain(error: ottla_client::Error, location: &Location, bytes: u64) -> Error {
+    let hint = match (error.produce_error(), error.code()) {
+        (Some(ProduceError::RecordTooLarge), _) => {
+            Some("raise the limit with -X max.request.size=BYTES; the topic's max.message.bytes must allow it too")
+        }
+        (_, Some(ErrorCode::MessageTooLarge)) => Some("raise the topic's max.message.bytes, or add --compression zstd"),
+        _ => None,
+    };
+    // After a timeout, the broker may have stored the record without the acknowledgement arriving.
+    let outcome = if error.is_retriable() { "was not acknowledged" } else { "was not delivered" };
+    let error = Error::from(error).context(format!("{location} ({}) {outcome}", format_bytes(bytes)));
+    hint.into_iter().fold(error, Error::hint)
+}

@@ -1,0 +1,104 @@
+//! How an entry of the input becomes a record.
+
+use std::ffi::OsString;
+use std::os::unix::ffi::OsStrExt as _;
+
+use clap::Args;
+use clap::builder::{NonEmptyStringValueParser, TypedValueParser as _};
+use ottla_client::{ErrorCode, Record, RecordHeader};
+
+use crate::error::{Error, Exit, Result};
+use crate::record_json::{self, JsonRecord};
+use crate::units::{parse_key_value, parse_time, plural};
+
+#[derive(Debug, Args)]
+pub(super) struct Layout {
+    /// The key of every record.
+    #[arg(short, long, conflicts_with_all = ["key_separator", "json"])]
+    key: Option<OsString>,
+    /// Split each record into key and value at the first occurrence of this text; \t stands for a tab.
+    #[arg(short = 'K', long = "key-sep", value_name = "SEPARATOR", conflicts_with = "json")]
+    #[arg(value_parser = NonEmptyStringValueParser::new().map(|text| text.replace("\\t", "\t")))]
+    key_separator: Option<String>,
+    /// Read records as `ottla consume -o json` prints them. Their topics and offsets are ignored.
+    #[arg(long)]
+    json: bool,
+    /// Ignore the partitions in JSON records, and choose by key.
+    #[arg(long, requires = "json", conflicts_with = "partition")]
+    repartition: bool,
+    /// Send one record without a value, which deletes its key from a compacted topic.
+    #[arg(long, requires = "key", conflicts_with_all = ["key_separator", "json"])]
+    pub(super) tombstone: bool,
+    /// Add a header to every record; may be repeated.
+    #[arg(short = 'H', long = "header", value_name = "KEY=VALUE", value_parser = parse_key_value)]
+    headers: Vec<(String, String)>,
+    /// The partition of every record [default: chosen by key, as the Java client does].
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
+    partition: Option<i32>,
+    /// The timestamp of every record, such as -2h or 2026-11-30T12:00Z [default: now].
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+    timestamp: Option<i64>,
+}
+
+#[derive(Debug)]
+pub(super) enum Parsed<'a> {
+    Text { key: Option<&'a [u8]>, value: Option<&'a [u8]> },
+    Json(JsonRecord),
+}
+
+impl Layout {
+    /// Returns `None` for a blank line between JSON records. In other input, that is a record with an empty value.
+    pub(super) fn parse<'a>(&'a self, entry: &'a [u8]) -> Result<Option<Parsed<'a>>> {
+        if self.json {
+            let record = (!entry.trim_ascii().is_empty()).then(|| record_json::parse(entry)).transpose();
+            return record.map(|record| record.map(Parsed::Json)).map_err(|error| Error::usage(error.to_string()));
+        }
+        let Some(separator) = &self.key_separator else {
+            let key = self.key.as_ref().map(|key| key.as_bytes());
+            return Ok(Some(Parsed::Text { key, value: (!self.tombstone).then_some(entry) }));
+        };
+        let position = entry.windows(separator.len()).position(|window| window == separator.as_bytes());
+        let position = position.ok_or_else(|| Error::usage(format!("it has no key separator \"{separator}\"")))?;
+        Ok(Some(Parsed::Text { key: Some(&entry[..position]), value: Some(&entry[position + separator.len()..]) }))
+    }
+
+    /// # Errors
+    /// The topic has no such partition. The producer would instead wait for it to be added.
+    pub(super) fn record<'a>(
+        &'a self,
+        topic: &'a str,
+        partitions: usize,
+        parsed: &'a Parsed<'a>,
+    ) -> Result<Record<'a>> {
+        let mut record = Record::new(topic);
+        let (mut partition, mut timestamp) = (self.partition, self.timestamp);
+        match parsed {
+            Parsed::Text { key, value } => (record.key, record.value) = (*key, *value),
+            Parsed::Json(json) => {
+                (record.key, record.value) = (json.key.as_deref(), json.value.as_deref());
+                let headers = json.headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() });
+                record.headers.extend(headers);
+                partition = partition.or(json.partition.filter(|_| !self.repartition));
+                timestamp = timestamp.or(json.timestamp);
+            }
+        }
+        if let Some(partition) = partition {
+            self.check_partition(topic, partitions, partition)?;
+            record = record.partition(partition);
+        }
+        if let Some(timestamp) = timestamp {
+            record = record.timestamp(timestamp);
+        }
+        Ok(self.headers.iter().fold(record, |record, (key, value)| record.header(key, value)))
+    }
+
+    fn check_partition(&self, topic: &str, partitions: usize, partition: i32) -> Result<()> {
+        if usize::try_from(partition).is_ok_and(|index| index < partitions) {
+            return Ok(());
+        }
+        let error = Error::new(Exit::NotFound, format!("topic \"{topic}\" has no partition {partition}"))
+            .why(format!("it has {}, numbered from 0", plural(partitions, "partition")))
+            .kafka(ErrorCode::UnknownTopicOrPartition);
+        Err(if self.partition.is_none() { error.hint("add --repartition to choose partitions by key") } else { error })
+    }
+}
