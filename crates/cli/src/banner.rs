@@ -9,21 +9,27 @@ use ottla_server::{Addresses, local_address};
 use crate::logging;
 
 /// Prints the banner after any queued log lines. Does nothing unless standard error is a terminal.
-pub(crate) fn print(nodes: &[&Addresses], log_dirs: &[String], console: &Console) {
+pub(crate) fn print(nodes: &[&Addresses], log_dirs: &[String], console: &Console, is_demo: bool) {
     if stderr().is_terminal() {
         let kafka: Vec<SocketAddr> = nodes.iter().filter_map(|node| node.kafka()).collect();
         let web = console.bundle().and_then(|_| nodes.first()?.http.first().copied());
-        logging::write_raw(render(&kafka, web, log_dirs));
+        let suggestion = if is_demo { "group lag --watch" } else { "produce greetings hello --create" };
+        logging::write_raw(render(&kafka, web, log_dirs, &format!("{} {suggestion}", program())));
     }
 }
 
-fn render(kafka: &[SocketAddr], web: Option<SocketAddr>, log_dirs: &[String]) -> String {
+/// Returns the name by which this program was started, which under `cargo xtask start` is a path outside the `PATH`.
+fn program() -> String {
+    std::env::args_os().next().map_or_else(|| "ottla".to_owned(), |name| name.to_string_lossy().into_owned())
+}
+
+fn render(kafka: &[SocketAddr], web: Option<SocketAddr>, log_dirs: &[String], command: &str) -> String {
     let kafka: Vec<String> = kafka.iter().map(|address| local_address(*address).to_string()).collect();
     let rows = [
         ("Kafka", (!kafka.is_empty()).then(|| kafka.join(","))),
         ("Web", web.map(|address| format!("http://{}", local_address(address)))),
         ("Data", Some(log_dirs.join(", "))),
-        ("Try", kafka.first().map(|broker| format!("echo hello | kcat -b {broker} -P -t greetings"))),
+        ("Try", kafka.first().map(|broker| format!("{command} -b {broker}"))),
     ];
     let rows: Vec<String> =
         rows.into_iter().filter_map(|(label, value)| Some(format!("    {label:<7}{}\n", value?))).collect();
@@ -37,19 +43,19 @@ mod tests {
     #[test]
     fn wildcard_addresses_are_shown_as_loopback() {
         let kafka = ["0.0.0.0:9092", "10.0.0.7:9093"].map(|address| address.parse().unwrap());
-        let banner = render(&kafka, "0.0.0.0:9080".parse().ok(), &["/a".to_owned(), "/b".to_owned()]);
+        let banner = render(&kafka, "0.0.0.0:9080".parse().ok(), &["/a".to_owned(), "/b".to_owned()], "ottla doctor");
         let rows: Vec<&str> = banner.trim().lines().skip(2).map(str::trim).collect();
         let expected = [
             "Kafka  127.0.0.1:9092,10.0.0.7:9093",
             "Web    http://127.0.0.1:9080",
             "Data   /a, /b",
-            "Try    echo hello | kcat -b 127.0.0.1:9092 -P -t greetings",
+            "Try    ottla doctor -b 127.0.0.1:9092",
         ];
         assert_eq!(rows, expected);
     }
 
     #[test]
     fn controller_without_web_page_shows_only_its_data_directory() {
-        assert!(render(&[], None, &["/a".to_owned()]).ends_with("stop.\n\n    Data   /a\n\n"));
+        assert!(render(&[], None, &["/a".to_owned()], "ottla doctor").ends_with("stop.\n\n    Data   /a\n\n"));
     }
 }

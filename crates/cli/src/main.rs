@@ -1,6 +1,7 @@
 //! The `ottla` command-line tool.
 
 mod banner;
+mod demo;
 mod explorer;
 mod join;
 mod logging;

@@ -10,20 +10,21 @@
 
 use std::fmt;
 use std::io::{IsTerminal as _, stdin};
-use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use ottla_console::Console;
 use ottla_server::config::NodeConfig;
-use ottla_server::{NodeError, PreparedNode, RunningNode, cores, workers};
+use ottla_server::{Addresses, NodeError, PreparedNode, RunningNode, cores, workers};
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tracing::{Instrument as _, Span};
 
+use crate::demo::Demo;
 use crate::signals::Signals;
+use crate::start::StartArgs;
 use crate::stdin::read_lines;
 use crate::{banner, explorer};
 
@@ -108,10 +109,10 @@ impl FromStr for NodeCommand {
 pub(crate) async fn run(
     mut signals: Signals,
     configs: Vec<NodeConfig>,
-    console: &Console,
-    ready_file: Option<&PathBuf>,
+    args: &StartArgs,
     started_at: Instant,
 ) -> anyhow::Result<()> {
+    let console = &args.explorer.console();
     let (failure_sender, mut failures) = mpsc::unbounded_channel();
     let mut members = tokio::select! {
         members = start_nodes(configs, console, &failure_sender) => members?,
@@ -126,7 +127,8 @@ pub(crate) async fn run(
         _ = signals.next() => true,
     };
     if !is_interrupted {
-        announce_ready(&members, console, ready_file, started_at)?;
+        announce_ready(&members, console, args, started_at)?;
+        let _demo = args.demo.then(|| Demo::start(&addresses(&members)));
         read_lines(line_sender);
         loop {
             tokio::select! {
@@ -211,16 +213,14 @@ async fn wait_until_ready(members: &mut [Member]) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn announce_ready(
-    members: &[Member],
-    console: &Console,
-    ready_file: Option<&PathBuf>,
-    started_at: Instant,
-) -> anyhow::Result<()> {
-    let nodes: Vec<&RunningNode> =
-        members.iter().filter_map(|member| Some(&member.incarnation.as_ref()?.node)).collect();
-    let addresses: Vec<_> = nodes.iter().map(|node| node.addresses()).collect();
-    if let (Some(path), Some((first, others))) = (ready_file, addresses.split_first()) {
+/// Returns the addresses of the running nodes.
+fn addresses(members: &[Member]) -> Vec<&Addresses> {
+    members.iter().filter_map(|member| Some(member.incarnation.as_ref()?.node.addresses())).collect()
+}
+
+fn announce_ready(members: &[Member], console: &Console, args: &StartArgs, started_at: Instant) -> anyhow::Result<()> {
+    let addresses = addresses(members);
+    if let (Some(path), Some((first, others))) = (&args.ready_file, addresses.split_first()) {
         first.write_with(others, path)?;
     }
     let kafka: Vec<String> = addresses.iter().filter_map(|it| it.kafka()).map(|it| it.to_string()).collect();
@@ -231,7 +231,7 @@ fn announce_ready(
         cluster_id = addresses.first().map(|it| it.cluster_id.as_str()),
         after_ms = started_at.elapsed().as_secs_f64() * 1000.0,
         "{} nodes are ready",
-        nodes.len()
+        addresses.len()
     );
     if let Some(first) = addresses.first() {
         explorer::announce(console, first);
@@ -240,7 +240,7 @@ fn announce_ready(
         tracing::info!("To try a failover, type `stop 2` or `kill 2`, then `start 2`");
     }
     let log_dirs: Vec<_> = members.iter().flat_map(|member| member.config.log_dirs.clone()).collect();
-    banner::print(&addresses, &log_dirs, console);
+    banner::print(&addresses, &log_dirs, console, args.demo);
     Ok(())
 }
 

@@ -14,6 +14,7 @@ use ottla_server::config::{NodeConfig, Sources, host_with_port};
 use ottla_server::{Addresses, BoundListener, ListenError, NodeError, RunningNode, cores, workers};
 use tokio::runtime::Runtime;
 
+use crate::demo::Demo;
 use crate::explorer::{self, ExplorerArgs};
 use crate::logging::{self, LogFormat};
 use crate::signals::Signals;
@@ -42,6 +43,10 @@ pub(crate) struct StartArgs {
     /// Store data in a temporary directory that is removed on exit.
     #[arg(long)]
     ephemeral: bool,
+    /// Run a temporary cluster of three nodes with sample traffic: three producers write to the topic "orders", and the
+    /// groups "billing" and "analytics" read it.
+    #[arg(long, conflicts_with_all = ["data", "join"])]
+    pub(crate) demo: bool,
     /// The IP address or host name to bind for Kafka clients and HTTP; 0.0.0.0 binds all interfaces [default:
     /// localhost].
     #[arg(long, value_name = "ADDRESS", value_parser = parse_host)]
@@ -62,6 +67,7 @@ pub(crate) struct StartArgs {
     pub(crate) join: Vec<String>,
     /// Run a cluster of N nodes in this process, on consecutive ports and with one data subdirectory per node.
     #[arg(long, value_name = "N", conflicts_with = "join", value_parser = clap::value_parser!(u16).range(1..=9))]
+    #[arg(default_value_if("demo", "true", "3"))]
     pub(crate) nodes: Option<u16>,
     /// A server.properties file with Apache Kafka property names.
     #[arg(long, value_name = "FILE")]
@@ -70,10 +76,10 @@ pub(crate) struct StartArgs {
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) settings: Vec<String>,
     #[command(flatten)]
-    explorer: ExplorerArgs,
+    pub(crate) explorer: ExplorerArgs,
     /// Write a JSON file with the addresses and the process id when the node is ready.
     #[arg(long, value_name = "FILE")]
-    ready_file: Option<PathBuf>,
+    pub(crate) ready_file: Option<PathBuf>,
     /// The log output format.
     #[arg(long, value_enum, default_value = "text", env = "OTTLA_LOG_FORMAT")]
     log_format: LogFormat,
@@ -101,7 +107,7 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
         Ok(initialized) => initialized,
         Err(error) => return log_failure(&error),
     };
-    let temporary = match args.ephemeral.then(TempDir::create).transpose() {
+    let temporary = match (args.ephemeral || args.demo).then(TempDir::create).transpose() {
         Ok(dir) => dir,
         Err(error) => return log_failure(&error),
     };
@@ -166,8 +172,7 @@ fn run_cluster(
             return ExitCode::from(EXIT_SETTINGS);
         }
     };
-    match runtime.block_on(nodes::run(signals, configs, &args.explorer.console(), args.ready_file.as_ref(), started_at))
-    {
+    match runtime.block_on(nodes::run(signals, configs, args, started_at)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             let hint = error.downcast_ref().and_then(port_in_use_hint);
@@ -269,7 +274,8 @@ async fn run_node(
         tracing::info!("Other nodes can join with: ottla start --join {node}");
     }
     explorer::announce(&console, addresses);
-    banner::print(&[addresses], &log_dirs, &console);
+    banner::print(&[addresses], &log_dirs, &console, args.demo);
+    let demo = args.demo.then(|| Demo::start(&[addresses]));
     let signal = match early {
         Some(signal) => signal,
         None => tokio::select! {
@@ -277,6 +283,7 @@ async fn run_node(
             signal = signals.next() => signal,
         },
     };
+    drop(demo);
     tracing::info!("Received {signal}; shutting down");
     let slow_shutdown_notice = async {
         tokio::time::sleep(SLOW_SHUTDOWN_THRESHOLD).await;
