@@ -5,6 +5,8 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a test failure")]
 
 mod harness;
+#[path = "../node/help.rs"]
+mod help;
 #[path = "../node/ports.rs"]
 mod ports;
 #[path = "../node/process.rs"]
@@ -12,7 +14,13 @@ mod ports;
 mod process;
 
 mod admin;
+mod bench;
 mod consume;
 mod consumer;
+mod demo;
+mod doctor;
+mod examples;
+mod failures;
+mod produce;
 mod producer;
 mod profile;

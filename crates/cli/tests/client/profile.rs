@@ -25,3 +25,20 @@ fn profiles_are_saved_changed_and_deleted() {
     ottla("profile delete staging").success();
     assert_eq!(ottla("profile list -o name").success(), "");
 }
+
+#[test]
+fn flags_override_the_environment_which_overrides_the_current_profile() {
+    let home = TempDir::new("profiles");
+    std::fs::write(home.join("client.properties"), "bootstrap.servers=127.0.0.1:4").unwrap();
+    for line in ["profile set current -b 127.0.0.1:1", "profile set named -b 127.0.0.1:3", "profile use current"] {
+        run(&home, &[], line).success();
+    }
+    let variables = [("OTTLA_BOOTSTRAP", "127.0.0.1:2")];
+    let flags =
+        [" --profile named", " --config client.properties", " -X bootstrap.servers=127.0.0.1:5", " -b 127.0.0.1:6"];
+    for port in 1..=6_usize {
+        let line = format!("topic list{}", flags[..port.saturating_sub(2)].concat());
+        let error = run(&home, &variables[..usize::from(port > 1)], &line).failure(5);
+        assert!(error.contains(&format!("reachable at 127.0.0.1:{port}\n")), "{error}");
+    }
+}

@@ -7,6 +7,7 @@ mod cluster;
 mod crash;
 mod explorer;
 mod groups;
+mod help;
 mod hostile;
 mod http;
 mod lag;

@@ -11,6 +11,7 @@ use ottla_engine::config::{CLIENT_METRICS, ConfigKey, GROUP, Status, Validator, 
 use ottla_protocol::api::ApiKey;
 
 use super::client::{Client, batch};
+use super::help::HelpPage;
 use super::members::SoleMember;
 use super::process::{Node, TEST_TIMEOUT};
 
@@ -59,6 +60,29 @@ fn api_reference_is_current() {
     text.push_str("\n## Not supported\n\n| Key | API |\n|---|---|\n");
     unsupported.iter().for_each(|api| writeln!(text, "| {} | {} |", api.code(), api.name()).unwrap());
     assert_current("apis.md", &text);
+}
+
+const COMMANDS: &str = "\
+# Command reference
+
+The help text of every command. [Command line](../cli.md) explains what the commands have in common.
+";
+
+#[test]
+fn command_reference_is_current() {
+    let is_shared = |paragraph: &&str| paragraph.starts_with("Connection:") || paragraph.starts_with("Output:");
+    let block = |paragraphs: Vec<&str>| format!("```text\n{}\n```", paragraphs.join("\n\n").trim_end());
+    let pages = HelpPage::all();
+    let mut text = COMMANDS.to_owned();
+    for page in &pages {
+        let level = if page.command.split(' ').count() > 2 { "###" } else { "##" };
+        let own = page.text.split("\n\n").filter(|paragraph| !is_shared(paragraph)).collect();
+        write!(text, "\n{level} {}\n\n{}\n", page.command, block(own)).unwrap();
+    }
+    let doctor = pages.iter().find(|page| page.command == "ottla doctor").unwrap();
+    let shared = block(doctor.text.split("\n\n").filter(is_shared).collect());
+    write!(text, "\n## Shared options\n\nAll commands except `start` and `sim` accept these.\n\n{shared}\n").unwrap();
+    assert_current("commands.md", &text);
 }
 
 const CONFIGURATION: &str = "\

@@ -1,0 +1,35 @@
+//! `ottla bench`.
+
+use crate::harness::{Cluster, Signal, eventually};
+
+#[test]
+fn benchmarks_count_their_records_and_order_their_percentiles() {
+    let cluster = Cluster::start();
+    let topic = cluster.create_topic(3);
+    let bench = |verb: &str, args: &[&str]| {
+        cluster.ottla(&[&["bench", verb, &topic, "-o", "json"], args].concat()).json()["items"][0].take()
+    };
+    for verb in ["produce", "e2e"] {
+        let result = bench(verb, &["--records", "300", "--size", "20", "--rate", "10k"]);
+        assert_eq!([&result["records"], &result["bytes"], &result["latency_us"]["samples"]], [300, 6000, 300]);
+        let latencies = ["p50", "p90", "p99", "p999", "max"].map(|name| result["latency_us"][name].as_u64().unwrap());
+        assert!(latencies[0] > 0 && latencies.is_sorted(), "{result}");
+    }
+    assert_eq!(bench("consume", &[])["bytes"], 12_000);
+    assert_eq!(bench("consume", &["--records", "7"])["records"], 7);
+}
+
+#[test]
+fn temporary_topic_is_deleted_after_a_failure_or_ctrl_c() {
+    let cluster = Cluster::own(1);
+    let topics = || cluster.ottla(&["topic", "list", "-o", "name"]).success();
+    cluster.ottla(&["bench", "produce", "--size", "2MiB"]).failure(1);
+    assert_eq!(topics(), "");
+
+    let bench = cluster.spawn(&["bench", "produce", "--rate", "10"]);
+    eventually(|| topics().contains("ottla-bench-").then_some(()));
+    bench.signal(Signal::INT);
+    let outcome = bench.wait();
+    assert!(outcome.code == 130 && outcome.text().contains("RECORDS/S"), "{outcome:?}");
+    assert_eq!(topics(), "");
+}

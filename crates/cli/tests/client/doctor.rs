@@ -1,0 +1,37 @@
+//! `ottla doctor`.
+
+use serde_json::{Value, json};
+
+use crate::failures::{closed_port, other_server, run};
+use crate::harness::{Cluster, Outcome};
+
+/// Returns the broker id and the failed step of each address.
+fn failed_steps(outcome: &Outcome) -> Value {
+    let report: Value = serde_json::from_slice(&outcome.stdout).unwrap();
+    report["items"].as_array().unwrap().iter().map(|item| json!([item["broker_id"], item["failed_step"]])).collect()
+}
+
+#[test]
+fn every_broker_of_a_healthy_cluster_passes() {
+    let output = Cluster::with_three_brokers().ottla(&["doctor"]).success();
+    assert!(output.contains("is reachable from this machine: 3 brokers") && !output.contains("FAILED"), "{output}");
+}
+
+#[test]
+fn each_bootstrap_address_fails_at_its_own_step() {
+    let (cluster, other) = (Cluster::own(1), Cluster::own(1));
+    let http = other_server("HTTP/1.1 400 Bad Request\r\n\r\n");
+    // The resolver rejects an empty label without asking a name server.
+    let addresses = ["no..host:9092", &closed_port(), &http, cluster.bootstrap(), other.bootstrap()].join(",");
+    let outcome = run(&["doctor", "-b", &addresses, "-o", "json"]);
+    let expected = json!([[null, "dns"], [null, "tcp"], [null, "kafka"], [null, null], [null, "identity"], [1, null]]);
+    assert_eq!((outcome.code, failed_steps(&outcome)), (10, expected));
+}
+
+#[test]
+fn unreachable_advertised_address_is_blamed_on_its_broker() {
+    let advertised = closed_port();
+    let cluster = Cluster::own_with(1, &["--set", &format!("advertised.listeners=PLAINTEXT://{advertised}")]);
+    let error = cluster.ottla(&["doctor"]).failure(10);
+    assert!(error.contains(&format!("broker 1 advertises {advertised}, which does not accept connections")), "{error}");
+}

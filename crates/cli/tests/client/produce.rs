@@ -1,0 +1,138 @@
+//! `ottla produce`.
+
+use serde_json::{Value, json};
+
+use crate::harness::{Cluster, Signal, unique};
+use crate::process::TempDir;
+
+fn consume_json(cluster: &Cluster, topic: &str, isolation: &str) -> String {
+    let isolation = format!("isolation.level={isolation}");
+    cluster.ottla(&["consume", topic, "--from", "@earliest", "--exit-at-end", "-o", "json", "-X", &isolation]).success()
+}
+
+/// Returns the given fields of every committed record, ordered by partition and offset.
+fn records(cluster: &Cluster, topic: &str, fields: &[&str]) -> Value {
+    let output = consume_json(cluster, topic, "read_committed");
+    let mut records: Vec<Value> = output.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    records.sort_by_key(|record| record["partition"].as_i64());
+    records.iter().map(|record| fields.iter().map(|field| record[field].clone()).collect::<Value>()).collect()
+}
+
+#[test]
+fn records_come_from_arguments_standard_input_and_files() {
+    let (cluster, dir) = (Cluster::start(), TempDir::new("produce"));
+    let (topic, file) = (cluster.create_topic(1), dir.join("input"));
+    std::fs::write(&file, "one\n\ntwo").unwrap();
+    let produce = |args: &[&str], input: &str| cluster.ottla_with_input(&[&["produce", &topic], args].concat(), input);
+    let summary = produce(&["a", "b", "--key", "k", "-o", "json"], "ignored").json();
+    assert_eq!((&summary["items"][0]["records"], &summary["items"][0]["last_offset"]), (&json!(2), &json!(1)));
+    produce(&["-K", "\\t", "-z", "zstd"], "x\t1\t2\n\ty\n").success();
+    produce(&["--file", &file, "--acks", "1"], "").success();
+    produce(&["--file", &file, "--whole"], "").success();
+    produce(&["-0"], "c\nd\0").success();
+    produce(&["--key", "k", "--tombstone"], "").success();
+    produce(&[], "").success();
+    let expected = json!([
+        ["k", "a"],
+        ["k", "b"],
+        ["x", "1\t2"],
+        ["", "y"],
+        [null, "one"],
+        [null, ""],
+        [null, "two"],
+        [null, "one\n\ntwo"],
+        [null, "c\nd"],
+        ["k", null],
+    ]);
+    assert_eq!(records(&cluster, &topic, &["key", "value"]), expected);
+}
+
+#[test]
+fn json_copies_binary_records_between_topics() {
+    let cluster = Cluster::start();
+    let [source, copy, narrow] = [3, 3, 1].map(|partitions| cluster.create_topic(partitions));
+    let flags = ["--partition", "2", "--header", "h=1", "--header", "h=", "--timestamp", "-1h"];
+    cluster.ottla_with_input(&[&["produce", &source], &flags[..]].concat(), b"\xff\x00\n").success();
+    let dump = consume_json(&cluster, &source, "read_uncommitted");
+    cluster.ottla_with_input(&["produce", &copy, "--json"], &dump).success();
+
+    let fields = ["partition", "key", "value", "headers", "timestamp"];
+    let copied = records(&cluster, &copy, &fields);
+    assert_eq!(copied, records(&cluster, &source, &fields));
+    let headers = json!([{"key": "h", "value": "1"}, {"key": "h", "value": ""}]);
+    assert_eq!(copied[0].as_array().unwrap()[..4], [json!(2), json!(null), json!({"base64": "/wA="}), headers]);
+
+    assert!(cluster.ottla_with_input(&["produce", &narrow, "--json"], &dump).failure(3).contains("--repartition"));
+    cluster.ottla_with_input(&["produce", &narrow, "--json", "--repartition"], &dump).success();
+}
+
+#[test]
+fn unknown_topic_is_created_only_on_request() {
+    let cluster = Cluster::start();
+    let topic = cluster.create_topic(1);
+    let typo = topic.replace("topic", "tpoic");
+    let error = cluster.ottla(&["produce", &typo, "a"]).failure(3);
+    assert!(error.contains(&format!("did you mean \"{topic}\"?")), "{error}");
+    cluster.ottla(&["topic", "describe", &typo]).failure(3);
+    cluster.ottla(&["produce", &typo, "a", "--create"]).success();
+    assert_eq!(records(&cluster, &typo, &["value"]), json!([["a"]]));
+}
+
+#[test]
+fn oversized_record_names_its_line_and_the_limit() {
+    let cluster = Cluster::start();
+    let (topic, large) = (cluster.create_topic(1), "x".repeat(2 << 20));
+    let error = cluster.ottla_with_input(&["produce", &topic], &large).failure(1);
+    assert!(error.contains("line 1 of standard input (2.0 MiB)") && error.contains("max.request.size"), "{error}");
+
+    let raised = ["produce", &topic, "-X", "max.request.size=4000000"];
+    let error = cluster.ottla_with_input(&raised, &large).failure(1);
+    assert!(error.contains("MESSAGE_TOO_LARGE") && error.contains("max.message.bytes"), "{error}");
+
+    let error = cluster.ottla_with_input(&["produce", &topic], format!("a\n{large}\nb\n")).failure(9);
+    assert!(error.contains("Produced 1 record") && error.contains("line 2"), "{error}");
+    assert_eq!(records(&cluster, &topic, &["value"]), json!([["a"]]));
+}
+
+#[test]
+fn invalid_input_stops_the_command_and_aborts_its_transaction() {
+    let cluster = Cluster::start();
+    let (topic, id) = (cluster.create_topic(1), unique("txn"));
+    cluster.ottla(&["produce", &topic, "--file", "missing.txt"]).failure(3);
+    cluster.ottla(&["produce", &topic, "--json", "{"]).failure(2);
+    let produce = ["produce", &topic, "-K", ":", "--transactional-id", &id];
+    let error = cluster.ottla_with_input(&produce, "k:aborted\nno separator\n").failure(2);
+    assert!(error.contains("line 2 of standard input"), "{error}");
+    cluster.ottla_with_input(&produce, "k:committed\n").success();
+    let mut consume =
+        cluster.spawn(&["consume", &topic, "--from", "@earliest", "-X", "isolation.level=read_committed"]);
+    assert_eq!(consume.read_line(), "committed");
+}
+
+#[test]
+fn signal_ends_the_input_and_reports_what_was_delivered() {
+    let cluster = Cluster::start();
+    for (signal, code) in [(Signal::INT, 130), (Signal::TERM, 143)] {
+        let topic = cluster.create_topic(1);
+        let mut produce = cluster.spawn(&["produce", &topic]);
+        produce.write("a\nb\nunfinished");
+        cluster.ottla(&["consume", &topic, "--from", "@earliest", "--limit", "2"]).success();
+        produce.signal(signal);
+        let outcome = produce.wait_with_open_input();
+        assert_eq!(outcome.code, code);
+        assert!(outcome.stderr.starts_with("Produced 2 records") && outcome.stderr.lines().count() == 1, "{outcome:?}");
+    }
+}
+
+#[test]
+fn lost_cluster_fails_the_command_while_its_input_is_open() {
+    let cluster = Cluster::own(1);
+    let topic = cluster.create_topic(1);
+    let mut produce = cluster.spawn(&["produce", &topic, "-X", "delivery.timeout.ms=3000"]);
+    produce.write("a\n");
+    cluster.ottla(&["consume", &topic, "--from", "@earliest", "--limit", "1"]).success();
+    drop(cluster);
+    produce.write("b\n");
+    let error = produce.wait_with_open_input().failure(9);
+    assert!(error.contains("line 2 of standard input (1 B) was not acknowledged"), "{error}");
+}
