@@ -25,7 +25,7 @@ pub(super) struct SetArgs {
     #[arg(required = true, value_name = "KEY=VALUE", value_parser = parse_setting)]
     settings: Vec<(String, String)>,
     #[command(flatten)]
-    dry_run: DryRun,
+    options: Options,
 }
 
 #[derive(Debug, Args)]
@@ -36,6 +36,15 @@ pub(super) struct UnsetArgs {
     /// The configs to remove.
     #[arg(required = true, value_name = "KEY")]
     keys: Vec<String>,
+    #[command(flatten)]
+    options: Options,
+}
+
+#[derive(Debug, Clone, Copy, Args)]
+struct Options {
+    /// Accept configs that the broker does not list, such as those of a listener or a plugin.
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     dry_run: DryRun,
 }
@@ -51,36 +60,25 @@ struct Change<'a> {
 
 pub(super) async fn set(args: SetArgs, cx: &Context) -> Result<()> {
     let changes = args.settings.into_iter().map(|(key, value)| (key, Some(value)));
-    apply(cx, &args.resource.into(), changes.collect(), args.dry_run).await
+    apply(cx, &args.resource.into(), changes.collect(), args.options).await
 }
 
 pub(super) async fn unset(args: UnsetArgs, cx: &Context) -> Result<()> {
-    apply(cx, &args.resource.into(), args.keys.into_iter().map(|key| (key, None)).collect(), args.dry_run).await
+    apply(cx, &args.resource.into(), args.keys.into_iter().map(|key| (key, None)).collect(), args.options).await
 }
 
 async fn apply(
     cx: &Context,
     resource: &ConfigResource,
     values: BTreeMap<String, Option<String>>,
-    dry_run: DryRun,
+    options: Options,
 ) -> Result<()> {
     let (admin, entries, values) = (cx.admin().await?, describe(cx, resource).await?, Vec::from_iter(values));
-    let mut warnings = Vec::new();
-    for setting @ (key, value) in &values {
-        // A broker accepts some configs that it does not list, such as those of a listener or a plugin.
-        if let Err(unknown) = find(&entries, key, resource) {
-            if value.is_none()
-                || admin
-                    .validate_configs(resource, std::slice::from_ref(setting))
-                    .await
-                    .is_err_and(|it| !it.is_retriable())
-            {
-                return Err(unknown);
-            }
-            warnings.push(format!("the broker accepts a config that it does not list: {unknown}"));
-        }
+    // Apache Kafka accepts any name as a broker config, so a misspelled one would silently have no effect.
+    for (key, _) in values.iter().filter(|_| !options.force) {
+        find(&entries, key, resource)?;
     }
-    let result = if dry_run.is_set() {
+    let result = if options.dry_run.is_set() {
         admin.validate_configs(resource, &values).await
     } else {
         admin.alter_configs(resource, &values).await
@@ -92,10 +90,8 @@ async fn apply(
     })?;
     let changes: Vec<_> = values.iter().map(|(key, value)| change(key, value.as_deref(), &entries, resource)).collect();
     let rows = changes.iter().map(|it| [it.key.into(), it.cell(it.old_value), it.cell(it.new_value)]);
-    cx.print(
-        &Report::new("ConfigChange", &changes).table(Table::new(["KEY", "OLD", "NEW"], rows)).with_warnings(warnings),
-    )?;
-    if !dry_run.stops(cx) {
+    cx.print(&Report::new("ConfigChange", &changes).table(Table::new(["KEY", "OLD", "NEW"], rows)))?;
+    if !options.dry_run.stops(cx) {
         undo_commands(resource, &changes).for_each(|command| cx.note(format!("To undo: {command}")));
     }
     Ok(())
