@@ -33,7 +33,8 @@ pub(super) struct SeekArgs {
     #[arg(long, group = "target", value_name = "POSITION", allow_hyphen_values = true)]
     to: Option<Position>,
     /// Set the offset of each of these partitions, as in orders-0=42,orders-1=17.
-    #[arg(long, group = "target", value_name = "PARTITION=OFFSET,...", value_delimiter = ',', value_parser = parse_offset)]
+    #[arg(long, group = "target", value_name = "PARTITION=OFFSET,...")]
+    #[arg(value_delimiter = ',', value_parser = parse_offset)]
     offsets: Vec<(TopicPartition, i64)>,
     /// Move the offsets of this topic; may be repeated [default: all partitions with a committed offset].
     #[arg(short, long = "topic", value_name = "TOPIC", conflicts_with = "offsets")]

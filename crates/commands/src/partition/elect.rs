@@ -18,7 +18,10 @@ use crate::topic;
 use crate::units::plural;
 
 #[derive(Debug, Args)]
-#[command(after_help = examples(&["ottla partition elect", "ottla partition elect orders --partition 0 --unclean --dry-run"]))]
+#[command(after_help = examples(&[
+    "ottla partition elect",
+    "ottla partition elect orders --partition 0 --unclean --dry-run",
+]))]
 pub(super) struct ElectArgs {
     /// The topic [default: all topics].
     topic: Option<String>,

@@ -64,7 +64,10 @@ struct MoveArgs {
 }
 
 #[derive(Debug, Args)]
-#[command(after_help = examples(&["ottla partition balance --dry-run", "ottla partition balance --topic orders --yes"]))]
+#[command(after_help = examples(&[
+    "ottla partition balance --dry-run",
+    "ottla partition balance --topic orders --yes",
+]))]
 struct BalanceArgs {
     /// Balance only this topic; may be repeated [default: all topics].
     #[arg(short, long = "topic", value_name = "TOPIC")]

@@ -160,8 +160,8 @@ pub(super) async fn add_partitions(args: AddPartitionsArgs, cx: &Context) -> Res
         return cx.print(&report.text(format!("Topic {has_now} already.")));
     }
     cx.print(&report.text(format!(
-        "Topic {has_now}, and will have {total}.\nThis cannot be undone. Many keys will map to another partition, so their new \
-         records can overtake their old ones."
+        "Topic {has_now}, and will have {total}.\nThis cannot be undone. Many keys will map to another partition, so \
+         their new records can overtake their old ones."
     )))?;
     if args.confirm.ask(cx, format!("Add {}?", plural(total - current, "partition")))? {
         let result = cx.admin().await?.create_partitions(name, total).await;

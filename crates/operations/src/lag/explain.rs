@@ -110,7 +110,8 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
         ),
         Some(Verdict::OffsetBeyondEnd) => (
             format!(
-                "The committed offset of {name} is {committed}, but its log ends at {end}. The topic may have been re-created."
+                "The committed offset of {name} is {committed}, but its log ends at {end}. The topic may have \
+                 been re-created."
             ),
             format!("Reset the offsets with `ottla group seek {group}`, or let the consumer apply auto.offset.reset."),
         ),
@@ -128,7 +129,8 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
         ),
         Some(Verdict::RecordsDeleted) => (
             format!(
-                "Records were deleted unread: the committed offset of {name} is {committed}, but its log starts at {start}."
+                "Records were deleted unread: the committed offset of {name} is {committed}, but its log starts \
+                 at {start}."
             ),
             "The consumer applies auto.offset.reset. Increase the retention, or consume faster.".into(),
         ),
