@@ -2,6 +2,9 @@
 
 use std::fmt::Display;
 
+use ottla_client::ErrorCode;
+use ottla_client::admin::Results;
+
 use crate::error::{Error, Exit, Result};
 use crate::units::plural;
 
@@ -27,6 +30,13 @@ pub(crate) fn all_succeeded<T, E: Into<Error>>(
     }
     let message = format!("cannot {action} {} of {}: {names}", failures.len(), plural(total, noun));
     Err(first.clone().context(message).with_exit(Exit::Partial))
+}
+
+/// Turns the failures with `code` into successes, for a code that means that the goal has already been reached.
+pub(crate) fn accepting<K>(code: ErrorCode, mut results: Results<K, ()>) -> Results<K, ()> {
+    let accepted = results.values_mut().filter(|result| result.as_ref().is_err_and(|error| error.code() == Some(code)));
+    accepted.for_each(|result| *result = Ok(()));
+    results
 }
 
 /// Lists the first few items, and counts the rest.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use ottla_client::ErrorCode;
+use ottla_client::{Admin, ErrorCode, TopicPartition};
 use ottla_operations::transactions::{self, OpenTransaction, Transaction, TransactionStatus};
 
 use crate::confirm::Confirm;
@@ -74,6 +74,9 @@ struct AbortArgs {
     /// The first offset of the hanging transaction.
     #[arg(long, value_name = "OFFSET")]
     start_offset: Option<i64>,
+    /// Abort the hanging transaction even if its producer has written in the last 15 minutes.
+    #[arg(long, requires = "topic")]
+    force: bool,
     #[command(flatten)]
     confirm: Confirm,
 }
@@ -83,15 +86,14 @@ pub(crate) async fn run(args: TxnArgs, cx: &Context) -> Result<()> {
         Command::List(args) if args.hanging => args.watch.run(cx, async || list_hanging(cx).await).await,
         Command::List(args) => args.watch.run(cx, async || list(cx, &args).await).await,
         Command::Describe(args) => args.watch.run(cx, async || Ok(details(&find(cx, &args.id).await?))).await,
-        Command::Abort(AbortArgs { id: Some(id), confirm, .. }) => abort(cx, &id, confirm).await,
-        Command::Abort(AbortArgs {
-            topic: Some(topic),
-            partition: Some(index),
-            start_offset: Some(offset),
-            confirm,
-            ..
-        }) => abort_hanging(cx, &topic, index, offset, confirm).await,
-        Command::Abort(_) => Err(Error::usage("name a transactional id, or --topic, --partition and --start-offset")),
+        Command::Abort(args) => match (&args.id, &args.topic, args.partition.zip(args.start_offset)) {
+            (Some(id), ..) => abort(cx, id, args.confirm).await,
+            (None, Some(name), Some((index, offset))) => {
+                let partitions = topic::select(&topic::find(cx, name).await?, &[index])?;
+                abort_hanging(cx, &partitions[0], offset, &args).await
+            }
+            (None, ..) => Err(Error::usage("name a transactional id, or --topic, --partition and --start-offset")),
+        },
     }
 }
 
@@ -135,41 +137,49 @@ async fn abort(cx: &Context, id: &str, confirm: Confirm) -> Result<()> {
     Ok(())
 }
 
-async fn abort_hanging(cx: &Context, name: &str, index: i32, offset: i64, confirm: Confirm) -> Result<()> {
-    let (admin, partitions) = (cx.admin().await?, topic::select(&topic::find(cx, name).await?, &[index])?);
-    let partition = partitions[0].clone();
-    let open = transactions::find_open(&admin, partitions).await?;
+async fn abort_hanging(cx: &Context, partition: &TopicPartition, offset: i64, args: &AbortArgs) -> Result<()> {
+    let admin = cx.admin().await?;
+    let transaction = find_hanging(&admin, partition, offset).await?;
+    cx.print(&open_transactions(std::slice::from_ref(&transaction)))?;
+    if !args.force && transaction.idle_ms.is_none_or(|ms| Duration::from_millis(ms) < MAX_TRANSACTION_TIMEOUT) {
+        return Err(Error::new(Exit::Unsafe, "the producer has written to the partition in the last 15 minutes")
+            .why("the transaction may be live: a coordinator omits the ids that this client may not describe")
+            .hint("wait, or add --force if the producer has stopped"));
+    }
+    if !args.confirm.ask(cx, "Abort this transaction?")? {
+        return Ok(());
+    }
+    // The marker aborts whichever transaction the producer has open by now.
+    if find_hanging(&admin, partition, offset).await?.producer != transaction.producer {
+        return Err(Error::new(Exit::Conflict, "the producer has written again; nothing was changed"));
+    }
+    let result = admin.abort_hanging_transaction(partition, transaction.producer).await;
+    result.map_err(|error| Error::from(error).context("cannot abort the transaction"))?;
+    cx.note(format!("Aborted the transaction at offset {offset} of {partition}."));
+    Ok(())
+}
+
+async fn find_hanging(admin: &Admin, partition: &TopicPartition, offset: i64) -> Result<OpenTransaction> {
+    let open = transactions::find_open(admin, vec![partition.clone()]).await?;
     let found = open.items.iter().find(|it| it.first_offset == offset);
-    let transaction = match found.map(|it| (it, &it.status)) {
-        Some((transaction, TransactionStatus::Hanging)) => transaction,
+    match found.map(|it| (it, &it.status)) {
+        Some((transaction, TransactionStatus::Hanging)) => Ok(transaction.clone()),
         // A marker in only one partition would break the atomicity of a transaction that can still commit.
         Some((_, TransactionStatus::Open(id))) => {
-            return Err(Error::new(
-                Exit::Unsafe,
-                format!("the transaction at offset {offset} of {partition} is not hanging"),
-            )
-            .why(format!("it belongs to \"{id}\", and may still commit"))
-            .hint(format!("`ottla txn abort {}` aborts it in all its partitions", shell_word(id))));
+            Err(Error::new(Exit::Unsafe, format!("the transaction at offset {offset} of {partition} is not hanging"))
+                .why(format!("it belongs to \"{id}\", and may still commit"))
+                .hint(format!("`ottla txn abort {}` aborts it in all its partitions", shell_word(id))))
         }
         None if open.warnings.is_empty() => {
             let error =
                 Error::new(Exit::NotFound, format!("no open transaction starts at offset {offset} of {partition}"));
-            return Err(error.hint("`ottla txn list --hanging` shows the offsets"));
+            Err(error.hint("`ottla txn list --hanging` shows the offsets"))
         }
         _ => {
             let why = open.warnings.first().map_or("it has just ended", String::as_str);
-            return Err(Error::new(Exit::Failure, "cannot confirm that the transaction hangs").why(why));
+            Err(Error::new(Exit::Failure, "cannot confirm that the transaction hangs").why(why))
         }
-    };
-    let is_recent = transaction.idle_ms.is_none_or(|ms| Duration::from_millis(ms) < MAX_TRANSACTION_TIMEOUT);
-    let warning = "the producer has written in the last 15 minutes; make sure that it has stopped";
-    cx.print(&open_transactions(std::slice::from_ref(transaction)).with_warnings(is_recent.then_some(warning)))?;
-    if confirm.ask(cx, "Abort this transaction?")? {
-        let result = admin.abort_hanging_transaction(&partition, transaction.producer).await;
-        result.map_err(|error| Error::from(error).context("cannot abort the transaction"))?;
-        cx.note(format!("Aborted the transaction at offset {offset} of {partition}."));
     }
-    Ok(())
 }
 
 /// Describes a transactional id that the user named.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use futures_util::future::join4;
+use futures_util::future::join;
 use ottla_client::admin::{ConfigResource, Metadata, PartitionDescription, Reassignment};
 use ottla_client::{Admin, ErrorCode, Result, TopicPartition};
 use serde::Serialize;
@@ -60,13 +60,10 @@ pub async fn check(admin: &Admin) -> Result<Listing<Check>> {
     let lagging =
         metadata.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.isr.len() < it.replicas.len()));
     let lagging: Vec<_> = lagging.map(|topic| ConfigResource::Topic(topic.name.to_string())).collect();
-    let (Listing { items: brokers, mut warnings }, quorum, reassignments, configs) = join4(
-        brokers::survey(&admin, &metadata, Some(&[])),
-        admin.describe_quorum(),
-        admin.list_partition_reassignments(),
-        admin.describe_configs(lagging),
-    )
-    .await;
+    let (Listing { items: brokers, mut warnings }, configs) =
+        join(brokers::survey(&admin, &metadata, Some(&[])), admin.describe_configs(lagging)).await;
+    // These come last. Without a controller they hang, and a broker responds to a connection's requests in order.
+    let (quorum, reassignments) = join(admin.describe_quorum(), admin.list_partition_reassignments()).await;
     let errors = [
         ("the quorum", quorum.as_ref().err().filter(|error| !error.is_retriable())),
         ("the reassignments", reassignments.as_ref().err().filter(|_| quorum.is_ok())),
@@ -93,8 +90,15 @@ impl Snapshot {
             .brokers
             .iter()
             .flat_map(|it| it.offline_log_dirs.iter().map(|dir| format!("{dir} on broker {}", it.id)));
+        // A drained broker stays registered after it has stopped.
+        let is_missed = self.brokers.iter().any(|it| it.state == BrokerState::Down && it.replicas > 0);
         let mut checks = vec![
-            Check::new("brokers", Status::Degraded, "down", in_state(BrokerState::Down)),
+            Check::new(
+                "brokers",
+                if is_missed { Status::Degraded } else { Status::Notice },
+                "down",
+                in_state(BrokerState::Down),
+            ),
             Check::new("connections", Status::Failing, "not responding", in_state(BrokerState::Unreachable)),
             Check::new("log_dirs", Status::Degraded, "failed", log_dirs),
         ];
@@ -132,10 +136,16 @@ impl Snapshot {
             let min_isr = self.min_isr.get(&*name.topic).map_or(0, |min| replication_factor(name, it).min(*min));
             it.leader.is_some() && it.isr.len() < min_isr
         });
+        let unchecked = Vec::from_iter(under_replicated.iter().filter(|it| !self.min_isr.contains_key(&*it.topic)));
+        let min_isr = if under_min_isr.is_empty() {
+            Check::new("min_isr", Status::Notice, "could not be checked", unchecked)
+        } else {
+            Check::new("min_isr", Status::Failing, "too few in-sync replicas for acks=all", under_min_isr)
+        };
         let misplaced = matching(&|name, it| can_elect_preferred(it) && !self.reassignments.contains_key(name));
         [
             Check::new("offline_partitions", Status::Failing, "no leader", offline),
-            Check::new("min_isr", Status::Failing, "too few in-sync replicas for acks=all", under_min_isr),
+            min_isr,
             Check::new("replication", Status::Degraded, "under-replicated", under_replicated),
             Check::new("preferred_leaders", Status::Notice, "led by another replica", misplaced),
             Check::new("reassignments", Status::Notice, "moving", self.reassignments.keys()),
@@ -209,6 +219,20 @@ mod tests {
         let reassignment = Reassignment { replicas: nodes(&[2, 1]), adding: nodes(&[2]), removing: nodes(&[1]) };
         snapshot.reassignments.insert(TopicPartition::new("t", 0), reassignment);
         assert_eq!(findings(&snapshot), ["reassignments"]);
+    }
+
+    #[test]
+    fn an_unknown_min_isr_is_not_ok() {
+        let snapshot = Snapshot { min_isr: BTreeMap::new(), ..snapshot(1, &[1, 2], &[1]) };
+        assert_eq!(findings(&snapshot), ["min_isr", "replication"]);
+    }
+
+    #[test]
+    fn a_stopped_broker_degrades_the_cluster_only_while_it_has_replicas() {
+        for (replicas, status) in [(1, Status::Degraded), (0, Status::Notice)] {
+            let brokers = vec![BrokerSummary { state: BrokerState::Down, replicas, ..Default::default() }];
+            assert_eq!(Snapshot { brokers, ..snapshot(1, &[1], &[1]) }.evaluate()[0].status, status);
+        }
     }
 
     #[test]

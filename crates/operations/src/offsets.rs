@@ -67,16 +67,16 @@ pub async fn locate(
     partitions: &[TopicPartition],
     position: Position,
 ) -> Results<TopicPartition, Located> {
-    // The bounds are read last, so that they include the offsets that were found.
-    let mut found = Results::new();
+    // The bounds are read first. If no record is as late as a time, a later end could include some that are.
+    let (bounds, mut found) = (bounds(admin, partitions).await, Results::new());
     if let Position::Time(timestamp_ms) = position {
         let spec = OffsetSpec::Timestamp(Timestamp::new(timestamp_ms));
         found = list(admin, partitions, spec, IsolationLevel::ReadUncommitted).await;
     }
-    let located = bounds(admin, partitions).await.into_iter().map(|(partition, bounds)| {
+    let located = bounds.into_iter().map(|(partition, bounds)| {
         let located = found.remove(&partition).transpose().and_then(|offset| {
-            let position = offset.flatten().map_or(position, |offset| Position::Offset(offset.get()));
-            Ok(Located { bounds: bounds?, position })
+            let located = Located { bounds: bounds?, position };
+            Ok(offset.flatten().map_or(located, |offset| located.at(located.clamp(offset))))
         });
         (partition, located)
     });

@@ -1,6 +1,7 @@
 //! Finds the brokers that serve a request: partition leaders, coordinators, the controller, or all of them.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
@@ -100,6 +101,28 @@ impl Operation<'_> {
     pub(super) async fn on_controller<T, S: Future<Output = Result<T>>>(self, send: impl Fn(Target) -> S) -> Result<T> {
         let send = &send;
         self.retry(|failures| async move { send(self.controller(failures).await?).await }).await
+    }
+
+    /// Like [`Self::on_controller`], for a change that fails with `repeated` if it has already been made. That error
+    /// counts as success after an attempt that the controller may have executed.
+    pub(super) async fn change_once<S: Future<Output = Result<()>>>(
+        self,
+        repeated: ErrorCode,
+        send: impl Fn(Target) -> S,
+    ) -> Result<()> {
+        let (send, may_be_done) = (&send, &AtomicBool::new(false));
+        self.on_controller(|target| async move {
+            let result = send(target).await;
+            match result.as_ref().err().and_then(Error::code) {
+                Some(code) if code == repeated && may_be_done.load(Ordering::Relaxed) => return Ok(()),
+                Some(ErrorCode::NetworkException | ErrorCode::RequestTimedOut) => {
+                    may_be_done.store(true, Ordering::Relaxed)
+                }
+                _ => {}
+            }
+            result
+        })
+        .await
     }
 
     /// Sends each partition to the controller.

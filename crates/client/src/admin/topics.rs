@@ -1,5 +1,6 @@
 //! Creates and deletes topics, and adds partitions to them.
 
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -83,7 +84,8 @@ impl Admin {
     /// Deletes a topic with its records, and waits up to 2 s for all brokers to know that.
     ///
     /// # Errors
-    /// UNKNOWN_TOPIC_OR_PARTITION, which can also follow an attempt whose response was lost.
+    /// UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist, unless an attempt whose response was lost may have
+    /// deleted it.
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
         let operation = self.operation("deleting the topic");
         let send = |target| async move {
@@ -100,7 +102,7 @@ impl Admin {
             let result = operation.call_with(target, i16::MAX, build).await?.responses.pop().ok_or_else(omitted)?;
             Error::check(result.error_code, result.error_message.as_deref())
         };
-        operation.on_controller(send).await?;
+        operation.change_once(ErrorCode::UnknownTopicOrPartition, send).await?;
         operation.await_propagation(name, |it| it.is_none()).await;
         Ok(())
     }
@@ -109,7 +111,8 @@ impl Admin {
     /// partition of most keys.
     ///
     /// # Errors
-    /// INVALID_PARTITIONS if the topic already has `total` partitions or more.
+    /// INVALID_PARTITIONS if the topic already has `total` partitions or more, unless an attempt whose response was
+    /// lost may have added them.
     pub async fn create_partitions(&self, name: &str, total: i32) -> Result<()> {
         let operation = self.operation("adding partitions");
         let send = |target| async move {
@@ -123,7 +126,7 @@ impl Admin {
             let result = operation.call(target, request).await?.results.pop().ok_or_else(omitted)?;
             Error::check(result.error_code, result.error_message.as_deref())
         };
-        operation.on_controller(send).await?;
+        operation.change_once(ErrorCode::InvalidPartitions, send).await?;
         let total = usize::try_from(total).unwrap_or(0);
         operation.await_propagation(name, |it| it.is_some_and(|topic| topic.partitions.len() >= total)).await;
         Ok(())

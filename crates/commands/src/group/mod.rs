@@ -16,7 +16,7 @@ use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
-use crate::outcome::{abbreviate, all_succeeded};
+use crate::outcome::{abbreviate, accepting, all_succeeded};
 use crate::output::{Cell, Report, Table};
 use crate::units::plural;
 use crate::watch::Watch;
@@ -106,7 +106,8 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     {
         return Ok(());
     }
-    let results = admin.delete_groups(ids).await;
+    // The groups existed a moment ago, so an attempt whose response was lost has deleted those that are missing now.
+    let results = accepting(ErrorCode::GroupIdNotFound, admin.delete_groups(ids).await);
     results.iter().filter(|(_, result)| result.is_ok()).for_each(|(id, _)| cx.note(format!("Deleted group {id}.")));
     all_succeeded("delete", "group", results)
 }

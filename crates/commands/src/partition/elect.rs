@@ -12,7 +12,7 @@ use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::Result;
 use crate::help::examples;
-use crate::outcome::{abbreviate, all_succeeded};
+use crate::outcome::{abbreviate, accepting, all_succeeded};
 use crate::output::{Report, Table};
 use crate::topic;
 use crate::units::plural;
@@ -83,14 +83,8 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
         false if !args.confirm.dry_run.stops(cx) => Election::Preferred,
         _ => return Ok(()),
     };
-    let mut results = admin.elect_leaders(election, planned.into_iter().map(|(name, _)| name)).await;
-    for result in results.values_mut() {
-        // The controller was faster.
-        if result.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::ElectionNotNeeded)) {
-            *result = Ok(());
-        }
-    }
-    all_succeeded("elect a leader for", "partition", results)?;
+    let results = admin.elect_leaders(election, planned.into_iter().map(|(name, _)| name)).await;
+    all_succeeded("elect a leader for", "partition", accepting(ErrorCode::ElectionNotNeeded, results))?;
     cx.note(format!("Elected {count}."));
     Ok(())
 }

@@ -10,7 +10,7 @@ use ottla_operations::reassign::{Move, Plan, Progress};
 use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
-use crate::outcome::{abbreviate, all_succeeded};
+use crate::outcome::{abbreviate, accepting, all_succeeded};
 use crate::output::{Cell, Report, Table};
 use crate::units::{format_bytes, format_duration, plural};
 
@@ -50,8 +50,12 @@ impl Execution {
         });
         let report = report.table(Table::new(["BROKER", "REPLICAS", "LEADERS"], loads)).text(summary(plan));
         let shrinking = plan.moves.iter().filter(|it| it.to.len() < it.from.len()).count();
+        let metadata = cx.admin().await?.metadata().await?;
+        let blocked = plan.moves.iter().filter(|it| !it.blocking_brokers(&metadata).is_empty());
+        let blocked = abbreviate(&Vec::from_iter(blocked.map(Move::topic_partition)));
+        let blocked = (!blocked.is_empty()).then(|| format!("moving {blocked} has to wait for a broker that is down"));
         let warning = format!("this lowers the replication factor of {}", plural(shrinking, "partition"));
-        cx.print(&report.with_warnings((shrinking > 0).then_some(warning)))?;
+        cx.print(&report.with_warnings(blocked).with_warnings((shrinking > 0).then_some(warning)))?;
         if !self.confirm.ask(cx, format!("Reassign {}?", plural(plan.moves.len(), "partition")))? {
             return Ok(());
         }
@@ -130,9 +134,8 @@ async fn poll(cx: &Context, admin: &Admin, moves: &[Move]) -> ottla_client::Resu
 
 /// A reassignment keeps the leader as long as it remains a replica.
 async fn elect_leaders(cx: &Context, moves: &[Move]) -> Result<()> {
-    let mut results =
-        cx.admin().await?.elect_leaders(Election::Preferred, moves.iter().map(Move::topic_partition)).await;
-    results.retain(|_, result| result.as_ref().is_err_and(|error| error.code() != Some(ErrorCode::ElectionNotNeeded)));
+    let results = cx.admin().await?.elect_leaders(Election::Preferred, moves.iter().map(Move::topic_partition)).await;
+    let results = accepting(ErrorCode::ElectionNotNeeded, results);
     if let Err(error) = all_succeeded("elect the preferred leader of", "partition", results) {
         cx.warn(format!("{error}; run `ottla partition elect` later"));
     }

@@ -115,11 +115,7 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
 pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let (admin, mut found) = (cx.admin().await?, Vec::new());
     for name in BTreeSet::from_iter(&args.topics) {
-        match super::find(cx, name).await {
-            Ok(topic) if topic.is_internal => {
-                let error = Error::new(Exit::Unsafe, format!("topic \"{name}\" is internal"));
-                return Err(error.why("the brokers keep the state of groups or transactions in it"));
-            }
+        match super::find_external(cx, name).await {
             Ok(topic) => found.push(topics::describe(&admin, topic).await),
             Err(error) if error.exit() == Exit::NotFound && args.if_exists => {}
             Err(error) => return Err(error),
@@ -146,7 +142,7 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
 
 pub(super) async fn add_partitions(args: AddPartitionsArgs, cx: &Context) -> Result<()> {
     let name = &args.topic;
-    let current = i32::try_from(super::find(cx, name).await?.partitions.len()).unwrap_or(i32::MAX);
+    let current = i32::try_from(super::find_external(cx, name).await?.partitions.len()).unwrap_or(i32::MAX);
     let total = args.total.unwrap_or_else(|| current.saturating_add(args.add.unwrap_or(0)));
     let report = Report::new(
         "AddedPartitions",

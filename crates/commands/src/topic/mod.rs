@@ -60,6 +60,16 @@ pub(crate) async fn find(cx: &Context, name: &str) -> Result<TopicDescription> {
     }
 }
 
+/// Like [`find`], for a change that would lose the state of groups or transactions if the topic were internal.
+async fn find_external(cx: &Context, name: &str) -> Result<TopicDescription> {
+    let topic = find(cx, name).await?;
+    if topic.is_internal {
+        let error = Error::new(Exit::Unsafe, format!("topic \"{name}\" is internal"));
+        return Err(error.why("the brokers keep the state of groups or transactions in it"));
+    }
+    Ok(topic)
+}
+
 /// Returns the partitions of a topic that the user named, or all of them if `indexes` is empty.
 pub(crate) fn select(topic: &TopicDescription, indexes: &[i32]) -> Result<Vec<TopicPartition>> {
     if let Some(index) = indexes.iter().find(|index| topic.partition(PartitionId::new(**index)).is_none()) {

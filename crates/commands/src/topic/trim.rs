@@ -33,7 +33,11 @@ pub(super) struct TrimArgs {
 }
 
 pub(super) async fn run(args: TrimArgs, cx: &Context) -> Result<()> {
-    let partitions = super::select(&super::find(cx, &args.topic).await?, &args.partitions)?;
+    if let Position::Shift(0..) = args.before {
+        let error = Error::usage("a number of records counts back from the end, so it must be negative");
+        return Err(error.hint("--before -100 keeps the last 100 records, and --before @latest keeps none"));
+    }
+    let partitions = super::select(&super::find_external(cx, &args.topic).await?, &args.partitions)?;
     let plan = plan_trim(&super::locate(cx, &partitions, args.before).await?)
         .map_err(|error| Error::usage(error.to_string()).hint("--before @latest deletes all records"))?;
     let rows = plan.iter().map(|it| {

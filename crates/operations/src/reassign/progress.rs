@@ -67,9 +67,9 @@ impl Progress {
                 let copied = if is_running { copied.min(size_bytes) } else { size_bytes };
                 progress.copied_bytes = progress.copied_bytes.saturating_add(copied);
                 progress.total_bytes = progress.total_bytes.saturating_add(size_bytes);
-                if is_running && !metadata.brokers.iter().any(|it| it.id == broker) {
-                    progress.waiting_for_brokers.push(broker.get());
-                }
+            }
+            if is_running {
+                progress.waiting_for_brokers.extend(it.blocking_brokers(metadata));
             }
         }
         progress.waiting_for_brokers.sort_unstable();
@@ -79,6 +79,15 @@ impl Progress {
 }
 
 impl Move {
+    /// Returns the brokers that are down although the move may need them: its targets, and its sources if the partition
+    /// has no leader to copy from.
+    #[must_use]
+    pub fn blocking_brokers(&self, metadata: &Metadata) -> Vec<i32> {
+        let is_offline = metadata.partition(&self.topic_partition()).is_some_and(|it| it.leader.is_none());
+        let needed = self.to.iter().chain(self.from.iter().filter(|_| is_offline)).copied();
+        needed.filter(|broker| !metadata.brokers.iter().any(|it| it.id.get() == *broker)).collect()
+    }
+
     /// Returns the reassignments that are in progress, whoever started them.
     ///
     /// # Errors
@@ -128,7 +137,7 @@ mod tests {
         let replica_bytes = [(moving, 30)].into();
         let dir = LogDir { path: String::new(), is_online: true, total_bytes: None, usable_bytes: None, replica_bytes };
         let progress = Progress::new(&moves, &running, &metadata, &[(NodeId::new(2), Ok(vec![dir]))].into());
-        let waiting_for_brokers = vec![2];
+        let waiting_for_brokers = vec![1, 2];
         let expected =
             Progress { completed: 1, running: 1, stopped: 1, copied_bytes: 230, total_bytes: 300, waiting_for_brokers };
         assert_eq!(progress, expected);

@@ -57,7 +57,9 @@ fn a_move_outlives_its_command_until_it_is_cancelled() {
     let running = eventually(|| cluster.items("partition status").get(0).cloned());
     assert_eq!((&running["from"], &running["to"]), (&json!([3]), &json!([2])));
     moving.signal(Signal::INT);
-    assert_eq!(moving.wait().code, 130);
+    let interrupted = moving.wait();
+    assert_eq!(interrupted.code, 130);
+    assert!(interrupted.stderr.contains("has to wait for a broker that is down"), "{}", interrupted.stderr);
     cluster.run("broker drain 3 --yes").failure(8);
 
     let mut waiting = cluster.spawn(&["partition", "status", "--wait"]);

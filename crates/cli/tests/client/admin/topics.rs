@@ -47,6 +47,7 @@ async fn trim_deletes_records_by_time_by_count_and_by_offset() {
         cluster.partitions(&topic, "log_start_offset")
     };
     assert_eq!(trim("--before @latest --dry-run"), json!([0, 0]));
+    cluster.run(&format!("topic trim {topic} --before +0 --yes")).failure(2);
     assert_eq!(trim("--before -3 --yes"), json!([1, 0]));
     cluster.run(&format!("topic trim {topic} --before 2 --yes")).failure(2);
     cluster.run(&format!("topic trim {topic} --before 2 -p 2 --yes")).failure(3);

@@ -53,8 +53,9 @@ async fn a_hanging_transaction_is_found_and_aborted() {
     let topic = cluster.topic_with("-p 1");
     let producer =
         ProducerBatch { id: ProducerId::new(77), epoch: ProducerEpoch::new(0), base_sequence: Some(Sequence::new(0)) };
+    let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis().try_into().unwrap();
     let mut batch = BatchBuilder::new().producer(Some(producer)).transactional(true);
-    batch.push(&NewRecord { timestamp: Timestamp::new(1000), key: None, value: None, headers: &[] });
+    batch.push(&NewRecord { timestamp: Timestamp::new(now_ms), key: None, value: None, headers: &[] });
     let partition_data =
         vec![PartitionProduceData { records: Some(Records::Memory(batch.build().into())), ..Default::default() }];
     let topic_data = vec![TopicProduceData { name: topic.clone(), partition_data, ..Default::default() }];
@@ -72,7 +73,8 @@ async fn a_hanging_transaction_is_found_and_aborted() {
     let hanging = &cluster.items("txn list --hanging")[0];
     assert_eq!((&hanging["producer_id"], &hanging["first_offset"]), (&json!(77), &json!(0)));
     cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 1 --yes")).failure(3);
-    cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 0 --yes")).success();
+    cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 0 --yes")).failure(11);
+    cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 0 --yes --force")).success();
     assert_eq!(cluster.items("txn list --hanging"), json!([]));
     assert_eq!(cluster.partitions(&topic, "last_stable_offset"), json!([2]));
 }
