@@ -8,7 +8,9 @@
 //! taken effect.
 #![allow(clippy::print_stdout, reason = "the example prints its progress")]
 
-use ottla_client::{AutoOffsetReset, Consumer, ConsumerRecord, IsolationLevel, Producer, Record, Result, SeekTo};
+use ottla_client::{
+    AutoOffsetReset, Consumer, ConsumerRecord, GroupMetadata, IsolationLevel, Producer, Record, Result, SeekTo,
+};
 
 const RECORDS_PER_TRANSACTION: usize = 1_000;
 
@@ -30,7 +32,9 @@ async fn main() -> Result<()> {
     loop {
         records.clear();
         consumer.recv_many(&mut records, RECORDS_PER_TRANSACTION).await?;
-        match copy(&records, &consumer, &producer).await {
+        // If the membership has just ended, the partitions' next owner copies these records.
+        let Some(group) = consumer.group_metadata() else { continue };
+        match copy(&records, &consumer, group, &producer).await {
             Ok(()) => println!("copied {} records", records.len()),
             Err(error) if error.is_abortable() => {
                 println!("aborting: {error}");
@@ -46,14 +50,18 @@ async fn main() -> Result<()> {
     }
 }
 
-async fn copy(records: &[ConsumerRecord], consumer: &Consumer, producer: &Producer) -> Result<()> {
+async fn copy(
+    records: &[ConsumerRecord],
+    consumer: &Consumer,
+    group: GroupMetadata,
+    producer: &Producer,
+) -> Result<()> {
     producer.begin_transaction()?;
     for input in records {
         let value = input.value.as_ref().map(|value| value.to_ascii_uppercase());
         let output = Record { key: input.key.as_deref(), value: value.as_deref(), ..Record::new("orders-upper") };
         producer.send(output).await?;
     }
-    let group = consumer.group_metadata().expect("the consumer has a group.id");
     producer.send_offsets_to_transaction(consumer.positions(), group).await?;
     producer.commit_transaction().await
 }

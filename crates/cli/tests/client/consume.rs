@@ -92,6 +92,27 @@ async fn closed_pipe_ends_the_command_without_a_commit() {
     assert_eq!(numbers(&cluster, &topic, &format!("--group {group} -e")), [0, 1, 2]);
 }
 
+#[tokio::test]
+async fn records_deleted_before_the_group_read_them_are_reported() {
+    let cluster = Cluster::start();
+    let (topic, group) = (cluster.create_topic(1), unique("group"));
+    write(&cluster, &topic, 1, 0..5).await;
+    assert_eq!(numbers(&cluster, &topic, &format!("-g {group} -n 1")), [0]);
+    cluster.ottla(&["topic", "trim", &topic, "--before", "4", "--yes"]).success();
+    let outcome = cluster.ottla(&["consume", &topic, "-g", &group, "-e"]);
+    assert_eq!(outcome.success(), "4\n");
+    assert!(outcome.stderr.contains("continuing at offset 4"), "{}", outcome.stderr);
+}
+
+#[test]
+fn bounded_command_gives_up_on_a_partition_without_a_leader() {
+    let cluster = Cluster::own(3);
+    cluster.ottla(&["topic", "create", "single", "--partitions", "3", "--replication-factor", "1"]).success();
+    cluster.kill(3);
+    let stderr = cluster.ottla(&["consume", "single", "-e", "--timeout", "2s"]).failure(4);
+    assert!(stderr.contains("cannot read partition single-"), "{stderr}");
+}
+
 #[test]
 fn bad_input_is_explained() {
     let cluster = Cluster::start();

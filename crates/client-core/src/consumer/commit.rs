@@ -1,4 +1,6 @@
-//! Offset commits. They are sent one at a time and in order, so that a retry never overwrites a later commit.
+//! Offset commits. They are sent one at a time and in order, so that a retry never overwrites a later commit. The
+//! commits that wait behind the current one are merged, so that the queue stays short however often the application
+//! commits.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -21,8 +23,6 @@ use crate::group::PartitionOffset;
 use crate::network::{Call, Peer, Response};
 use crate::topic::{TopicPartition, by_topic};
 
-/// Maximum number of pending commits.
-const COMMITS_MAX: usize = 1024;
 /// The generation in a commit from a consumer that is not a member. Only a group without members accepts it.
 const NO_GENERATION: i32 = -1;
 
@@ -73,12 +73,13 @@ impl Consumer {
             self.report_commit(id, Ok(()));
         } else if self.member.is_lost {
             self.report_commit(id, Err(ErrorCode::UnknownMemberId));
-        } else if self.member.commits.len() >= COMMITS_MAX {
-            self.report_commit(id, Err(ErrorCode::CoordinatorNotAvailable));
+        } else if let Some(waiting) = self.member.commits.get_mut(1) {
+            waiting.merge(id, offsets);
         } else {
             let since_us = self.network.clock.now_us();
             self.member.commits.push_back(Commit {
                 id,
+                merged: Vec::new(),
                 offsets,
                 since_us,
                 is_in_flight: false,
@@ -198,7 +199,7 @@ impl Consumer {
                 }
             }
         }
-        self.report_commit(commit.id, result);
+        [commit.id].into_iter().chain(commit.merged).for_each(|id| self.report_commit(id, result));
     }
 
     fn report_commit(&mut self, commit: CommitId, result: Result<(), ErrorCode>) {

@@ -92,11 +92,27 @@ pub(super) struct Member {
 #[derive(Debug, Clone)]
 pub(super) struct Commit {
     pub(super) id: CommitId,
+    /// The later commits that were merged into this one, and share its outcome.
+    pub(super) merged: Vec<CommitId>,
+    /// Sorted by partition.
     pub(super) offsets: Vec<(TopicPartition, TopicId, Position)>,
     pub(super) since_us: u64,
     pub(super) is_in_flight: bool,
     pub(super) failures: u32,
     pub(super) retry_us: u64,
+}
+
+impl Commit {
+    /// Absorbs a later commit, whose offsets take precedence.
+    pub(super) fn merge(&mut self, id: CommitId, offsets: Vec<(TopicPartition, TopicId, Position)>) {
+        self.merged.push(id);
+        for entry in offsets {
+            match self.offsets.binary_search_by(|(name, ..)| name.cmp(&entry.0)) {
+                Ok(at) => self.offsets[at] = entry,
+                Err(at) => self.offsets.insert(at, entry),
+            }
+        }
+    }
 }
 
 /// The request to leave the group after the membership has ended locally. It is sent once and not retried.

@@ -14,6 +14,14 @@ pub enum ConsumerEvent {
     Record(ConsumerRecord),
     /// The assignment of a subscribed consumer changes.
     Rebalance(Rebalance),
+    /// The position was no longer in the log, so the consumer has moved it and skips or repeats records. Either
+    /// retention has overtaken it and `auto.offset.reset` applied, or an unclean election has truncated the log.
+    PositionReset {
+        /// The partition.
+        partition: TopicPartition,
+        /// The new position.
+        offset: Offset,
+    },
     /// The application has received all records that the partition had at the latest fetch. Enable this event with
     /// [`partition_end_events`](super::ConsumerBuilder::partition_end_events).
     PartitionEnd {

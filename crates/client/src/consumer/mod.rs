@@ -10,6 +10,7 @@ mod state;
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::time::Duration;
 
 use ottla_client_core::{self as client_core, ConsumerConfig, GroupMetadata, Now, TopicPartition};
 
@@ -138,11 +139,14 @@ impl Consumer {
         self.driver.with(|state, _| state.core.group_metadata())
     }
 
-    /// Returns the latest failure to reach a broker that has not responded since. The consumer retries without limit,
-    /// so this is the way to tell an outage from a quiet topic.
+    /// Returns the failure to reach a broker, if one occurred in the last few reconnect backoffs. The consumer retries
+    /// without limit, so this is the way to tell an outage from a quiet topic.
     #[must_use]
     pub fn connection_error(&self) -> Option<ConnectionError> {
-        self.driver.connection_error()
+        // An address that the consumer no longer needs is never tried again, so its failure has to expire.
+        let max_age = 3 * Duration::from_millis(self.config.client.reconnect_backoff_max_ms.into());
+        let failed_at = self.driver.with(|state, _| state.last_failure.1)?;
+        self.driver.connection_error().filter(|_| failed_at.elapsed() <= max_age)
     }
 
     /// Returns the consumer's configuration.

@@ -7,6 +7,7 @@ use ottla_client_core::{
 };
 use ottla_protocol::ErrorCode;
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 use tracing::{debug, info, warn};
 
 use super::commit::Commit;
@@ -25,11 +26,19 @@ pub(super) struct State {
     /// The partitions that were reported as assigned, and not yet as revoking or lost.
     reported: BTreeSet<TopicPartition>,
     commits: BTreeMap<CommitId, oneshot::Sender<Result<()>>>,
+    /// The number of connection failures, and the time of the last one.
+    pub(super) last_failure: (u64, Option<Instant>),
 }
 
 impl State {
     pub(super) const fn new(core: client_core::Consumer) -> Self {
-        Self { core, notices: VecDeque::new(), reported: BTreeSet::new(), commits: BTreeMap::new() }
+        Self {
+            core,
+            notices: VecDeque::new(),
+            reported: BTreeSet::new(),
+            commits: BTreeMap::new(),
+            last_failure: (0, None),
+        }
     }
 
     pub(super) fn await_commit(&mut self, id: CommitId) -> Commit {
@@ -49,7 +58,9 @@ impl State {
     /// Drops the notices about partitions whose positions the application has replaced.
     pub(super) fn drop_notices(&mut self, is_outdated: impl Fn(&TopicPartition) -> bool) {
         self.notices.retain(|notice| match notice {
-            Ok(ConsumerEvent::PartitionEnd { partition, .. }) => !is_outdated(partition),
+            Ok(ConsumerEvent::PartitionEnd { partition, .. } | ConsumerEvent::PositionReset { partition, .. }) => {
+                !is_outdated(partition)
+            }
             Ok(ConsumerEvent::Record(_) | ConsumerEvent::Rebalance(_)) => true,
             Err(error) => !error.partition().is_some_and(&is_outdated),
         });
@@ -95,12 +106,14 @@ impl State {
             }),
             CoreEvent::Stalled => warn!("Leaving the group, because the application exceeded max.poll.interval.ms"),
             CoreEvent::Joined { member_id, generation } => info!(member_id, generation, "Joined the group"),
-            // These resets skip or repeat records, which an operator wants to know.
             CoreEvent::Positioned {
                 partition,
                 offset,
                 reason: reason @ (PositionReason::OutOfRange | PositionReason::Truncated),
-            } => warn!(%partition, %offset, ?reason, "Reset the position"),
+            } => {
+                warn!(%partition, %offset, ?reason, "Reset the position");
+                self.report(Ok(ConsumerEvent::PositionReset { partition, offset }));
+            }
             CoreEvent::Positioned { partition, offset, reason } => {
                 debug!(%partition, %offset, ?reason, "Set the position")
             }
@@ -121,7 +134,10 @@ impl State {
     }
 
     fn report_error(&mut self, error: ConsumeError) {
-        let notice = Err(error);
+        self.report(Err(error));
+    }
+
+    fn report(&mut self, notice: Notice) {
         if !self.notices.contains(&notice) {
             self.notices.push_back(notice);
         }
@@ -156,6 +172,9 @@ impl Machine for State {
     }
 
     fn dispatch(&mut self, status: &Status) -> bool {
+        if self.last_failure.0 != status.failure_count() {
+            self.last_failure = (status.failure_count(), Some(Instant::now()));
+        }
         let mut has_events = false;
         while let Some(event) = self.core.poll_event() {
             self.handle(event, status);

@@ -19,6 +19,10 @@ impl Bounds {
     pub(super) const fn is_bounded(&self) -> bool {
         self.offset.is_some() || self.time_ms.is_some() || self.log_end
     }
+
+    fn has_passed(&self, now_ms: i64) -> bool {
+        self.time_ms.is_some_and(|ms| now_ms >= ms)
+    }
 }
 
 /// Where a record lies relative to the end of its partition.
@@ -79,11 +83,27 @@ impl Ends {
     }
 
     /// Records that a partition has no records at `offset` yet. Returns whether that finishes it.
-    pub(super) fn catch_up(&mut self, partition: &TopicPartition, offset: Offset) -> bool {
+    pub(super) fn catch_up(&mut self, partition: &TopicPartition, offset: Offset, now_ms: i64) -> bool {
         let Some(progress) = self.partitions.get_mut(partition) else { return false };
         progress.is_caught_up = true;
-        progress.is_finished |= self.bounds.log_end || self.bounds.offset.is_some_and(|end| offset >= end);
+        progress.is_finished |= self.bounds.log_end
+            || self.bounds.offset.is_some_and(|end| offset >= end)
+            || self.bounds.has_passed(now_ms);
         progress.is_finished
+    }
+
+    /// Once the time bound has passed, finishes the partitions that caught up before it. Call this only when the
+    /// consumer has been waiting for records in vain, because these partitions may have grown since.
+    pub(super) fn expire(&mut self, now_ms: i64) {
+        if self.bounds.has_passed(now_ms) {
+            self.partitions.values_mut().for_each(|it| it.is_finished |= it.is_caught_up);
+        }
+    }
+
+    /// Returns a partition that must still be read before a bounded command can end.
+    pub(super) fn first_unread(&self) -> Option<&TopicPartition> {
+        let unread = self.partitions.iter().filter(|(_, it)| !it.is_caught_up && !it.is_finished);
+        unread.map(|(partition, _)| partition).min().filter(|_| self.bounds.is_bounded())
     }
 
     /// Returns whether there are partitions, and none of them has unread records.
@@ -91,11 +111,9 @@ impl Ends {
         self.all(|it| it.is_caught_up || it.is_finished)
     }
 
-    /// Returns whether there are partitions, and all have reached a bound. A partition without unread records reaches a
-    /// time when that time has passed.
-    pub(super) fn is_finished(&self, now_ms: i64) -> bool {
-        let has_time_passed = self.bounds.time_ms.is_some_and(|ms| now_ms >= ms);
-        self.all(|it| it.is_finished || (it.is_caught_up && has_time_passed))
+    /// Returns whether there are partitions, and all have reached a bound.
+    pub(super) fn is_finished(&self) -> bool {
+        self.all(|it| it.is_finished)
     }
 
     fn all(&self, condition: impl Fn(&Progress) -> bool) -> bool {
@@ -110,7 +128,7 @@ mod tests {
 
     fn ends(bounds: Bounds) -> Ends {
         let mut ends = Ends::new(bounds);
-        assert!(!ends.is_finished(i64::MAX), "a member without partitions keeps waiting");
+        assert!(!ends.is_finished(), "a member without partitions keeps waiting");
         ends.add(&[record().partition]);
         ends
     }
@@ -127,11 +145,15 @@ mod tests {
     #[test]
     fn quiet_partition_finishes_only_when_its_bound_cannot_be_reached_by_a_record() {
         let mut by_time = ends(Bounds { time_ms: Some(100), ..Bounds::default() });
-        assert!(!by_time.is_finished(100));
-        by_time.catch_up(&record().partition, Offset::ZERO);
-        assert_eq!([99, 100].map(|now_ms| by_time.is_finished(now_ms)), [false, true]);
+        by_time.expire(100);
+        assert_eq!(by_time.first_unread(), Some(&record().partition));
+        assert!(!by_time.catch_up(&record().partition, Offset::ZERO, 99));
+        by_time.expire(99);
+        assert!(!by_time.is_finished());
+        by_time.expire(100);
+        assert!(by_time.is_finished());
 
         let mut by_offset = ends(Bounds { offset: Some(Offset::new(2)), ..Bounds::default() });
-        assert_eq!([1, 2].map(|offset| by_offset.catch_up(&record().partition, Offset::new(offset))), [false, true]);
+        assert_eq!([1, 2].map(|offset| by_offset.catch_up(&record().partition, Offset::new(offset), 0)), [false, true]);
     }
 }

@@ -94,14 +94,17 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
     let bounds = args.bounds()?;
     let pattern = args.pattern()?;
     let mut consumer = cx.connect(args.builder(cx)?.connect()).await?;
+    let mut from = args.from.filter(|_| args.group.is_none());
     if let Some(pattern) = pattern {
-        check_pattern(cx, &pattern, bounds).await?;
+        if !check_pattern(cx, &pattern, bounds).await? {
+            // All records of a topic that is created from now on are new.
+            from = from.filter(|from| !matches!(from, Position::Latest | Position::Shift(..0)));
+        }
         consumer.subscribe_pattern(pattern)?;
     } else {
         let partitions = args.find_partitions(cx).await?;
         if partitions.is_empty() { consumer.subscribe(&args.topics) } else { consumer.assign(partitions) }?;
     }
-    let from = args.from.filter(|_| args.group.is_none());
     Reader::new(cx, consumer, printer, Ends::new(bounds), from, args.limit.unwrap_or(u64::MAX)).run().await
 }
 
@@ -141,6 +144,8 @@ impl ConsumeArgs {
         let mut builder = Consumer::builder("")
             .auto_offset_reset(AutoOffsetReset::Earliest)
             .fetch_max_wait(FETCH_MAX_WAIT)
+            // A person is waiting for new topics and partitions to show up.
+            .set("metadata.max.age.ms", "5000")
             .set_all(cx.properties(ClientKind::Consumer)?)
             // Only the flag selects a group, so that a shared properties file cannot move an application's offsets.
             .group_id(self.group.as_deref().unwrap_or_default())
@@ -153,7 +158,8 @@ impl ConsumeArgs {
             });
         }
         match (&self.group, self.from) {
-            (None, _) | (_, None) => Ok(builder),
+            (None, _) => Ok(builder.group_instance_id("")),
+            (_, None) => Ok(builder),
             (_, Some(Position::Earliest)) => Ok(builder.auto_offset_reset(AutoOffsetReset::Earliest)),
             (_, Some(Position::Latest)) => Ok(builder.auto_offset_reset(AutoOffsetReset::Latest)),
             (Some(group), Some(_)) => Err(Error::usage("with --group, --from must be @earliest or @latest")
@@ -175,11 +181,11 @@ impl ConsumeArgs {
     }
 }
 
-/// Fails if the command would wait for the end of topics that do not exist.
-async fn check_pattern(cx: &Context, pattern: &TopicPattern, bounds: Bounds) -> Result<()> {
+/// Returns whether a topic matches. Fails if the command would wait for the end of topics that do not exist.
+async fn check_pattern(cx: &Context, pattern: &TopicPattern, bounds: Bounds) -> Result<bool> {
     let topics = cx.admin().await?.metadata().await?.topics;
     if topics.iter().any(|topic| !topic.is_internal && pattern.matches(&topic.name)) {
-        return Ok(());
+        return Ok(true);
     }
     if bounds.is_bounded() {
         return Err(Error::new(Exit::NotFound, "no topic matches the pattern")
@@ -187,5 +193,5 @@ async fn check_pattern(cx: &Context, pattern: &TopicPattern, bounds: Bounds) -> 
             .hint("ottla topic list"));
     }
     cx.note("No topic matches the pattern yet.");
-    Ok(())
+    Ok(false)
 }

@@ -15,9 +15,9 @@ use super::end::{Ends, Place};
 use super::printer::Printer;
 use super::start;
 use crate::context::Context;
-use crate::error::{Error, Result};
+use crate::error::{Error, Exit, Result};
 use crate::interrupt::Interrupt;
-use crate::units::{Position, now_ms, plural};
+use crate::units::{Position, format_duration, now_ms, plural};
 
 /// How often to check, while no records arrive, for a closed pipe, a due commit and a time bound.
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
@@ -34,10 +34,14 @@ pub(super) struct Reader<'a> {
     limit: u64,
     count: u64,
     committed_at: Instant,
+    /// The commit that was started last, unless its outcome has been reported.
+    last_commit: Option<Commit>,
+    /// The time since the last event.
+    idle_time: Duration,
     has_noted_end: bool,
     /// The assignment that was reported last.
     assignment: Option<Vec<TopicPartition>>,
-    /// The connection failures that were reported since the last time that all brokers responded.
+    /// The connection failures that have been reported.
     warnings: HashSet<String>,
 }
 
@@ -60,6 +64,8 @@ impl<'a> Reader<'a> {
             limit,
             count: 0,
             committed_at,
+            last_commit: None,
+            idle_time: Duration::ZERO,
             has_noted_end: false,
             assignment: None,
             warnings: HashSet::new(),
@@ -73,7 +79,7 @@ impl<'a> Reader<'a> {
             result = self.read(&interrupt) => result,
             signal = interrupt.wait() => Err(signal.into()),
         };
-        let committed = match self.commit() {
+        let committed = match self.commit().map(|()| self.last_commit.take()) {
             Ok(Some(commit)) => commit.await.map_err(|error| Error::from(error).context("cannot commit the offsets")),
             other => other.map(drop),
         };
@@ -96,12 +102,14 @@ impl<'a> Reader<'a> {
             if let Some(signal) = interrupt.received() {
                 return Err(signal.into());
             }
-            let may_be_finished = match self.next_event().await? {
+            let event = self.next_event().await?;
+            self.idle_time = if event.is_some() { Duration::ZERO } else { self.idle_time + IDLE_INTERVAL };
+            let may_be_finished = match event {
                 Some(ConsumerEvent::Record(record)) => self.print(&record)? != Place::Inside,
                 Some(event) => self.handle(event).await.map(|()| true)?,
                 None => self.idle().map(|()| true)?,
             };
-            if may_be_finished && self.ends.is_finished(now_ms()) {
+            if may_be_finished && self.ends.is_finished() {
                 break;
             }
             self.commit_if_due()?;
@@ -123,15 +131,17 @@ impl<'a> Reader<'a> {
 
     fn print(&mut self, record: &ConsumerRecord) -> Result<Place> {
         let place = self.ends.place(record, || self.consumer.end_offset(&record.partition));
-        if place == Place::Beyond {
-            // Take the record out of the position again.
-            self.consumer.seek(&record.partition, SeekTo::Offset(record.offset))?;
-        } else {
+        if place != Place::Beyond {
             self.printer.push(record)?;
             self.count += 1;
         }
         if place != Place::Inside {
             self.consumer.pause([&record.partition])?;
+            // The seek takes an unprinted record out of the position again, and frees the records that follow it.
+            let position = if place == Place::Beyond { record.offset } else { record.offset.next() };
+            if place == Place::Beyond || self.consumer.end_offset(&record.partition) != Some(position) {
+                self.consumer.seek(&record.partition, SeekTo::Offset(position))?;
+            }
         }
         Ok(place)
     }
@@ -154,8 +164,13 @@ impl<'a> Reader<'a> {
                 self.ends.remove(&partitions);
                 self.cx.warn("the group has removed this member; the latest records may be consumed again");
             }
-            ConsumerEvent::PartitionEnd { partition, offset } if self.ends.catch_up(&partition, offset) => {
+            ConsumerEvent::PartitionEnd { partition, offset } if self.ends.catch_up(&partition, offset, now_ms()) => {
                 self.consumer.pause([&partition])?;
+            }
+            ConsumerEvent::PositionReset { partition, offset } => {
+                self.cx.warn(format!(
+                    "the position in {partition} is no longer in the log; continuing at offset {offset}"
+                ));
             }
             _ => {}
         }
@@ -172,14 +187,23 @@ impl<'a> Reader<'a> {
 
     fn idle(&mut self) -> Result<()> {
         self.printer.check_reader()?;
-        if !self.has_noted_end && self.ends.is_caught_up() && !self.ends.is_finished(now_ms()) {
+        self.check_last_commit();
+        let failure = self.consumer.connection_error();
+        match &failure {
+            Some(error) if self.warnings.insert(error.to_string()) => self.cx.warn(error.to_string()),
+            Some(_) => {}
+            None => self.ends.expire(now_ms()),
+        }
+        if let Some(partition) = self.ends.first_unread().filter(|_| self.idle_time >= self.cx.timeout()) {
+            let message = format!("cannot read partition {partition} within {}", format_duration(self.cx.timeout()));
+            let why = failure.map_or_else(|| "it may have no leader".to_owned(), |error| error.to_string());
+            return Err(Error::new(Exit::TimedOut, message)
+                .why(why)
+                .hint("`ottla cluster health`, or a longer --timeout"));
+        }
+        if !self.has_noted_end && self.ends.is_caught_up() && !self.ends.is_finished() {
             self.has_noted_end = true;
             self.cx.note("Waiting for new records. Press Ctrl-C to stop.");
-        }
-        match self.consumer.connection_error() {
-            Some(error) if self.warnings.insert(error.to_string()) => self.cx.warn(format!("{error}; retrying")),
-            Some(_) => {}
-            None => self.warnings.clear(),
         }
         Ok(())
     }
@@ -195,10 +219,22 @@ impl<'a> Reader<'a> {
     }
 
     /// Flushes, and starts a commit if there is a group.
-    fn commit(&mut self) -> Result<Option<Commit>> {
+    fn commit(&mut self) -> Result<()> {
         self.printer.flush()?;
+        self.check_last_commit();
         self.committed_at = Instant::now();
-        Ok(self.consumer.config().has_group().then(|| self.consumer.commit()))
+        self.last_commit = self.consumer.config().has_group().then(|| self.consumer.commit());
+        Ok(())
+    }
+
+    fn check_last_commit(&mut self) {
+        let Some(result) = self.last_commit.as_mut().and_then(|commit| unconstrained(commit).now_or_never()) else {
+            return;
+        };
+        self.last_commit = None;
+        if let Err(error) = result {
+            self.cx.warn(format!("a commit failed, so records may be consumed again: {error}"));
+        }
     }
 }
 

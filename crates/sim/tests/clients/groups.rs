@@ -129,17 +129,15 @@ fn idle_consumer_auto_commits_only_changed_offsets() {
 }
 
 #[test]
-fn pending_commits_are_bounded_and_survive_coordinator_restart() {
+fn pending_commits_survive_coordinator_restart() {
     let mut it = Cluster::new(1);
     it.join("");
     it.write(1);
     (1..3).for_each(|broker| it.sim.kill(broker));
     let commits = it.call(0, |consumer, now| (0..1025).map(|_| consumer.commit(now)).collect::<Vec<_>>());
-    let rejected = ConsumerEvent::CommitFailed { commit: commits[1024], error: ErrorCode::CoordinatorNotAvailable };
-    assert!(it.apps[0].events.contains(&rejected));
     (1..3).for_each(|broker| it.sim.boot(broker));
     it.run_for(30_000);
-    assert!(it.apps[0].events.contains(&ConsumerEvent::Committed { commit: commits[1023] }));
+    assert!(it.apps[0].events.contains(&ConsumerEvent::Committed { commit: commits[1024] }));
 }
 
 /// This test needs no assertions of its own: an overflow panics, and `Cluster::run_for` fails if a client's deadline

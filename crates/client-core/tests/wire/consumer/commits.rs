@@ -27,6 +27,10 @@ fn serve_commit(it: &mut Harness<Consumer>, error: ErrorCode) -> Option<(i32, i6
     Some((commit.generation_id_or_member_epoch, listed[0].committed_offset))
 }
 
+fn offset(index: i32, offset: i64) -> PartitionOffset {
+    PartitionOffset { partition: partition(index), topic_id: None, offset: Offset::new(offset), leader_epoch: None }
+}
+
 /// Returns a member of generation 4 that owns all partitions, and has five records of partition 0 buffered.
 fn member() -> Harness<Consumer> {
     let mut it = consumer("group.id=g auto.commit.interval.ms=60000");
@@ -86,12 +90,6 @@ fn revocation_is_announced_and_waits_for_the_commit() {
 #[test]
 fn explicit_offsets_must_belong_to_assigned_partitions() {
     let mut it = member();
-    let offset = |index, offset| PartitionOffset {
-        partition: partition(index),
-        topic_id: None,
-        offset: Offset::new(offset),
-        leader_epoch: None,
-    };
     assert_eq!(it.client.commit_offsets(it.now, &[offset(0, 1), offset(3, 1)]), None);
     assert_eq!(it.client.commit_offsets(it.now, &[offset(0, -1)]), None);
     let commit = it.client.commit_offsets(it.now, &[offset(0, 1), offset(0, 3)]).unwrap();
@@ -107,4 +105,12 @@ fn rejected_commit_does_not_end_a_manual_assignment() {
     assert!(it.events().contains(&ConsumerEvent::CommitFailed { commit, error: ErrorCode::UnknownMemberId }));
     it.serve_fetch(vec![data(0, batch(0, 1).build())]);
     assert_eq!(it.receive(1), [(0, 0)]);
+}
+
+#[test]
+fn commits_that_wait_are_merged_and_the_newest_offset_wins() {
+    let mut it = member();
+    (1..=2_000).for_each(|next| assert!(it.client.commit_offsets(it.now, &[offset(0, next)]).is_some()));
+    assert_eq!([(); 3].map(|()| serve_commit(&mut it, ErrorCode::None)), [Some((4, 1)), Some((4, 2_000)), None]);
+    assert_eq!(it.events().iter().filter(|it| matches!(it, ConsumerEvent::Committed { .. })).count(), 2_000);
 }
