@@ -80,7 +80,7 @@ impl Command {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => {
                 error.report(cx.format());
-                ExitCode::from(error.exit_code())
+                error.signal().map_or(ExitCode::from(error.exit_code()), |signal| signal.end_process())
             }
         }
     }
@@ -105,7 +105,7 @@ fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<(
 impl Subcommand for Command {
     fn augment_subcommands(program: clap::Command) -> clap::Command {
         Kind::augment_subcommands(program).mut_subcommands(|command| {
-            if Kind::has_subcommand(command.get_name()) { GlobalArgs::augment_args(command) } else { command }
+            if Kind::has_subcommand(command.get_name()) { add_shared_flags(command) } else { command }
         })
     }
 
@@ -118,10 +118,23 @@ impl Subcommand for Command {
     }
 }
 
+/// Adds the flags to the innermost commands. If clap accepted them on several levels, it would silently drop an `-X`
+/// before the verb in favour of one after it.
+fn add_shared_flags(command: clap::Command) -> clap::Command {
+    if command.has_subcommands() {
+        command.mut_subcommands(add_shared_flags)
+    } else {
+        GlobalArgs::augment_args(command)
+    }
+}
+
 impl FromArgMatches for Command {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let kind = Kind::from_arg_matches(matches)?;
-        let (_, command) = matches.subcommand().expect("`Kind` was parsed from a subcommand");
+        let mut command = matches;
+        while let Some((_, inner)) = command.subcommand() {
+            command = inner;
+        }
         Ok(Self { kind, globals: GlobalArgs::from_arg_matches(command)? })
     }
 

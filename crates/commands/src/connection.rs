@@ -24,20 +24,20 @@ pub(crate) type Properties = Vec<(String, String)>;
 #[command(next_help_heading = "Connection")]
 pub(crate) struct ConnectionArgs {
     /// Brokers to connect to, comma-separated [default: $OTTLA_BOOTSTRAP, the current profile or localhost:9092].
-    #[arg(short, long, global = true, value_name = "HOST:PORT", aliases = ["bootstrap-server", "brokers"])]
+    #[arg(short, long, value_name = "HOST:PORT", aliases = ["bootstrap-server", "brokers"])]
     #[arg(value_parser = parse_bootstrap)]
     bootstrap: Option<String>,
     /// Set a client property by its Kafka name; may be repeated.
-    #[arg(short = 'X', long = "property", global = true, value_name = "KEY=VALUE", value_parser = parse_key_value)]
+    #[arg(short = 'X', long = "property", value_name = "KEY=VALUE", value_parser = parse_key_value)]
     properties: Vec<(String, String)>,
     /// Read client properties from a file.
-    #[arg(long = "config", global = true, value_name = "FILE", alias = "command-config")]
+    #[arg(long = "config", value_name = "FILE", alias = "command-config")]
     config_file: Option<PathBuf>,
     /// Use the settings of this profile.
-    #[arg(long, global = true, value_name = "NAME")]
+    #[arg(long, value_name = "NAME")]
     profile: Option<String>,
     /// How long to wait for the cluster in each operation.
-    #[arg(long, global = true, value_name = "DURATION", default_value = "30s", value_parser = parse_positive_duration)]
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = parse_positive_duration)]
     pub(crate) timeout: Duration,
 }
 
@@ -78,10 +78,10 @@ impl ConnectionArgs {
     pub(crate) fn explicit(&self) -> Result<Connection> {
         let mut connection = Connection { properties: Properties::new(), origin: None };
         if let Some(name) = &self.profile {
-            connection.add(format!("profile \"{name}\""), Profiles::locate()?.read(name)?)?;
+            connection.add(format!("profile \"{name}\""), without_identity(Profiles::locate()?.read(name)?))?;
         }
         if let Some(path) = &self.config_file {
-            connection.add(path.display().to_string(), read_properties(path)?)?;
+            connection.add(path.display().to_string(), without_identity(read_properties(path)?))?;
         }
         connection.add("-X".to_owned(), self.properties.clone())?;
         connection.add("--bootstrap".to_owned(), self.bootstrap.iter().map(|it| bootstrap_property(it)).collect())?;
@@ -104,7 +104,7 @@ impl ConnectionArgs {
         } else if let Ok(profiles) = Profiles::locate()
             && let Some(name) = profiles.current()?
         {
-            connection.add(format!("profile \"{name}\""), profiles.read(&name)?)?;
+            connection.add(format!("profile \"{name}\""), without_identity(profiles.read(&name)?))?;
         }
         connection.properties.extend(explicit.properties);
         Ok(connection)
@@ -159,11 +159,21 @@ pub(crate) fn read_properties(path: &Path) -> Result<Properties> {
     Ok(properties.into_iter().map(|property| (property.key, property.value)).collect())
 }
 
+/// Drops the ids that only one client may use at a time. A file may be that of a running application, which the
+/// command would fence.
+fn without_identity(mut properties: Properties) -> Properties {
+    properties.retain(|(key, _)| !matches!(key.as_str(), "transactional.id" | "group.instance.id"));
+    properties
+}
+
 /// Accepts a property that any of the clients has, because one file serves all commands. An unknown property is an
 /// error rather than a warning, since it may be one that asks for encryption.
 fn check(key: &str, value: &str) -> Result<()> {
     if let Some(client) = ClientKind::ALL.into_iter().find(|client| client.knows(key)) {
         return Ok(client.check(key, value).map_err(ottla_client::Error::Config)?);
+    }
+    if key == "security.protocol" && value.trim().eq_ignore_ascii_case("PLAINTEXT") {
+        return Ok(());
     }
     if ["security.", "ssl.", "sasl."].iter().any(|prefix| key.starts_with(prefix)) {
         return Err(Error::usage(format!("{key} is not supported, because the client has no TLS or SASL yet")));

@@ -28,16 +28,16 @@ pub(crate) struct GlobalArgs {
 #[command(next_help_heading = "Output")]
 struct OutputArgs {
     /// The output format: table, json, ndjson, tsv or name.
-    #[arg(short, long, global = true, value_name = "FORMAT", default_value = "table", hide_possible_values = true)]
+    #[arg(short, long, value_name = "FORMAT", default_value = "table", hide_possible_values = true)]
     output: Format,
     /// Print no notes and no progress.
-    #[arg(short, long, global = true)]
+    #[arg(short, long)]
     quiet: bool,
     /// Show no progress.
-    #[arg(long, global = true)]
+    #[arg(long)]
     no_progress: bool,
     /// When to use colours.
-    #[arg(long, global = true, value_name = "WHEN", default_value = "auto")]
+    #[arg(long, value_name = "WHEN", default_value = "auto")]
     color: ColorChoice,
 }
 
@@ -121,8 +121,14 @@ impl Context {
         self.args.output.output
     }
 
-    /// Prints a report in the format that the user chose.
+    /// Prints a report in the format that the user chose. A closed pipe is ignored, because the command must still
+    /// carry out the plan that it has printed, or exit with the result of its check.
     pub(crate) fn print(&self, report: &Report) -> Result<()> {
+        self.print_to_reader(report).or_else(|error| if error.is_closed_pipe() { Ok(()) } else { Err(error) })
+    }
+
+    /// Like `print`, but fails on a closed pipe. For commands that would otherwise never end.
+    pub(crate) fn print_to_reader(&self, report: &Report) -> Result<()> {
         let text = report.render(self.format());
         self.progress.suspend(|| output::write(&text))?;
         if let Some(note) = report.empty_note().filter(|_| self.format() == Format::Table) {

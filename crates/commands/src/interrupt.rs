@@ -10,6 +10,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use crate::error::Result;
+
 /// A signal within this interval after the first one is a duplicate: a terminal and `timeout` signal the whole process
 /// group, in which a parent may forward the signal again.
 const DUPLICATE_INTERVAL: Duration = Duration::from_millis(300);
@@ -29,6 +31,18 @@ impl Signal {
             Self::Terminate => 143,
         }
     }
+
+    /// Ends the process by this signal. After a normal exit, whatever its code, a shell would assume that the signal
+    /// was handled, and would continue its script or loop with the next command.
+    pub(crate) fn end_process(self) -> ! {
+        let kind = match self {
+            Self::Interrupt => SignalKind::interrupt(),
+            Self::Terminate => SignalKind::terminate(),
+        };
+        // This returns only if it has failed.
+        let _ = signal_hook::low_level::emulate_default_handler(kind.as_raw_value());
+        std::process::exit(self.exit_code().into())
+    }
 }
 
 /// Catches the first signal for as long as it exists.
@@ -40,6 +54,11 @@ impl Interrupt {
     pub(crate) async fn wait(&self) -> Signal {
         let signal = self.0.clone().wait_for(Option::is_some).await.ok().and_then(|signal| *signal);
         signal.expect("the context keeps the sender until the command ends")
+    }
+
+    /// Fails if a signal has arrived.
+    pub(crate) fn check(&self) -> Result<()> {
+        self.received().map_or(Ok(()), |signal| Err(signal.into()))
     }
 
     pub(crate) fn received(&self) -> Option<Signal> {
@@ -77,7 +96,7 @@ impl Signals {
             if io::stderr().is_terminal() {
                 let _ = rustix::io::write(io::stderr(), b"\n");
             }
-            std::process::exit(signal.exit_code().into());
+            signal.end_process();
         });
         Ok(())
     }

@@ -48,6 +48,9 @@ impl FromStr for Position {
         match (text.strip_prefix('@').unwrap_or(text), text.parse()) {
             ("earliest" | "start" | "beginning", _) => Ok(Self::Earliest),
             ("latest" | "end", _) => Ok(Self::Latest),
+            (_, Ok(0)) if text.starts_with(['+', '-']) => {
+                Err("a shift by 0 records is ambiguous; use @earliest or @latest".to_owned())
+            }
             (_, Ok(records)) if text.starts_with(['+', '-']) => Ok(Self::Shift(records)),
             (_, Ok(offset)) => Ok(Self::Offset(offset)),
             (_, Err(_)) => parse_time(text).map(Self::Time).map_err(|_| {
@@ -244,7 +247,7 @@ mod tests {
         assert!(matches!(position("2026-11-30"), Ok(Position::Time(_))));
         let (before, two_hours_ago) = (now_ms(), parse_time("-2h").unwrap());
         assert!((before..=now_ms()).contains(&(two_hours_ago + 7_200_000)));
-        for text in ["", "soon", "@-1", "1969-01-01T00:00Z", "2026-13-01"] {
+        for text in ["", "-0", "+0", "soon", "@-1", "1969-01-01T00:00Z", "2026-13-01"] {
             assert!(position(text).is_err(), "{text}");
         }
     }

@@ -41,7 +41,7 @@ impl Watch {
                 output::write_bytes(format!("{CLEAR_SCREEN}Every {interval}, last at {time}\n\n").as_bytes())?;
             }
             match &result {
-                Ok(report) => cx.print(report)?,
+                Ok(report) => cx.print_to_reader(report)?,
                 Err(error) => error.report(cx.format()),
             }
             if is_table {

@@ -74,3 +74,14 @@ fn watch_ends_quietly_on_a_closed_pipe_or_ctrl_c() {
     assert_eq!(end(Running::close_stdout), (0, String::new()));
     assert_eq!(end(|watch| watch.signal(Signal::INT)), (130, String::new()));
 }
+
+#[test]
+fn closed_pipe_does_not_skip_the_change_that_follows_a_plan() {
+    let cluster = Cluster::start();
+    let topic = cluster.create_topic(1);
+    let (reader, writer) = std::io::pipe().unwrap();
+    drop(reader);
+    let mut delete = command(&["topic", "delete", &topic, "--yes", "-b", cluster.bootstrap()]);
+    assert!(delete.stdout(writer).output().unwrap().status.success());
+    cluster.ottla(&["topic", "describe", &topic]).failure(3);
+}

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::os::unix::process::ExitStatusExt as _;
 use std::process::{ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -212,7 +213,10 @@ impl Running {
             pipe.read_to_end(&mut stdout).unwrap();
         }
         let (status, stderr) = (self.process.0.wait().unwrap(), self.stderr.join().unwrap());
-        let code = status.code().unwrap_or_else(|| panic!("the command timed out or crashed ({status}): {stderr}"));
+        let stopped_by = status.signal().filter(|raw| [Signal::INT, Signal::TERM].map(Signal::as_raw).contains(raw));
+        assert!(status.code().is_none_or(|code| code < 128), "a shell would continue its script after {status}");
+        let code = status.code().or(stopped_by.map(|raw| 128 + raw));
+        let code = code.unwrap_or_else(|| panic!("the command timed out or crashed ({status}): {stderr}"));
         Outcome { code, stdout, stderr }
     }
 }
@@ -220,6 +224,7 @@ impl Running {
 /// What a command did.
 #[derive(Debug)]
 pub(crate) struct Outcome {
+    /// As a shell reports it: 128 plus the number of the signal, if one ended the command.
     pub(crate) code: i32,
     /// The output that `Running::read_line` has not consumed.
     pub(crate) stdout: Vec<u8>,

@@ -103,6 +103,8 @@ fn invalid_input_stops_the_command_and_aborts_its_transaction() {
     let produce = ["produce", &topic, "-K", ":", "--transactional-id", &id];
     let error = cluster.ottla_with_input(&produce, "k:aborted\nno separator\n").failure(2);
     assert!(error.contains("line 2 of standard input"), "{error}");
+    let error = cluster.ottla_with_input(&produce, format!("k:aborted\nk:{}", "x".repeat(2 << 20))).failure(1);
+    assert!(error.contains("line 2 of standard input"), "{error}");
     cluster.ottla_with_input(&produce, "k:committed\n").success();
     let mut consume =
         cluster.spawn(&["consume", &topic, "--from", "@earliest", "-X", "isolation.level=read_committed"]);
@@ -135,4 +137,13 @@ fn lost_cluster_fails_the_command_while_its_input_is_open() {
     produce.write("b\n");
     let error = produce.wait_with_open_input().failure(9);
     assert!(error.contains("line 2 of standard input (1 B) was not acknowledged"), "{error}");
+}
+
+#[test]
+fn application_properties_do_not_make_the_command_take_over_its_transactional_id() {
+    let (cluster, dir) = (Cluster::start(), TempDir::new("produce"));
+    let (topic, id, file) = (cluster.create_topic(1), unique("txn"), dir.join("application.properties"));
+    std::fs::write(&file, format!("transactional.id={id}\nsecurity.protocol=PLAINTEXT\ngroup.id=g\n")).unwrap();
+    cluster.ottla(&["produce", &topic, "a", "--config", &file]).success();
+    assert!(!cluster.ottla(&["txn", "list"]).success().contains(&id));
 }

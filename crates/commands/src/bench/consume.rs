@@ -1,8 +1,9 @@
 //! `ottla bench consume`.
 
 use std::collections::BTreeSet;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use futures_util::FutureExt as _;
 use ottla_client::{AutoOffsetReset, Consumer, ConsumerEvent, TopicPartition};
 
 use super::Bench;
@@ -17,7 +18,10 @@ const RECORDS_PER_PROGRESS_UPDATE: u64 = 1024;
 pub(super) async fn connect(bench: &Bench<'_>, start: AutoOffsetReset) -> Result<(Consumer, Vec<TopicPartition>)> {
     let topic = bench.cx.admin().await?.describe_topic(bench.topic).await?;
     let partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
-    let builder = Consumer::builder("").set_all(bench.cx.properties(ClientKind::Consumer)?);
+    // A broker reports the end of empty partitions only after this wait, which would count as consuming.
+    let builder = Consumer::builder("")
+        .fetch_max_wait(Duration::from_millis(20))
+        .set_all(bench.cx.properties(ClientKind::Consumer)?);
     let builder = builder.auto_offset_reset(start).partition_end_events(true);
     // With the group of a profile, the benchmark would commit that group's offsets.
     let mut consumer = bench.cx.connect(builder.group_id("").connect()).await?;
@@ -34,7 +38,11 @@ pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measureme
     let receive_all = async {
         while measurement.records < records && !unfinished.is_empty() {
             let stalled = |_| Error::new(Exit::TimedOut, "no record arrived in time").hint("ottla cluster health");
-            let event = tokio::time::timeout(bench.cx.timeout(), consumer.recv_event()).await.map_err(stalled)??;
+            // A timer for every record would cost as much as the record.
+            let event = match consumer.recv_event().now_or_never() {
+                Some(event) => event?,
+                None => tokio::time::timeout(bench.cx.timeout(), consumer.recv_event()).await.map_err(stalled)??,
+            };
             #[allow(clippy::wildcard_enum_match_arm, reason = "a consumer without a group has no other events")]
             match event {
                 ConsumerEvent::Record(record) => {
@@ -43,6 +51,8 @@ pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measureme
                         [record.key, record.value].iter().flatten().map(|it| it.len() as u64).sum::<u64>();
                     if measurement.records.is_multiple_of(RECORDS_PER_PROGRESS_UPDATE) {
                         progress.update(|| measurement.progress(started_at.elapsed()));
+                        // Let Ctrl-C be noticed even if a record is always ready.
+                        tokio::task::yield_now().await;
                     }
                 }
                 ConsumerEvent::PartitionEnd { partition, .. } => drop(unfinished.remove(&partition)),

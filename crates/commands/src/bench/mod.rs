@@ -105,7 +105,7 @@ pub(crate) async fn run(args: BenchArgs, cx: &Context) -> Result<()> {
         cx.warn(format!("cannot delete the temporary topic \"{name}\": {error}"));
     }
     cx.print(&measured?.report())?;
-    interrupt.received().map_or(Ok(()), |signal| Err(signal.into()))
+    interrupt.check()
 }
 
 async fn prepare_topic(args: &TopicArgs, cx: &Context) -> Result<String> {

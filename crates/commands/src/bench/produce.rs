@@ -35,7 +35,11 @@ pub(super) struct Load {
 impl Load {
     /// Returns a producer that has the topic's metadata.
     pub(super) async fn connect(&self, bench: &Bench<'_>, defaults: &[(&str, &str)]) -> Result<Producer> {
-        let producer = bench.cx.connect(self.producer.builder(bench.cx, defaults)?.connect()).await?;
+        let builder = self.producer.builder(bench.cx, defaults)?;
+        let producer = bench.cx.connect(builder.connect()).await?;
+        if producer.config().transactional_id.is_some() {
+            return Err(Error::usage("the benchmarks do not use transactions").hint("remove -X transactional.id"));
+        }
         producer.partition_count(bench.topic).await?;
         Ok(producer)
     }

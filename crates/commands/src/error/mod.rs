@@ -155,6 +155,15 @@ impl Error {
         self.0.exit
     }
 
+    pub(crate) fn is_closed_pipe(&self) -> bool {
+        self.0.stop == Some(Stop::ClosedPipe)
+    }
+
+    /// The signal that ended the command, if one did.
+    pub(crate) fn signal(&self) -> Option<Signal> {
+        if let Some(Stop::Signal(signal)) = self.0.stop { Some(signal) } else { None }
+    }
+
     pub(crate) fn exit_code(&self) -> u8 {
         match self.0.stop {
             // The reader has all that it wants, as in `ottla topic list | head -1`.

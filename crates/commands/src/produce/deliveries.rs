@@ -10,6 +10,9 @@ use super::input::Location;
 use crate::error::{Error, Result};
 use crate::units::{format_bytes, plural};
 
+/// `buffer.memory` does not bound the records that were acknowledged behind one that is stuck.
+const PENDING_MAX: usize = 1 << 20;
+
 /// What has been delivered.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Totals {
@@ -50,7 +53,9 @@ impl Deliveries {
 
     /// Sends a record, unless an earlier one is known to have failed. Cancel safe.
     pub(super) async fn send(&mut self, producer: &Producer, record: Record<'_>, location: &Location) -> Result<()> {
-        while self.pending.front().is_some_and(|oldest| oldest.delivery.is_complete()) {
+        while self.pending.len() >= PENDING_MAX
+            || self.pending.front().is_some_and(|oldest| oldest.delivery.is_complete())
+        {
             self.complete_oldest().await;
         }
         self.first_error.clone().map_or(Ok(()), Err)?;

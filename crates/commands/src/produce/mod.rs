@@ -60,7 +60,7 @@ pub(crate) struct ProduceArgs {
     /// Create the topic with the cluster's defaults if it does not exist.
     #[arg(long)]
     create: bool,
-    /// Send this many records per second on average.
+    /// Send at most this many records per second.
     #[arg(long, value_name = "N", value_parser = parse_rate)]
     rate: Option<NonZeroU64>,
     /// Send all records in one transaction, which is aborted if a record fails or on Ctrl-C.
@@ -95,18 +95,23 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
     let progress = (!is_typed(&args)).then(|| cx.progress(&args.topic, input.size_bytes));
     let mut deliveries = Deliveries::default();
     let sent = tokio::select! {
-        sent = send_all(&args, partition_count, &mut input, &producer, &mut deliveries, progress.as_ref()) => sent,
+        biased;
         signal = interrupt.wait() => Err(signal.into()),
+        sent = send_all(&args, partition_count, &mut input, &producer, &mut deliveries, progress.as_ref()) => sent,
     };
     drop(progress);
 
     let progress = cx.progress("Waiting for acknowledgements", None);
     let (flushed, totals) = deliveries.finish(&producer).await;
-    // A lost record matters more than whatever else ended the input.
-    let mut result = flushed.and(sent);
-    if is_transactional {
-        result = end_transaction(&producer, result, cx).await;
-    }
+    // Ctrl-C also ends the program that writes the input, so the end of the input does not prove that it is complete.
+    let sent = sent.and(interrupt.check());
+    let mut result = if is_transactional {
+        // The first error makes the transaction's other records fail too.
+        end_transaction(&producer, sent.and(flushed), started_at, cx).await
+    } else {
+        // A lost record matters more than whatever else ended the input.
+        flushed.and(sent)
+    };
     result = result.and(producer.close().await.map_err(Error::from));
     drop(progress);
 
@@ -183,6 +188,7 @@ async fn send_all(
             let Some(parsed) = args.layout.parse(entry).map_err(invalid)? else { continue };
             let record = args.layout.record(&args.topic, partition_count, &parsed)?;
             if let Some(pace) = &mut pace {
+                pace.forget_backlog();
                 pace.next().await;
             }
             deliveries.send(producer, record, location).await?;
@@ -192,16 +198,28 @@ async fn send_all(
     }
 }
 
-async fn end_transaction(producer: &Producer, result: Result<()>, cx: &Context) -> Result<()> {
-    if result.is_ok() {
-        let committed = producer.commit_transaction().await;
-        return committed.map_err(|error| Error::from(error).context("cannot commit the transaction"));
+async fn end_transaction(producer: &Producer, sent: Result<()>, started_at: Instant, cx: &Context) -> Result<()> {
+    let result = match sent {
+        Ok(()) => producer.commit_transaction().await.map_err(|error| {
+            let unknown = "the transaction may or may not have been committed";
+            let message = if error.is_retriable() { unknown } else { "cannot commit the transaction" };
+            Error::from(error).context(message)
+        }),
+        Err(error) => {
+            match producer.abort_transaction().await {
+                Ok(()) => cx.note("Aborted the transaction."),
+                Err(error) => cx.warn(format!("cannot abort the transaction, so it ends when it times out: {error}")),
+            }
+            Err(error)
+        }
+    };
+    let limit_ms = producer.config().transaction_timeout_ms;
+    if started_at.elapsed().as_millis() < limit_ms.into() {
+        return result;
     }
-    match producer.abort_transaction().await {
-        Ok(()) => cx.note("Aborted the transaction."),
-        Err(error) => cx.warn(format!("the transaction stays open until it times out: {error}")),
-    }
-    result
+    result.map_err(|error| {
+        error.hint(format!("the transaction took too long; raise -X transaction.timeout.ms={limit_ms}"))
+    })
 }
 
 fn print_summary(topic: &str, totals: &Totals, acks: Acks, started_at: Instant, cx: &Context) -> Result<()> {
