@@ -57,7 +57,7 @@ async fn a_hanging_transaction_is_found_and_aborted() {
     let mut batch = BatchBuilder::new().producer(Some(producer)).transactional(true);
     batch.push(&NewRecord { timestamp: Timestamp::new(now_ms), key: None, value: None, headers: &[] });
     let partition_data =
-        vec![PartitionProduceData { records: Some(Records::Memory(batch.build().into())), ..Default::default() }];
+        vec![PartitionProduceData { records: Some(Records::Memory(batch.build())), ..Default::default() }];
     let topic_data = vec![TopicProduceData { name: topic.clone(), partition_data, ..Default::default() }];
     let request = ProduceRequest {
         transactional_id: Some("lost".into()),
