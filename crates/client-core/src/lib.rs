@@ -4,8 +4,8 @@
 //! the client's own methods and reads its events. The same seed and the same calls produce the same bytes on every
 //! platform.
 //!
-//! The clients behave like Apache Kafka's Java clients, and each type documents its differences. SASL, fetch
-//! sessions, client-side throttling, pattern subscriptions and two-phase commit (KIP-939) are not supported.
+//! The clients behave like Apache Kafka's Java clients, and each type documents its differences. SASL and two-phase
+//! commit (KIP-939) are not supported.
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
@@ -28,18 +28,18 @@ mod producer;
 mod random;
 mod topic;
 
-pub use admin::{Admin, AdminEvent, Target};
+pub use admin::{Admin, AdminConfig, AdminEvent, Target, VersionedRequest};
 pub use config::{Address, ClientConfig, ConfigError};
 pub use consumer::{
     Assignor, AutoOffsetReset, CommitId, Consumer, ConsumerConfig, ConsumerEvent, ConsumerRecord, GroupProtocol,
-    IsolationLevel, PositionReason, SeekTo, WantsPoll,
+    IsolationLevel, PositionReason, SeekTo, WantsPoll, decode_assignment,
 };
-pub use driver::{Client, ConnectionId, Effect, Input, Now};
+pub use driver::{Client, ConnectionId, Effect, Frame, Input, Now};
 pub use group::{GroupMember, GroupMetadata, PartitionOffset};
 pub use metadata::Broker;
 pub use producer::{
-    Acks, BatchId, BatchInfo, PartitionedBy, Partitioner, ProduceError, Producer, ProducerConfig, ProducerEvent,
-    ProducerRecord, SendReason, Serialize, TransactionError, TransactionEvent, TransactionProtocol, TransactionState,
-    crc32, murmur2,
+    Acks, AppendError, Appended, BatchId, BatchInfo, PartitionedBy, Partitioner, ProduceError, Producer,
+    ProducerConfig, ProducerEvent, ProducerRecord, Record, SendReason, Serialize, TransactionError, TransactionEvent,
+    TransactionProtocol, TransactionState, crc32, murmur2,
 };
 pub use topic::{Header, TopicPartition};

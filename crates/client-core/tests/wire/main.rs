@@ -2,8 +2,10 @@
 //! runs the clients against real nodes.
 #![cfg(test)]
 
+mod append;
 mod config;
 mod connections;
+mod consumer;
 mod harness;
 mod producer;
 mod transactions;

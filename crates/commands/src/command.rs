@@ -1,0 +1,154 @@
+//! The list of commands, and what happens before and after each of them.
+
+use std::process::ExitCode;
+
+use clap::{ArgMatches, Args as _, FromArgMatches, Subcommand};
+
+use crate::context::{Context, GlobalArgs};
+use crate::error::{Error, Exit, Result};
+
+#[derive(Debug, Subcommand)]
+enum Kind {
+    /// Create, inspect and delete topics.
+    #[command(alias = "topics")]
+    Topic(crate::topic::TopicArgs),
+    /// Send records from arguments, files or standard input.
+    Produce(Box<crate::produce::ProduceArgs>),
+    /// Print the records of topics.
+    #[command(alias = "tail")]
+    Consume(crate::consume::ConsumeArgs),
+    /// Inspect consumer groups and their lag, and move their offsets.
+    #[command(alias = "groups")]
+    Group(crate::group::GroupArgs),
+    /// Read and change the configs of topics, brokers and groups.
+    #[command(alias = "configs")]
+    Config(crate::config::ConfigArgs),
+    /// Inspect and abort transactions.
+    #[command(alias = "tx")]
+    Txn(crate::txn::TxnArgs),
+    /// Show the cluster's state and check its health.
+    Cluster(crate::cluster::ClusterArgs),
+    /// List and drain brokers.
+    #[command(alias = "brokers")]
+    Broker(crate::broker::BrokerArgs),
+    /// Move and balance partitions, and elect their leaders.
+    #[command(alias = "partitions")]
+    Partition(crate::partition::PartitionArgs),
+    /// Check every step from the bootstrap address to each broker.
+    Doctor(crate::doctor::DoctorArgs),
+    /// Measure throughput and latency.
+    Bench(crate::bench::BenchArgs),
+    /// Save the connection settings of clusters under names.
+    #[command(alias = "profiles")]
+    Profile(crate::profile::ProfileArgs),
+    /// Print a shell completion script.
+    Completion(crate::completion::CompletionArgs),
+}
+
+impl Kind {
+    async fn run(self, cx: &Context, root: fn() -> clap::Command) -> Result<()> {
+        match self {
+            Self::Topic(args) => Box::pin(crate::topic::run(args, cx)).await,
+            Self::Consume(args) => Box::pin(crate::consume::run(args, cx)).await,
+            Self::Group(args) => Box::pin(crate::group::run(args, cx)).await,
+            Self::Config(args) => Box::pin(crate::config::run(args, cx)).await,
+            Self::Txn(args) => Box::pin(crate::txn::run(args, cx)).await,
+            Self::Cluster(args) => Box::pin(crate::cluster::run(args, cx)).await,
+            Self::Broker(args) => Box::pin(crate::broker::run(args, cx)).await,
+            Self::Partition(args) => Box::pin(crate::partition::run(args, cx)).await,
+            Self::Produce(args) => Box::pin(crate::produce::run(*args, cx)).await,
+            Self::Doctor(_) => Box::pin(crate::doctor::run(cx)).await,
+            Self::Bench(args) => Box::pin(crate::bench::run(args, cx)).await,
+            Self::Profile(args) => crate::profile::run(args, cx),
+            Self::Completion(args) => crate::completion::run(&args, root()),
+        }
+    }
+}
+
+/// A parsed client command. Flatten it into the subcommands of a program.
+#[derive(Debug)]
+pub struct Command {
+    kind: Kind,
+    globals: GlobalArgs,
+}
+
+impl Command {
+    /// Runs the command and reports its error, if any. `root` describes the whole program, for shell completion.
+    pub fn run(self, root: fn() -> clap::Command) -> ExitCode {
+        let cx = Context::new(self.globals);
+        match block_on(&cx, self.kind.run(&cx, root)) {
+            Ok(()) => ExitCode::SUCCESS,
+            Err(error) => {
+                error.report(cx.format());
+                error.signal().map_or(ExitCode::from(error.exit_code()), |signal| signal.end_process())
+            }
+        }
+    }
+}
+
+/// Polls `command` on this thread. The clients' connections and the signal handler run on worker threads, so that they
+/// keep working while the command blocks on its input or output.
+fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<()> {
+    let failed = |error: std::io::Error| Error::new(Exit::Failure, "cannot start the command").why(error);
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().map_err(failed)?;
+    let result = runtime.block_on(async {
+        cx.listen_for_signals().map_err(failed)?;
+        Box::pin(command).await
+    });
+    // A name lookup that is still running must not delay the exit.
+    runtime.shutdown_background();
+    result
+}
+
+// The shared flags are added to each command rather than to the program, whose other commands give some of these names
+// another meaning, as in `ottla start --config`.
+impl Subcommand for Command {
+    fn augment_subcommands(program: clap::Command) -> clap::Command {
+        Kind::augment_subcommands(program).mut_subcommands(|command| {
+            if Kind::has_subcommand(command.get_name()) { add_shared_flags(command) } else { command }
+        })
+    }
+
+    fn augment_subcommands_for_update(program: clap::Command) -> clap::Command {
+        Self::augment_subcommands(program)
+    }
+
+    fn has_subcommand(name: &str) -> bool {
+        Kind::has_subcommand(name)
+    }
+}
+
+/// Adds the flags to the innermost commands. If clap accepted them on several levels, it would silently drop an `-X`
+/// before the verb in favour of one after it.
+fn add_shared_flags(command: clap::Command) -> clap::Command {
+    if command.has_subcommands() {
+        command.mut_subcommands(add_shared_flags)
+    } else {
+        GlobalArgs::augment_args(command)
+    }
+}
+
+impl FromArgMatches for Command {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let kind = Kind::from_arg_matches(matches)?;
+        let mut command = matches;
+        while let Some((_, inner)) = command.subcommand() {
+            command = inner;
+        }
+        Ok(Self { kind, globals: GlobalArgs::from_arg_matches(command)? })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|command| *self = command)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_command_conflicts_with_the_shared_flags() {
+        Command::augment_subcommands(clap::Command::new("ottla")).debug_assert();
+    }
+}

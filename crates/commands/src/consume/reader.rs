@@ -1,0 +1,249 @@
+//! The loop that receives, prints and commits.
+//!
+//! The consumer's positions cover exactly the records that were handed to the printer. Automatic commits are off, and
+//! every commit directly follows a successful flush, so no commit covers a record that was not printed.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use ottla_client::{Commit, Consumer, ConsumerEvent, ConsumerRecord, Rebalance, SeekTo, TopicPartition};
+use tokio::task::coop::unconstrained;
+use tokio::time::{Instant, sleep};
+
+use super::end::{Ends, Place};
+use super::printer::Printer;
+use super::start;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::interrupt::Interrupt;
+use crate::units::{Position, format_duration, now_ms, plural};
+
+/// How often to check, while no records arrive, for a closed pipe, a due commit and a time bound.
+const IDLE_INTERVAL: Duration = Duration::from_millis(250);
+/// The number of partitions that a note lists by name.
+const LISTED_PARTITIONS_MAX: usize = 8;
+
+pub(super) struct Reader<'a> {
+    cx: &'a Context,
+    consumer: Consumer,
+    printer: Printer,
+    ends: Ends,
+    /// Applies to the first assignment. Partitions that are created later are read from their start.
+    from: Option<Position>,
+    limit: u64,
+    count: u64,
+    committed_at: Instant,
+    /// The commit that was started last, unless its outcome has been reported.
+    last_commit: Option<Commit>,
+    /// The time since the last event.
+    idle_time: Duration,
+    has_noted_end: bool,
+    /// The assignment that was reported last.
+    assignment: Option<Vec<TopicPartition>>,
+    /// The connection failures that have been reported.
+    warnings: HashSet<String>,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(
+        cx: &'a Context,
+        consumer: Consumer,
+        printer: Printer,
+        ends: Ends,
+        from: Option<Position>,
+        limit: u64,
+    ) -> Self {
+        let committed_at = Instant::now();
+        Self {
+            cx,
+            consumer,
+            printer,
+            ends,
+            from,
+            limit,
+            count: 0,
+            committed_at,
+            last_commit: None,
+            idle_time: Duration::ZERO,
+            has_noted_end: false,
+            assignment: None,
+            warnings: HashSet::new(),
+        }
+    }
+
+    /// Prints records until a bound, the limit, an error or a signal. Then commits and leaves the group.
+    pub(super) async fn run(mut self) -> Result<()> {
+        let interrupt = self.cx.catch_interrupt();
+        let read = tokio::select! {
+            result = self.read(&interrupt) => result,
+            signal = interrupt.wait() => Err(signal.into()),
+        };
+        let committed = match self.commit().map(|()| self.last_commit.take()) {
+            Ok(Some(commit)) => commit.await.map_err(|error| Error::from(error).context("cannot commit the offsets")),
+            other => other.map(drop),
+        };
+        self.consumer.close().await?;
+        if committed.is_ok() && (read.is_ok() || interrupt.received().is_some()) {
+            self.cx.note(format!("Consumed {}.", plural(self.count, "record")));
+        }
+        // After a signal, a failed commit matters more. After an error, it is usually a consequence.
+        if interrupt.received().is_some() { committed.and(read) } else { read.and(committed) }
+    }
+
+    /// Cancel-safe: a received record reaches the printer without an await in between.
+    async fn read(&mut self, interrupt: &Interrupt) -> Result<()> {
+        // A manual assignment is not reported as a rebalance.
+        let assigned = self.consumer.assignment();
+        if !assigned.is_empty() {
+            self.begin(&assigned).await?;
+        }
+        while self.count < self.limit {
+            if let Some(signal) = interrupt.received() {
+                return Err(signal.into());
+            }
+            let event = self.next_event().await?;
+            self.idle_time = if event.is_some() { Duration::ZERO } else { self.idle_time + IDLE_INTERVAL };
+            let may_be_finished = match event {
+                Some(ConsumerEvent::Record(record)) => self.print(&record)? != Place::Inside,
+                Some(event) => self.handle(event).await.map(|()| true)?,
+                None => self.idle().map(|()| true)?,
+            };
+            if may_be_finished && self.ends.is_finished() {
+                break;
+            }
+            self.commit_if_due()?;
+        }
+        Ok(())
+    }
+
+    /// Flushes before it waits. Returns `None` if nothing happens for a while.
+    async fn next_event(&mut self) -> Result<Option<ConsumerEvent>> {
+        if let Some(event) = unconstrained(self.consumer.recv_event()).now_or_never() {
+            return Ok(Some(event?));
+        }
+        self.printer.flush()?;
+        tokio::select! {
+            event = self.consumer.recv_event() => Ok(Some(event?)),
+            () = sleep(IDLE_INTERVAL) => Ok(None),
+        }
+    }
+
+    fn print(&mut self, record: &ConsumerRecord) -> Result<Place> {
+        let place = self.ends.place(record, || self.consumer.end_offset(&record.partition));
+        if place != Place::Beyond {
+            self.printer.push(record)?;
+            self.count += 1;
+        }
+        if place != Place::Inside {
+            self.consumer.pause([&record.partition])?;
+            // The seek takes an unprinted record out of the position again, and frees the records that follow it.
+            let position = if place == Place::Beyond { record.offset } else { record.offset.next() };
+            if place == Place::Beyond || self.consumer.end_offset(&record.partition) != Some(position) {
+                self.consumer.seek(&record.partition, SeekTo::Offset(position))?;
+            }
+        }
+        Ok(place)
+    }
+
+    #[allow(clippy::wildcard_enum_match_arm, reason = "the enum is non-exhaustive")]
+    async fn handle(&mut self, event: ConsumerEvent) -> Result<()> {
+        match event {
+            ConsumerEvent::Rebalance(Rebalance::Assigned(partitions)) => {
+                self.begin(&partitions).await?;
+                let assignment = self.consumer.assignment();
+                if self.consumer.config().has_group() && self.assignment.as_ref() != Some(&assignment) {
+                    self.cx.note(describe_assignment(self.assignment.insert(assignment)));
+                }
+            }
+            ConsumerEvent::Rebalance(Rebalance::Revoking(partitions)) => {
+                self.ends.remove(&partitions);
+                self.commit()?;
+            }
+            ConsumerEvent::Rebalance(Rebalance::Lost(partitions)) => {
+                self.ends.remove(&partitions);
+                self.cx.warn("the group has removed this member; the latest records may be consumed again");
+            }
+            ConsumerEvent::PartitionEnd { partition, offset } if self.ends.catch_up(&partition, offset, now_ms()) => {
+                self.consumer.pause([&partition])?;
+            }
+            ConsumerEvent::PositionReset { partition, offset } => {
+                self.cx.warn(format!(
+                    "the position in {partition} is no longer in the log; continuing at offset {offset}"
+                ));
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    async fn begin(&mut self, partitions: &[TopicPartition]) -> Result<()> {
+        self.ends.add(partitions);
+        match self.from.take() {
+            Some(from) => start::seek(&mut self.consumer, partitions, from).await,
+            None => Ok(()),
+        }
+    }
+
+    fn idle(&mut self) -> Result<()> {
+        self.printer.check_reader()?;
+        self.check_last_commit();
+        let failure = self.consumer.connection_error();
+        match &failure {
+            Some(error) if self.warnings.insert(error.to_string()) => self.cx.warn(error.to_string()),
+            Some(_) => {}
+            None => self.ends.expire(now_ms()),
+        }
+        if let Some(partition) = self.ends.first_unread().filter(|_| self.idle_time >= self.cx.timeout()) {
+            let message = format!("cannot read partition {partition} within {}", format_duration(self.cx.timeout()));
+            let why = failure.map_or_else(|| "it may have no leader".to_owned(), |error| error.to_string());
+            return Err(Error::new(Exit::TimedOut, message)
+                .why(why)
+                .hint("`ottla cluster health`, or a longer --timeout"));
+        }
+        if !self.has_noted_end && self.ends.is_caught_up() && !self.ends.is_finished() {
+            self.has_noted_end = true;
+            self.cx.note("Waiting for new records. Press Ctrl-C to stop.");
+        }
+        Ok(())
+    }
+
+    /// Does not wait for the outcome. The next commit repeats the offsets of a failed one.
+    fn commit_if_due(&mut self) -> Result<()> {
+        let config = self.consumer.config();
+        let interval = Duration::from_millis(config.auto_commit_interval_ms.into());
+        if config.has_group() && self.committed_at.elapsed() >= interval {
+            self.commit()?;
+        }
+        Ok(())
+    }
+
+    /// Flushes, and starts a commit if there is a group.
+    fn commit(&mut self) -> Result<()> {
+        self.printer.flush()?;
+        self.check_last_commit();
+        self.committed_at = Instant::now();
+        self.last_commit = self.consumer.config().has_group().then(|| self.consumer.commit());
+        Ok(())
+    }
+
+    fn check_last_commit(&mut self) {
+        let Some(result) = self.last_commit.as_mut().and_then(|commit| unconstrained(commit).now_or_never()) else {
+            return;
+        };
+        self.last_commit = None;
+        if let Err(error) = result {
+            self.cx.warn(format!("a commit failed, so records may be consumed again: {error}"));
+        }
+    }
+}
+
+fn describe_assignment(partitions: &[TopicPartition]) -> String {
+    match partitions.len() {
+        0 => "The group has assigned no partitions to this member.".to_owned(),
+        1..=LISTED_PARTITIONS_MAX => {
+            format!("Assigned {}.", partitions.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+        }
+        count => format!("Assigned {}.", plural(count, "partition")),
+    }
+}

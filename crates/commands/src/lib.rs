@@ -1,0 +1,39 @@
+//! The commands of `ottla` that connect to a cluster as a client. They work with any Kafka cluster.
+//!
+//! Each command is a module with its arguments and a `run` function, listed in `command`. It receives a
+//! `context::Context`, which holds the flags that all commands share, and returns an `error::Error`, which determines
+//! the exit code. Standard output carries only data. Progress, notes and errors go to standard error.
+
+mod command;
+mod confirm;
+mod connection;
+mod context;
+mod error;
+mod help;
+mod interrupt;
+mod outcome;
+mod output;
+mod pace;
+mod producer_args;
+mod progress;
+mod record_json;
+mod units;
+mod watch;
+
+mod bench;
+mod broker;
+mod cluster;
+mod completion;
+mod config;
+mod consume;
+mod demo;
+mod doctor;
+mod group;
+mod partition;
+mod produce;
+mod profile;
+mod topic;
+mod txn;
+
+pub use command::Command;
+pub use demo::run as run_demo;
