@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_protocol::frame::EncodedFrame;
 use ottla_protocol::ids::Timestamp;
+use ottla_protocol::messages::ApiKey;
 use ottla_protocol::wire::Chunk;
 
 /// The driver-facing side of a client.
@@ -104,6 +105,13 @@ impl Frame {
     #[must_use]
     pub fn size_bytes(&self) -> usize {
         self.0.iter().map(Bytes::len).sum()
+    }
+
+    /// Returns whether this is a Produce request. With `acks=0`, only the driver can tell that one was never written.
+    #[must_use]
+    pub fn is_produce(&self) -> bool {
+        // The API key follows the length prefix.
+        self.0.first().and_then(|chunk| chunk.get(4..6)) == Some(&ApiKey::Produce.code().to_be_bytes())
     }
 
     /// Returns the chunks in wire order, for a vectored write.

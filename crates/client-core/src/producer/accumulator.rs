@@ -15,6 +15,7 @@ use super::record::Record;
 use super::sender::is_busy;
 use super::transaction::TransactionState;
 use super::{Producer, Request};
+use crate::clock::add_ms;
 use crate::driver::Now;
 use crate::network::Network;
 
@@ -68,7 +69,8 @@ impl Producer {
         if is_exhausted && !self.is_exhausted {
             self.network.clock.request_step(0);
         }
-        self.is_exhausted = is_exhausted;
+        // Only an accepted record clears the flag. Otherwise two blocked callers could toggle it in every step.
+        self.is_exhausted = is_exhausted || (self.is_exhausted && result.is_err());
         if let Err(AppendError::Failed(error)) = result {
             self.give_up(error);
         }
@@ -122,7 +124,21 @@ impl Producer {
 
     pub(super) fn track(&mut self, topic: &Arc<str>) {
         self.network.metadata.track(topic);
-        self.queues.add_topic(topic);
+        self.queues.add_topic(topic).used_us = Some(self.network.clock.now_us());
+    }
+
+    /// See [`Self::forget_idle_topics`]. This needs no deadline, because it precedes every metadata refresh.
+    pub(super) fn untrack_idle_topics(&mut self) {
+        let Some(max_idle_ms) = self.max_idle_ms else { return };
+        let now_us = self.network.clock.now_us();
+        for topic in self.queues.topics_mut() {
+            if topic.used_us.is_some_and(|used_us| add_ms(used_us, max_idle_ms) <= now_us)
+                && topic.queues.values().all(|queue| queue.batches.is_empty())
+            {
+                topic.used_us = None;
+                self.network.metadata.untrack(&topic.name);
+            }
+        }
     }
 
     /// Requests the metadata of a topic for which a record has found no partition.
@@ -167,7 +183,9 @@ impl Producer {
     pub(super) fn place(&mut self, record: &Record<'_>, admission: Admission) -> Option<Appended> {
         let (partition, by) = self.partition(record, admission)?;
         let Self { network, config, .. } = self;
-        let queue = self.queues.topic_mut(record.topic)?.get_or_insert(partition);
+        let topic = self.queues.topic_mut(record.topic)?;
+        topic.used_us = Some(network.clock.now_us());
+        let queue = topic.get_or_insert(partition);
         if !queue.has_room_for(admission.memory_bytes, config) {
             close_full_batch(queue, network, config);
             self.batch_count += 1;

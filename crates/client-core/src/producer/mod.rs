@@ -83,9 +83,11 @@ pub struct Producer {
     waiting: BTreeMap<Arc<str>, VecDeque<WaitingRecord>>,
     queues: Queues,
     memory_bytes: u64,
-    /// Whether the last call to `append` found the buffer full. Lingering would then only stall the application.
+    /// Whether `append` has found the buffer full since it last succeeded. Lingering would only stall the application.
     is_exhausted: bool,
     combines_batches: bool,
+    /// `None` keeps the metadata of every topic.
+    max_idle_ms: Option<u32>,
     record_count: u64,
     batch_count: u64,
     /// The `number` (position in send order) of the last record that a flush waits for.
@@ -113,6 +115,7 @@ impl Producer {
             memory_bytes: 0,
             is_exhausted: false,
             combines_batches: false,
+            max_idle_ms: None,
             record_count: 0,
             batch_count: 0,
             flush_to: None,
@@ -125,6 +128,12 @@ impl Producer {
     /// With many partitions, this results in one request per `linger.ms` instead of one per batch.
     pub const fn combine_lingering_batches(&mut self) {
         self.combines_batches = true;
+    }
+
+    /// Stops refreshing the metadata of a topic that has had no record for `max_idle_ms` (KIP-526). On a cluster that
+    /// creates topics automatically, a refresh would bring a deleted topic back.
+    pub const fn forget_idle_topics(&mut self, max_idle_ms: u32) {
+        self.max_idle_ms = Some(max_idle_ms);
     }
 
     /// Prefetches a topic's metadata, so that its first record does not have to wait.
@@ -243,6 +252,7 @@ impl Client for Producer {
         if self.is_closing && self.oldest_record().is_none() && !is_in_transaction {
             self.network.close();
         }
+        self.untrack_idle_topics();
         self.network.end_step();
     }
 

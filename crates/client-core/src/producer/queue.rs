@@ -19,16 +19,23 @@ pub(super) struct Queues(BTreeMap<Arc<str>, TopicQueues>);
 
 #[derive(Debug, Clone)]
 pub(super) struct TopicQueues {
-    name: Arc<str>,
+    pub(super) name: Arc<str>,
+    /// When the topic was last asked for or written to. `None` while its metadata is not tracked.
+    pub(super) used_us: Option<u64>,
     /// The last partition chosen by the sticky or round-robin strategy.
     pub(super) last_partition: Option<PartitionId>,
     pub(super) queues: BTreeMap<PartitionId, Queue>,
 }
 
 impl Queues {
-    pub(super) fn add_topic(&mut self, name: &Arc<str>) {
-        let empty = || TopicQueues { name: Arc::clone(name), last_partition: None, queues: BTreeMap::new() };
-        self.0.entry(Arc::clone(name)).or_insert_with(empty);
+    pub(super) fn add_topic(&mut self, name: &Arc<str>) -> &mut TopicQueues {
+        let empty =
+            || TopicQueues { name: Arc::clone(name), used_us: None, last_partition: None, queues: BTreeMap::new() };
+        self.0.entry(Arc::clone(name)).or_insert_with(empty)
+    }
+
+    pub(super) fn topics_mut(&mut self) -> impl Iterator<Item = &mut TopicQueues> {
+        self.0.values_mut()
     }
 
     pub(super) fn topic_mut(&mut self, name: &str) -> Option<&mut TopicQueues> {

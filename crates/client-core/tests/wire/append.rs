@@ -120,3 +120,39 @@ fn throttled_connection_gets_no_requests_and_its_timeouts_are_extended() {
     it.advance(1);
     assert_eq!(it.requests.len(), 2);
 }
+
+#[test]
+fn callers_that_wait_for_memory_and_for_metadata_do_not_spin() {
+    let mut it = producer(&[("buffer.memory", "1000")]);
+    let large = Record::new("t").partition(1).value(&[0; 600]);
+    it.client.append(it.now, &large).unwrap();
+    for needs_step in [true, false] {
+        assert_eq!(append(&mut it, 3), Err(AppendError::WouldBlock(ProduceError::MetadataTimeout)));
+        assert_eq!(it.client.append(it.now, &large), Err(AppendError::WouldBlock(ProduceError::BufferExhausted)));
+        assert_eq!(it.client.next_deadline() == Some(1), needs_step);
+        it.advance(0);
+    }
+}
+
+#[test]
+fn idle_topic_is_forgotten_until_its_next_record() {
+    let mut it = producer(&[]);
+    it.client.forget_idle_topics(1_000);
+    let is_known_after = |it: &mut Harness<Producer>, ms| {
+        it.advance(ms);
+        it.advance(0);
+        it.client.is_ready("t")
+    };
+    assert!(is_known_after(&mut it, 999));
+    append(&mut it, 1).unwrap();
+    assert!(is_known_after(&mut it, 5));
+    respond(&mut it, Ok(0));
+    assert!(is_known_after(&mut it, 994), "a record counts as a use");
+    append(&mut it, 1).unwrap();
+    assert!(is_known_after(&mut it, 2_000), "a batch is in flight");
+    respond(&mut it, Ok(1));
+    assert!(!is_known_after(&mut it, 0));
+    assert_eq!(append(&mut it, 1), Err(AppendError::WouldBlock(ProduceError::MetadataTimeout)));
+    assert!(is_known_after(&mut it, 500));
+    append(&mut it, 1).unwrap();
+}
