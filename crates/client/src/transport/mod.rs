@@ -9,12 +9,18 @@ use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use ottla_client_core::Address;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, lookup_host};
+use tokio::time::timeout;
 
 pub use self::error::{ConnectionError, ConnectionFailure};
+
+/// How long an IP address may stay silent before the next one is tried as well (RFC 8305).
+const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
 /// Resolves the host name, and connects to the first of its IP addresses that accepts. The caller sets the timeout.
 ///
@@ -28,7 +34,18 @@ pub async fn connect(address: &Address) -> Result<Stream, ConnectionError> {
 }
 
 async fn connect_to_any(candidates: &[SocketAddr]) -> io::Result<TcpStream> {
-    let socket = TcpStream::connect(candidates).await?;
+    let mut candidates = candidates.iter().copied();
+    let mut attempts = FuturesUnordered::new();
+    let mut last_error = io::Error::new(io::ErrorKind::NotFound, "the host name has no IP address");
+    let socket = loop {
+        attempts.extend(candidates.next().map(TcpStream::connect));
+        match timeout(ATTEMPT_DELAY, attempts.next()).await {
+            Ok(Some(Ok(socket))) => break socket,
+            Ok(Some(Err(error))) => last_error = error,
+            Ok(None) => return Err(last_error),
+            Err(_) => {}
+        }
+    };
     // Requests are batched before they are written, so Nagle's algorithm would only add latency.
     socket.set_nodelay(true)?;
     Ok(socket)
@@ -89,5 +106,29 @@ impl AsyncWrite for Stream {
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.socket().poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::{TcpListener, TcpSocket};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn address_that_drops_packets_does_not_hide_the_next() {
+        // A listener with a full backlog ignores further attempts.
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let full = socket.listen(1).unwrap();
+        let silent = full.local_addr().unwrap();
+        let mut backlog = Vec::new();
+        while let Ok(Ok(socket)) = timeout(ATTEMPT_DELAY, TcpStream::connect(silent)).await {
+            backlog.push(socket);
+        }
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let working = listener.local_addr().unwrap();
+        let socket = timeout(Duration::from_secs(30), connect_to_any(&[silent, working])).await.unwrap().unwrap();
+        assert_eq!(socket.peer_addr().unwrap(), working);
     }
 }
