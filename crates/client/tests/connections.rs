@@ -76,3 +76,9 @@ fn builder_reports_its_first_invalid_setting() {
     let error = Producer::builder("a:1").set("lingr.ms", "1").set("acks", "2").build().unwrap_err();
     assert_eq!(error.to_string(), r#"Unknown client setting "lingr.ms"."#);
 }
+
+#[test]
+fn builder_rejects_a_linger_that_outlasts_the_delivery_timeout() {
+    let error = Producer::builder("a:1").linger(Duration::from_secs(120)).build().unwrap_err();
+    assert_eq!(error.to_string(), "linger.ms must be less than delivery.timeout.ms.");
+}

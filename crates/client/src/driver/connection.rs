@@ -30,12 +30,17 @@ pub(super) struct Connection {
     reader: FrameReader,
     unwritten: VecDeque<Bytes>,
     unwritten_bytes: usize,
-    /// Set once the client has closed the connection. It limits the time for writing the remaining frames.
-    close_timer: Option<Pin<Box<Sleep>>>,
+    /// The size of `unwritten` up to the end of its last Produce request.
+    unwritten_produce_bytes: usize,
+    /// Limits the time without progress in writing, because a request that gets no response has no other timeout. Once
+    /// the client has closed the connection, it limits the time for all remaining frames.
+    write_timeout: Duration,
+    write_timer: Option<Pin<Box<Sleep>>>,
+    is_closing: bool,
 }
 
 impl Connection {
-    pub(super) fn open(address: Address) -> Self {
+    pub(super) fn open(address: Address, write_timeout: Duration) -> Self {
         let target = address.clone();
         Self {
             address,
@@ -43,17 +48,27 @@ impl Connection {
             reader: FrameReader::default(),
             unwritten: VecDeque::new(),
             unwritten_bytes: 0,
-            close_timer: None,
+            unwritten_produce_bytes: 0,
+            write_timeout,
+            write_timer: None,
+            is_closing: false,
         }
     }
 
     pub(super) fn send(&mut self, frame: Frame) {
         self.unwritten_bytes += frame.size_bytes();
+        if frame.is_produce() {
+            self.unwritten_produce_bytes = self.unwritten_bytes;
+        }
         self.unwritten.extend(frame.into_chunks());
     }
 
-    pub(super) fn close(&mut self, timeout: Duration) {
-        self.close_timer = Some(Box::pin(sleep(timeout)));
+    pub(super) const fn close(&mut self) {
+        self.is_closing = true;
+    }
+
+    pub(super) const fn has_unwritten_records(&self) -> bool {
+        self.unwritten_produce_bytes > 0
     }
 
     pub(super) const fn has_responded(&self) -> bool {
@@ -67,17 +82,29 @@ impl Connection {
     /// Makes all possible progress, and passes the frames that have arrived to `receive`. Completes when the
     /// connection has ended, which is an error unless the client closed it.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>, receive: impl FnMut(Bytes)) -> Poll<Result<()>> {
-        if let Some(timer) = &mut self.close_timer {
-            let is_done = timer.as_mut().poll(cx).is_ready() || self.poll_write(cx).is_ready();
-            return if is_done { Poll::Ready(Ok(())) } else { Poll::Pending };
+        if self.is_closing {
+            return self.poll_write_in_time(cx).map(|_| Ok(()));
         }
         if let Socket::Connecting(connecting) = &mut self.socket {
             self.socket = Socket::Open(ready!(connecting.as_mut().poll(cx))?);
         }
-        if let Poll::Ready(Err(cause)) = self.poll_write(cx) {
-            return Poll::Ready(Err(self.lost(cause)));
+        if let Poll::Ready(Err(error)) = self.poll_write_in_time(cx) {
+            return Poll::Ready(Err(error));
         }
         self.poll_read(cx, receive)
+    }
+
+    fn poll_write_in_time(&mut self, cx: &mut Context<'_>) -> Poll<Result<()>> {
+        let unwritten_bytes = self.unwritten_bytes;
+        let poll = self.poll_write(cx).map_err(|cause| self.lost(cause));
+        if poll.is_ready() || (self.unwritten_bytes < unwritten_bytes && !self.is_closing) {
+            self.write_timer = None;
+        }
+        if poll.is_ready() {
+            return poll;
+        }
+        ready!(self.write_timer.get_or_insert_with(|| Box::pin(sleep(self.write_timeout))).as_mut().poll(cx));
+        Poll::Ready(Err(ConnectionError::new(self.address.clone(), ConnectionFailure::TimedOut)))
     }
 
     fn poll_write(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -89,6 +116,7 @@ impl Connection {
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
             self.unwritten_bytes -= written;
+            self.unwritten_produce_bytes = self.unwritten_produce_bytes.saturating_sub(written);
             while let Some(chunk) = self.unwritten.front_mut() {
                 if written < chunk.len() {
                     chunk.advance(written);

@@ -11,6 +11,8 @@ const FAILURES_MAX: usize = 256;
 pub(crate) struct Status {
     /// The size of the requests that have not been written to a socket yet.
     pub(crate) unwritten_bytes: usize,
+    /// How often Produce requests were dropped, because their connection ended before they were written.
+    pub(crate) dropped_count: u64,
     bootstrap_servers: Vec<Address>,
     has_response: bool,
     failure_count: u64,
@@ -21,7 +23,14 @@ pub(crate) struct Status {
 
 impl Status {
     pub(super) const fn new(bootstrap_servers: Vec<Address>) -> Self {
-        Self { unwritten_bytes: 0, bootstrap_servers, has_response: false, failure_count: 0, failures: Vec::new() }
+        Self {
+            unwritten_bytes: 0,
+            dropped_count: 0,
+            bootstrap_servers,
+            has_response: false,
+            failure_count: 0,
+            failures: Vec::new(),
+        }
     }
 
     /// Returns the number of connection failures so far.

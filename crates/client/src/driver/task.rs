@@ -24,6 +24,8 @@ enum Report {
     Input(Input),
     Responded(Address),
     Failed(ConnectionError),
+    /// A connection has ended before a Produce request was written.
+    DroppedRecords,
 }
 
 pub(super) struct Task<M: Machine> {
@@ -31,7 +33,7 @@ pub(super) struct Task<M: Machine> {
     connections: BTreeMap<ConnectionId, Connection>,
     reports: Vec<Report>,
     timer: Pin<Box<Sleep>>,
-    close_timeout: Duration,
+    write_timeout: Duration,
 }
 
 /// What the client needs from the task in one round.
@@ -42,9 +44,9 @@ struct Work {
 }
 
 impl<M: Machine> Task<M> {
-    pub(super) fn new(state: Arc<Mutex<State<M>>>, close_timeout: Duration) -> Self {
+    pub(super) fn new(state: Arc<Mutex<State<M>>>, write_timeout: Duration) -> Self {
         let timer = Box::pin(sleep(Duration::ZERO));
-        Self { state, connections: BTreeMap::new(), reports: Vec::new(), timer, close_timeout }
+        Self { state, connections: BTreeMap::new(), reports: Vec::new(), timer, write_timeout }
     }
 
     /// Runs rounds until nothing is left to do. Tokio's cooperative budget ends the loop on a busy connection.
@@ -52,15 +54,15 @@ impl<M: Machine> Task<M> {
         loop {
             let Work { effects, deadline, is_closed } = self.step(cx);
             effects.into_iter().for_each(|effect| self.execute(effect));
-            let had_unwritten = self.unwritten_bytes() > 0;
+            let unwritten_bytes = self.unwritten_bytes();
             self.poll_connections(cx);
-            if is_closed && self.connections.is_empty() {
+            if is_closed && self.connections.is_empty() && self.reports.is_empty() {
                 return Poll::Ready(());
             }
             let is_due = deadline.is_some_and(|deadline| self.poll_timer(cx, deadline));
-            // A flush with `acks=0` waits for the writes, and no response will cause another round.
-            let has_drained = had_unwritten && self.unwritten_bytes() == 0;
-            if self.reports.is_empty() && !is_due && !has_drained {
+            // With `acks=0`, calls wait for the writes, and no response will cause another round.
+            let has_written = self.unwritten_bytes() < unwritten_bytes;
+            if self.reports.is_empty() && !is_due && !has_written {
                 return Poll::Pending;
             }
         }
@@ -75,6 +77,7 @@ impl<M: Machine> Task<M> {
                 Report::Input(input) => state.machine.core().step(now, input),
                 Report::Responded(address) => state.status.record_response(&address),
                 Report::Failed(error) => state.status.record_failure(error),
+                Report::DroppedRecords => state.status.dropped_count += 1,
             }
         }
         if state.machine.core().next_deadline().is_some_and(|at_us| at_us <= now.mono_us + DEADLINE_SLACK_US) {
@@ -96,17 +99,19 @@ impl<M: Machine> Task<M> {
     fn execute(&mut self, effect: Effect) {
         match effect {
             Effect::Connect { connection, host, port } => {
-                self.connections.insert(connection, Connection::open(Address { host, port }));
+                self.connections.insert(connection, Connection::open(Address { host, port }, self.write_timeout));
             }
             // The connection is missing if it has failed and the client has not been told yet.
             Effect::Send { connection, frame } => {
                 if let Some(connection) = self.connections.get_mut(&connection) {
                     connection.send(frame);
+                } else if frame.is_produce() {
+                    self.reports.push(Report::DroppedRecords);
                 }
             }
             Effect::Close { connection } => {
                 let Some(connection) = self.connections.get_mut(&connection) else { return };
-                connection.close(self.close_timeout);
+                connection.close();
                 if !connection.has_responded() {
                     let error = ConnectionError::new(connection.address.clone(), ConnectionFailure::TimedOut);
                     self.reports.push(Report::Failed(error));
@@ -125,6 +130,7 @@ impl<M: Machine> Task<M> {
             }
             let Poll::Ready(result) = poll else { return true };
             reports.extend(result.err().map(Report::Failed));
+            reports.extend(connection.has_unwritten_records().then_some(Report::DroppedRecords));
             reports.push(Report::Input(Input::Closed { connection: id }));
             false
         });

@@ -1,9 +1,10 @@
 //! The typed settings of a producer.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use ottla_client_core::{self as client_core, Acks, Partitioner, ProducerConfig};
+use ottla_client_core::{self as client_core, Acks, ConfigError, Partitioner, ProducerConfig};
 use ottla_protocol::records::Compression;
 
 use super::Producer;
@@ -36,7 +37,8 @@ impl ProducerBuilder {
         self.set_ms("transaction.timeout.ms", timeout)
     }
 
-    /// Sets `linger.ms`, the time that a batch waits for more records. The default is 5 ms.
+    /// Sets `linger.ms`, the time that a batch waits for more records. The default is 5 ms. It must be less than
+    /// `delivery.timeout.ms`.
     pub fn linger(self, linger: Duration) -> Self {
         self.set_ms("linger.ms", linger)
     }
@@ -77,8 +79,17 @@ impl ProducerBuilder {
     /// Fails if the configuration is invalid, or outside a tokio runtime.
     pub fn build(self) -> Result<Producer> {
         let config = self.finish()?;
+        // A batch that does not fill would expire without being sent.
+        if config.linger_ms >= config.delivery_timeout_ms {
+            return Err(ConfigError::Inconsistent("linger.ms must be less than delivery.timeout.ms.").into());
+        }
         let core = client_core::Producer::new(config.clone(), driver::seed()?)?;
-        Ok(Producer { driver: Arc::new(Driver::spawn(State::new(core), &config.client)?), config: Arc::new(config) })
+        Ok(Producer {
+            driver: Arc::new(Driver::spawn(State::new(core), &config.client)?),
+            config: Arc::new(config),
+            line: Arc::default(),
+            seen_failures: AtomicU64::new(0),
+        })
     }
 
     /// Creates the producer, and waits until a broker has responded.

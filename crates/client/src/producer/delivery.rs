@@ -32,6 +32,8 @@ pub(super) struct Acknowledgement {
 ///
 /// The record is sent whether or not the future is polled or kept. The records of a batch share their outcome, so a
 /// `Delivery` costs no allocation.
+///
+/// With `acks=0`, it completes once its request is queued for a connection. Only a flush tells whether it was written.
 #[derive(Debug)]
 pub struct Delivery {
     pub(super) batch: Waiter<Result<Acknowledgement>>,

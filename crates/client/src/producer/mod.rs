@@ -2,10 +2,14 @@
 
 mod builder;
 mod delivery;
+mod failures;
+mod line;
 mod state;
 mod transaction;
 
+use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ottla_client_core::{AppendError, Now, ProduceError, ProducerConfig, Record};
@@ -14,6 +18,7 @@ use tokio::time::timeout;
 
 pub use self::builder::ProducerBuilder;
 pub use self::delivery::{Delivery, RecordMetadata};
+use self::line::Line;
 use self::state::State;
 use crate::builder::Builder;
 use crate::driver::Driver;
@@ -22,7 +27,8 @@ use crate::error::Result;
 /// Writes records to topics.
 ///
 /// The producer collects records into one batch per partition, and sends and retries the batches in the background. By
-/// default it is idempotent: a partition stores each record once, in the order of the calls to [`send`](Self::send).
+/// default it is idempotent: a partition stores each record once, in the order in which the calls to
+/// [`send`](Self::send) complete.
 ///
 /// ```no_run
 /// # async fn example() -> ottla_client::Result<()> {
@@ -46,10 +52,25 @@ use crate::error::Result;
 /// Clones share their buffer and connections, so one producer can serve a whole application. When the last clone is
 /// dropped, the buffered records are still sent, but only for as long as the runtime lives. Call
 /// [`close`](Self::close) before the process exits.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub struct Producer {
     driver: Arc<Driver<State>>,
     config: Arc<ProducerConfig>,
+    line: Arc<Line>,
+    /// The number of failures that this handle need not report any more.
+    seen_failures: AtomicU64,
+}
+
+impl Clone for Producer {
+    fn clone(&self) -> Self {
+        Self {
+            driver: Arc::clone(&self.driver),
+            config: Arc::clone(&self.config),
+            line: Arc::clone(&self.line),
+            // The original may never flush, and its clones must not report one old failure forever.
+            seen_failures: AtomicU64::new(self.driver.with(|state, _| state.failures.reported())),
+        }
+    }
 }
 
 impl Producer {
@@ -67,7 +88,8 @@ impl Producer {
     /// Copies a record into the buffer, and returns a future for its acknowledgement.
     ///
     /// The call waits only if the topic's metadata is missing or `buffer.memory` is exhausted. It is cancel-safe: if
-    /// its future is dropped, the record was not accepted.
+    /// its future is dropped, the record was not accepted. Calls that wait for memory get it in turn. To keep records
+    /// in order, await each call before making the next.
     ///
     /// # Errors
     /// Fails if the record is too large, the topic is invalid or forbidden, the producer is closed, or `max.block.ms`
@@ -75,7 +97,8 @@ impl Producer {
     pub async fn send(&self, record: Record<'_>) -> Result<Delivery> {
         // A loop of calls that never wait must still let the background task run.
         consume_budget().await;
-        self.retry(|state, now| state.append(now, &record), |state, cause| state.core.give_up(cause)).await
+        let blocked_by = (!self.line.is_empty()).then_some(ProduceError::BufferExhausted);
+        self.retry(blocked_by, |state, now| state.append(now, &record), |state, cause| state.core.give_up(cause)).await
     }
 
     /// Returns the number of partitions of a topic. Calling it early saves the first record the wait for metadata.
@@ -83,21 +106,24 @@ impl Producer {
     /// # Errors
     /// Fails if the topic is invalid or forbidden, or does not exist after `max.block.ms`.
     pub async fn partition_count(&self, topic: &str) -> Result<u32> {
-        self.retry(|state, _| state.core.partition_count(topic), |_, _| {}).await
+        self.retry(None, |state, _| state.core.partition_count(topic), |_, _| {}).await
     }
 
     /// Sends the buffered records without lingering, and waits until each has been acknowledged or has failed. That
-    /// takes at most `delivery.timeout.ms`.
+    /// takes at most `delivery.timeout.ms`. With `acks=0`, it also waits until the records are written to their
+    /// connections, and gives up on a broker that reads nothing for `request.timeout.ms`.
     ///
     /// # Errors
-    /// Returns the first failure of an accepted record since the previous flush, even if its [`Delivery`] has reported
-    /// it too. A transactional producer fails only if its current transaction has.
+    /// Returns the latest failure of an accepted record since the previous flush of this handle, even if its
+    /// [`Delivery`] has reported it too. Every clone reports the failure, whichever of them sent the record, so give
+    /// each task that flushes its own clone. A transactional producer fails only if its current transaction has.
     pub async fn flush(&self) -> Result<()> {
+        let seen = self.seen_failures.load(Ordering::Relaxed);
         let record_count = self.driver.with(|state, now| {
             state.core.flush(now);
             state.core.record_count()
         });
-        self.driver.until(|state, _| state.is_flushed(record_count).then(|| state.take_error())).await?
+        self.driver.until(|state, _| state.is_flushed(record_count).then(|| self.report(state, seen))).await?
     }
 
     /// Stops accepting records from all clones, flushes, and closes the connections. An open transaction is aborted.
@@ -105,32 +131,53 @@ impl Producer {
     /// # Errors
     /// See [`Self::flush`].
     pub async fn close(&self) -> Result<()> {
+        let seen = self.seen_failures.load(Ordering::Relaxed);
         self.driver.with(|state, now| state.core.close(now));
         self.driver.stopped().await;
-        self.driver.with(|state, _| state.take_error())
+        self.driver.with(|state, _| self.report(state, seen))
     }
 
-    /// Repeats a call while it would block, for at most `max.block.ms`. Then it calls `give_up`.
+    /// Ends a flush. `seen` is from its start, so that concurrent flushes of one handle all report a failure.
+    fn report(&self, state: &mut State, seen: u64) -> Result<()> {
+        let result = state.flush_result(seen);
+        self.seen_failures.store(state.failures.reported(), Ordering::Relaxed);
+        result
+    }
+
+    /// Repeats a call while it would block, for at most `max.block.ms`. Then it calls `give_up`. If `blocked_by` is
+    /// set, even the first attempt has to wait.
     async fn retry<T>(
         &self,
+        blocked_by: Option<ProduceError>,
         mut call: impl FnMut(&mut State, Now) -> Result<T, AppendError>,
         give_up: impl FnOnce(&mut State, ProduceError),
     ) -> Result<T> {
-        let mut blocked_by = ProduceError::MetadataTimeout;
         let mut attempt = |state: &mut State, now| match call(state, now) {
-            Ok(value) => Some(Ok(value)),
-            Err(AppendError::Failed(cause)) => Some(Err(state.explain(cause, None))),
-            Err(AppendError::WouldBlock(cause)) => {
-                blocked_by = cause;
-                None
-            }
+            Ok(value) => Break(Ok(value)),
+            Err(AppendError::Failed(cause)) => Break(Err(state.explain(cause, None))),
+            Err(AppendError::WouldBlock(cause)) => Continue(cause),
         };
         // The first attempt nearly always succeeds, and is much cheaper without a timer.
-        if let Some(result) = self.driver.with(&mut attempt) {
+        let mut blocked_by = match blocked_by.map_or_else(|| self.driver.with(&mut attempt), Continue) {
+            Break(result) => return result,
+            Continue(cause) => cause,
+        };
+        let attempts = async {
+            loop {
+                // A call that waits for metadata leaves the line, so that it does not hold up other topics.
+                let needs_memory = blocked_by == ProduceError::BufferExhausted;
+                let _place = if needs_memory { Some(self.line.reach_front().await) } else { None };
+                let changed = self.driver.until(|state, now| {
+                    Some(attempt(state, now)).filter(|it| !matches!(it, Continue(cause) if *cause == blocked_by))
+                });
+                match changed.await? {
+                    Break(result) => return result,
+                    Continue(cause) => blocked_by = cause,
+                }
+            }
+        };
+        if let Ok(result) = timeout(self.max_block(), attempts).await {
             return result;
-        }
-        if let Ok(result) = timeout(self.max_block(), self.driver.until(attempt)).await {
-            return result?;
         }
         let connection = self.driver.connection_error();
         Err(self.driver.with(|state, _| {

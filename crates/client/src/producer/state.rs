@@ -1,17 +1,23 @@
 //! Connects the batches of the sans-IO producer to the futures that wait for them.
 
 use std::collections::VecDeque;
+use std::mem;
 
 use ottla_client_core::{
     Acks, AppendError, BatchId, Now, ProduceError, Producer, ProducerEvent, Record, TransactionError, TransactionState,
 };
+use ottla_protocol::ErrorCode;
 
 use super::delivery::{Acknowledgement, Delivery};
+use super::failures::Failures;
 use super::transaction::PendingCalls;
 use crate::driver::{Machine, Status};
 use crate::error::{Error, Result};
 use crate::promise::Promise;
 use crate::transport::ConnectionError;
+
+/// The default of the Java producer's `metadata.max.idle.ms`.
+const TOPIC_IDLE_MS_MAX: u32 = 300_000;
 
 struct Batch {
     outcome: Promise<Result<Acknowledgement>>,
@@ -25,23 +31,27 @@ pub(super) struct State {
     /// The batches from `first_batch` on, whose ids are consecutive. A completed one is `None`.
     batches: VecDeque<Option<Batch>>,
     first_batch: BatchId,
-    /// The first failure of an accepted record since the last flush.
-    first_error: Option<Error>,
+    pub(super) failures: Failures,
     /// With `acks=0`, the size of the requests that count as acknowledged but are still in memory.
     unwritten_bytes: usize,
+    /// The last value of [`Status::dropped_count`].
+    dropped_count: u64,
+    /// The last value of [`Status::failure_count`].
     failure_count: u64,
 }
 
 impl State {
     pub(super) fn new(mut core: Producer) -> Self {
         core.combine_lingering_batches();
+        core.forget_idle_topics(TOPIC_IDLE_MS_MAX);
         Self {
             core,
             calls: PendingCalls::default(),
             batches: VecDeque::new(),
             first_batch: BatchId(1),
-            first_error: None,
+            failures: Failures::default(),
             unwritten_bytes: 0,
+            dropped_count: 0,
             failure_count: 0,
         }
     }
@@ -63,10 +73,10 @@ impl State {
         self.core.has_completed(record_count) && self.unwritten_bytes == 0
     }
 
-    /// Returns the failure that a flush reports.
-    pub(super) fn take_error(&mut self) -> Result<()> {
-        let first_error = self.first_error.take().filter(|_| self.core.transaction_state().is_none());
-        self.transaction_error().or(first_error).map_or(Ok(()), Err)
+    /// Returns the result of a flush by a handle that has reported `seen` failures.
+    pub(super) fn flush_result(&mut self, seen: u64) -> Result<()> {
+        let failure = self.failures.report(seen).filter(|_| self.core.transaction_state().is_none());
+        self.transaction_error().or(failure).map_or(Ok(()), Err)
     }
 
     /// Returns the error for a failed record. If its transaction has failed, the cause of that takes precedence.
@@ -113,7 +123,7 @@ impl State {
             ProducerEvent::Failed { batch, error, .. } => {
                 let Some(batch) = batch.and_then(|id| self.remove(id)) else { return };
                 let error = self.explain(error, status.connection_error_since(batch.failures_before));
-                self.first_error.get_or_insert_with(|| error.clone());
+                self.failures.record(error.clone());
                 batch.outcome.set(Err(error));
             }
             ProducerEvent::Retrying { batch, error } => {
@@ -140,6 +150,10 @@ impl Machine for State {
         self.failure_count = status.failure_count();
         if self.core.config().acks == Acks::None {
             self.unwritten_bytes = status.unwritten_bytes;
+            if mem::replace(&mut self.dropped_count, status.dropped_count) < status.dropped_count {
+                let cause = ProduceError::Request(ErrorCode::NetworkException);
+                self.failures.record(Error::Produce { cause, connection: status.connection_error() });
+            }
         }
         let mut has_events = false;
         while let Some(event) = self.core.poll_event() {
@@ -158,8 +172,10 @@ impl Machine for State {
     }
 
     fn abandon(&mut self) {
+        if !self.batches.is_empty() || self.unwritten_bytes > 0 {
+            self.failures.record(Error::Closed);
+        }
         for batch in self.batches.iter().flatten() {
-            self.first_error.get_or_insert(Error::Closed);
             batch.outcome.set(Err(Error::Closed));
         }
         self.calls.fail(&Error::Closed);
