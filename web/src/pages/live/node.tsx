@@ -25,7 +25,7 @@ export function NodeLinks() {
 /** Shown for a healthy cluster without topics. Explains how to produce a first record. */
 export function FirstRecord({ live: { cluster }, text }: { live: Live; text: NarrationText }) {
   const [isCopied, setCopied] = useState(false);
-  const command = `echo hi | kcat -b ${cluster.bootstrap} -P -t orders`;
+  const command = `ottla produce orders hi --create -b ${cluster.bootstrap}`;
   const run = async () => {
     if (!isSecureContext)
       throw new Error("Browsers copy only over HTTPS and on localhost. A click on the command selects it.");
