@@ -298,3 +298,19 @@ fn replica_that_is_added_again_waits_for_its_own_log() {
     f.report(DiskReport::Deleted(log, Ok(())));
     assert!(f.has_job(|job| matches!(job, DiskJob::Open(open) if open.log == log)));
 }
+
+#[test]
+fn out_of_sync_follower_does_not_make_a_consumer_reset_its_position() {
+    let fetch_beyond_end = |cluster: &mut Cluster| {
+        let partition = FetchPartition { current_leader_epoch: -1, fetch_offset: 15, ..Default::default() };
+        let topics = vec![FetchTopic { topic: "orders".into(), partitions: vec![partition], ..Default::default() }];
+        let request = FetchRequest { session_epoch: -1, topics, ..Default::default() };
+        let ResponseBody::Fetch(response) = cluster.node.request(11, request) else { panic!() };
+        response.responses[0].partitions[0].error_code
+    };
+    assert_eq!(fetch_beyond_end(&mut Fixture::new(&[2, 1]).cluster), ErrorCode::OffsetOutOfRange.code());
+    let mut cluster = Cluster::new(&[2, 3]);
+    cluster.create("orders", &[&[2, 3]]);
+    assert_eq!(cluster.reassign("orders", Some(vec![2, 3, 1])), 0);
+    assert_eq!(fetch_beyond_end(&mut cluster), ErrorCode::NotLeaderOrFollower.code());
+}

@@ -134,6 +134,12 @@ impl Fetch {
             return Err(ErrorCode::UnsupportedCompressionType);
         }
         let from = offset_of(request.fetch_offset)?;
+        // A consumer that sends no leader epoch may still take this node for the leader. OFFSET_OUT_OF_RANGE, which
+        // Apache Kafka returns, would make it reset a valid position just because this replica is behind.
+        let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&cx.config.node_id));
+        if from > replica.log_end_offset() && !replica.is_leader() && is_out_of_sync() {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
         // A fetch session may have cached the epoch from a request of a newer version.
         let last_epoch = request.last_epoch.filter(|_| self.version >= FIRST_VERSION_WITH_LAST_EPOCH);
         let redirect = match self.follower {
