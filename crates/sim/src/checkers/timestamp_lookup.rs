@@ -26,6 +26,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         if let Some(record) = at.filter(|r| r.value.is_ok() && r.timestamp != *stamp) {
             wrong(format!("the record has timestamp {}", record.timestamp));
         }
+        // As in Apache Kafka, a deposed leader applies retention on its own, so it may have deleted earlier matches.
+        if history.may_be_stale(op) && (final_log.retention_ms.is_some() || final_log.retention_bytes.is_some()) {
+            continue;
+        }
         // Look for an earlier record that also matches. An empty result cannot be checked, because matching records may
         // have been appended later.
         let mut earlier = stable_records(history, final_log).filter(|r| *offset >= 0 && r.offset < *offset);

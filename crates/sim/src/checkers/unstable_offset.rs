@@ -14,7 +14,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let PollResponse { high_watermark, last_stable_offset, log_start_offset, .. } = *response;
         let first_open = |below| {
             let is_open = |batch: &&TransactionalBatch| batch.marker.is_none_or(|marker| marker.offset >= below);
-            log.transactions.batches.iter().find(is_open).map_or(i64::MAX, |batch| batch.offsets.start)
+            // As in Apache Kafka, a replica whose log was reset does not know about batches that are already deleted.
+            let mut retained = log.transactions.batches.iter().filter(|batch| batch.offsets.end > log_start_offset);
+            retained.find(is_open).map_or(i64::MAX, |batch| batch.offsets.start)
         };
         // If the first records of an open transaction were deleted, the last stable offset is the log start offset.
         let passes_open = |below| last_stable_offset > first_open(below).max(log_start_offset);
