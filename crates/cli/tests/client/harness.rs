@@ -94,9 +94,11 @@ impl Cluster {
         self.control(&format!("kill {node_id}"), &format!("Node {node_id} was killed"));
     }
 
-    /// Starts a node that was killed, and waits until it is ready.
+    /// Starts a node that was killed, and waits until it is back in every ISR. Killing the next node any earlier could
+    /// leave a partition without an in-sync replica.
     pub(crate) fn restart(&self, node_id: i32) {
         self.control(&format!("start {node_id}"), &format!("Node {node_id} is ready again"));
+        eventually(|| (self.ottla(&["cluster", "health"]).code == 0).then_some(()));
     }
 
     fn control(&self, command: &str, confirmation: &str) {

@@ -17,14 +17,16 @@ fn colliding_topic_does_not_overwrite_an_existing_log() {
     node.stop(1).unwrap();
     drop(node);
     // Symbolic links imitate such a file system, unless the test already runs on one.
-    for name in ["meta.properties", "t-0"] {
+    let add_alias = |name: &str| {
         let alias = harness.root.join("d0").join(name.to_uppercase());
         if !alias.exists() {
             symlink(name, alias).unwrap();
         }
-    }
-
+    };
+    add_alias("meta.properties");
     let node = harness.start();
+    // After the start, because such a file system lists a directory under one name only.
+    add_alias("t-0");
     let colliding = open_request(LogId { topic_id: Uuid::from_u128(78), ..LOG }, "T", config());
     let open_colliding = || node.open(&colliding).map(drop).unwrap_err();
     assert_eq!(open_colliding().kind, StorageErrorKind::Offline);
