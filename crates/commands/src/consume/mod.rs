@@ -48,7 +48,7 @@ pub(crate) struct ConsumeArgs {
     /// Share the partitions with the members of this group, resume at its offsets, and commit what was printed.
     #[arg(short, long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     group: Option<String>,
-    /// Where to start in each partition [default: @earliest].
+    /// Where to start in each partition; by default, at @earliest.
     ///
     /// @earliest, @latest, an offset, the last records (-10), all but the first records (+10), or a time (-2h,
     /// 2026-11-30T12:00Z). With --group, only @earliest and @latest are allowed, and they apply to the partitions that
