@@ -18,7 +18,8 @@ pub(crate) fn print(nodes: &[&Addresses], log_dirs: &[String], console: &Console
     }
 }
 
-/// Returns the name by which this program was started, which under `cargo xtask start` is a path outside the `PATH`.
+/// Returns the name by which this program was started. A plain `ottla` would not always work in the suggested command,
+/// because `cargo xtask start` runs a binary that is not on the `PATH`.
 fn program() -> String {
     std::env::args_os().next().map_or_else(|| "ottla".to_owned(), |name| name.to_string_lossy().into_owned())
 }

@@ -1,4 +1,4 @@
-//! The temporary data directory for `--ephemeral`.
+//! The temporary data directory for `--ephemeral` and `--demo`.
 //!
 //! Data goes to a real directory rather than to memory, so that its size is bounded by the disk and the node behaves as
 //! in production. A killed process leaves the directory for the system's temporary file cleanup.

@@ -140,7 +140,8 @@ impl Admin {
         self.step(now, Input::Tick);
     }
 
-    /// Withdraws a request that has not been sent, so that it has no event. Returns false if it is too late.
+    /// Withdraws a request that has not been sent. No event follows for it. Returns false if the request has already
+    /// been sent or has failed.
     pub fn cancel(&mut self, token: u64) -> bool {
         let index = self.pending.iter().position(|request| request.token == token);
         index.and_then(|index| self.pending.remove(index)).is_some()

@@ -7,7 +7,7 @@
 pub(crate) struct Clock {
     now_us: u64,
     deadline_us: Option<u64>,
-    /// The earliest step that was requested since the last one ended.
+    /// The earliest time that `request_step` has scheduled since the last step ended.
     requested_us: Option<u64>,
 }
 
@@ -16,7 +16,8 @@ impl Clock {
         *self = Self { now_us: now_us.max(self.now_us), deadline_us: None, requested_us: None };
     }
 
-    /// Discards the steps that were requested during this step, which has checked all deadlines itself.
+    /// Discards what `request_step` scheduled during this step. The step has checked every deadline, so `deadline_us`
+    /// already covers those times.
     pub(crate) const fn end_step(&mut self) {
         self.requested_us = None;
     }
@@ -26,7 +27,8 @@ impl Clock {
         self.now_us = self.now_us.max(now_us);
     }
 
-    /// Schedules a step `ms` from now, or as soon as possible if that is 0. For calls that do not step the client.
+    /// Schedules a step `ms` from now, or as soon as possible if `ms` is 0. Use it in client methods that add work
+    /// without running a step.
     pub(crate) fn request_step(&mut self, ms: u32) {
         let at_us = add_ms(self.now_us, ms).max(self.now_us.saturating_add(1));
         self.requested_us = earlier(self.requested_us, at_us);

@@ -107,7 +107,8 @@ impl Frame {
         self.0.iter().map(Bytes::len).sum()
     }
 
-    /// Returns whether this is a Produce request. With `acks=0`, only the driver can tell that one was never written.
+    /// Returns whether this is a Produce request. With `acks=0`, the client gets no response, so only the driver can
+    /// notice that such a request was never written.
     #[must_use]
     pub fn is_produce(&self) -> bool {
         // The API key follows the length prefix.

@@ -90,7 +90,8 @@ impl ConnectionArgs {
 
     /// Completes the flags with the environment or the current profile.
     ///
-    /// The current profile applies only if nothing else names a cluster, so that its settings never reach another one.
+    /// The current profile applies only if nothing else names a cluster, so that its settings are never used with
+    /// another cluster.
     pub(crate) fn resolve(&self) -> Result<Connection> {
         let explicit = self.explicit()?;
         if explicit.origin.is_some() {
@@ -120,7 +121,8 @@ impl Connection {
         self.properties
     }
 
-    /// Returns the properties that `client` has, after those that implement `timeout`.
+    /// Returns the properties that `client` supports. Those derived from `timeout` come first, so that the user's
+    /// properties override them.
     pub(crate) fn properties_for(&self, client: ClientKind, timeout: Duration) -> Properties {
         let timeouts = match client {
             ClientKind::Admin => vec![("default.api.timeout.ms", timeout), ("request.timeout.ms", timeout)],
@@ -128,7 +130,7 @@ impl Connection {
             ClientKind::Producer => {
                 vec![("max.block.ms", timeout), ("delivery.timeout.ms", timeout), ("request.timeout.ms", timeout / 2)]
             }
-            // A consumer's requests wait at the broker on purpose.
+            // Keep the default `request.timeout.ms`, because a consumer's requests wait at the broker on purpose.
             ClientKind::Consumer => vec![("default.api.timeout.ms", timeout)],
         };
         let timeouts = timeouts.into_iter().map(|(key, value)| (key.to_owned(), value.as_millis().max(1).to_string()));

@@ -159,7 +159,7 @@ impl Context {
         Progress::start(is_visible.then_some(&self.progress), label.into(), total)
     }
 
-    /// Keeps the first Ctrl-C or SIGTERM from ending the process while the result exists.
+    /// Keeps the first Ctrl-C or SIGTERM from ending the process until the returned `Interrupt` is dropped.
     pub(crate) fn catch_interrupt(&self) -> Interrupt {
         self.signals.catch()
     }

@@ -92,7 +92,8 @@ impl Signals {
                     None | Some(_) => break signal,
                 }
             };
-            // Leave a progress line or a question behind. The command may be holding the lock of `io::stderr`.
+            // End the line of a progress bar or a prompt. Write to the descriptor directly, because the command may be
+            // holding the lock of `io::stderr`.
             if io::stderr().is_terminal() {
                 let _ = rustix::io::write(io::stderr(), b"\n");
             }

@@ -149,7 +149,7 @@ async fn abort_hanging(cx: &Context, partition: &TopicPartition, offset: i64, ar
     if !args.confirm.ask(cx, "Abort this transaction?")? {
         return Ok(());
     }
-    // The marker aborts whichever transaction the producer has open by now.
+    // Check again after the prompt, because the marker aborts whichever transaction the producer has open by then.
     if find_hanging(&admin, partition, offset).await?.producer != transaction.producer {
         return Err(Error::new(Exit::Conflict, "the producer has written again; nothing was changed"));
     }

@@ -36,7 +36,8 @@ impl Scan {
     /// Advances through the complete batches of the response to a fetch at `self.offset`.
     #[must_use]
     pub fn advance(mut self, data: &PartitionData) -> Self {
-        // Every listed transaction ends at or after the fetch offset, so it lasts until its producer's next marker.
+        // Every aborted transaction in the response ends at or after the fetch offset. It therefore covers its
+        // producer's batches from its first offset up to the next marker.
         let mut aborted: Vec<_> = data.aborted_transactions.iter().flatten().collect();
         let records = data.records.as_ref().and_then(Records::in_memory).map_or(&[][..], |bytes| bytes);
         for batch in batches(records).map_while(Result::ok) {

@@ -62,7 +62,7 @@ pub async fn check(admin: &Admin) -> Result<Listing<Check>> {
     let lagging: Vec<_> = lagging.map(|topic| ConfigResource::Topic(topic.name.to_string())).collect();
     let (Listing { items: brokers, mut warnings }, configs) =
         join(brokers::survey(&admin, &metadata, Some(&[])), admin.describe_configs(lagging)).await;
-    // These come last. Without a controller they hang, and a broker responds to a connection's requests in order.
+    // Send these last. Without a controller they hang, and would block any later request on their connection.
     let (quorum, reassignments) = join(admin.describe_quorum(), admin.list_partition_reassignments()).await;
     let errors = [
         ("the quorum", quorum.as_ref().err().filter(|error| !error.is_retriable())),
@@ -90,7 +90,8 @@ impl Snapshot {
             .brokers
             .iter()
             .flat_map(|it| it.offline_log_dirs.iter().map(|dir| format!("{dir} on broker {}", it.id)));
-        // A drained broker stays registered after it has stopped.
+        // A drained broker stays registered after it has stopped, so a broker that is down degrades the cluster only if
+        // it has replicas.
         let is_missed = self.brokers.iter().any(|it| it.state == BrokerState::Down && it.replicas > 0);
         let mut checks = vec![
             Check::new(

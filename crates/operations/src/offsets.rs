@@ -25,7 +25,8 @@ pub enum Position {
 pub struct Located {
     /// The offsets of the partition's leader.
     pub bounds: LogBounds,
-    /// The position. A time has been replaced by an offset, or by the end if no record is that late.
+    /// The position. A time has been replaced by an offset, unless no record is that late; it then stands for the end
+    /// of the log.
     position: Position,
 }
 
@@ -67,7 +68,8 @@ pub async fn locate(
     partitions: &[TopicPartition],
     position: Position,
 ) -> Results<TopicPartition, Located> {
-    // The bounds are read first. If no record is as late as a time, a later end could include some that are.
+    // Read the bounds first. If no record is at or after the time, the position is the end of the log, and an end that
+    // was read after the lookup could skip matching records that arrived in between.
     let (bounds, mut found) = (bounds(admin, partitions).await, Results::new());
     if let Position::Time(timestamp_ms) = position {
         let spec = OffsetSpec::Timestamp(Timestamp::new(timestamp_ms));

@@ -92,9 +92,9 @@ pub async fn list(admin: &Admin) -> Result<Listing<Transaction>> {
 
 /// Finds the transactions that are open in these partitions, and checks each with the coordinators (KIP-664).
 ///
-/// A transaction hangs if no coordinator has it, and it is still open afterwards. A coordinator does not list the ids
-/// that the client may not describe, or those that are just moving to it, so confirm the age of a hanging transaction
-/// before aborting it.
+/// A transaction hangs if no coordinator has it, and it is still open in its partition after the coordinators have
+/// responded. A live transaction can look the same, because a coordinator omits the ids that the client may not
+/// describe and those that are just moving to it. Confirm the age of a hanging transaction before aborting it.
 ///
 /// # Errors
 /// Fails if a transaction is open and no broker lists its transactional ids.

@@ -3,7 +3,8 @@
 //! Random bytes would rarely get past ApiVersions. A mock broker therefore builds a valid response to each request, and
 //! the input says how to damage it.
 //!
-//! Input: one byte that selects the workload, one that selects the broker's versions, and one [`Fault`] per request.
+//! Input: one byte that selects the workload, one that selects the broker's versions and codec, and one [`Fault`] per
+//! request.
 
 mod broker;
 mod workloads;

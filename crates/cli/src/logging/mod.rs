@@ -40,7 +40,7 @@ pub(crate) fn parse_filter(text: &str) -> Result<String, String> {
         return Err(format!("`{unknown}` is not a log level; use error, warn, info, debug or trace"));
     }
     EnvFilter::try_new(text).map_err(|error| error.to_string())?;
-    // Without a default level, errors from all other modules would be hidden.
+    // Without a default level, even errors would be hidden for the modules that the filter does not name.
     Ok(if levels.count() == 0 { format!("info,{text}") } else { text.to_owned() })
 }
 

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::consumer::write;
 use crate::harness::{Cluster, Signal, unique};
 
-/// Runs the command, whose arguments are separated by spaces, and returns the printed numbers in ascending order.
+/// Runs `ottla consume` with the space-separated `flags`, and returns the printed numbers in ascending order.
 fn numbers(cluster: &Cluster, topic: &str, flags: &str) -> Vec<i32> {
     let args: Vec<_> = ["consume", topic].into_iter().chain(flags.split_whitespace()).collect();
     let mut numbers: Vec<_> = cluster.ottla(&args).success().lines().map(|line| line.parse().unwrap()).collect();
@@ -65,7 +65,7 @@ async fn group_commits_exactly_what_was_printed() {
     let start_ms = write(&cluster, &topic, 1, 0..10).await;
     let consume = |flags: &str| numbers(&cluster, &topic, &format!("--group {group} {flags}"));
     assert_eq!(consume("--limit 2"), [0, 1]);
-    // The command has to receive record 4 to see that it is too late.
+    // The command receives record 4, whose timestamp ends the range, but must neither print nor commit it.
     assert_eq!(consume(&format!("--to @{}", start_ms + 4)), [2, 3]);
 
     let mut running = cluster.spawn(&["consume", &topic, "--group", &group]);

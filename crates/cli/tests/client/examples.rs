@@ -12,10 +12,11 @@ use crate::harness::{Cluster, Running, Signal, environment};
 use crate::help::HelpPage;
 use crate::process::TempDir;
 
-/// Each cluster spends most of its time waiting for elections and rebalances.
+/// How many help pages are tested at once, each on its own cluster. Running several saves time, because a cluster
+/// mostly waits for elections and rebalances.
 const CONCURRENT_CLUSTERS: usize = 4;
 
-/// What the examples of each command may assume, on a new cluster with the brokers 1 to 3.
+/// The setup commands that run before the examples of a help page, on a new cluster with the brokers 1 to 3.
 const FIXTURE: [&str; 3] = [
     "ottla topic create orders --partitions 3",
     "seq 30 | sed 's/.*/user-&:&/' | ottla produce orders --key-sep :",

@@ -67,7 +67,7 @@ impl Cluster {
         let mut all = vec!["--ephemeral", "--nodes", &nodes, "--port", "0", "--http-port", "0"];
         all.extend(QUICK_SETTINGS.iter().flat_map(|setting| ["--set", setting]).chain(args.iter().copied()));
         let mut command = process::command(&all);
-        // A killed process does not remove its temporary directory.
+        // A killed process does not remove its temporary directory, so put that directory inside `data`.
         let mut child =
             command.env("TMPDIR", &data.0).env_remove(EXTERNAL_CLUSTER).stdin(Stdio::piped()).spawn().unwrap();
         let log = process::read_log(&mut child);

@@ -1,4 +1,4 @@
-//! A minimal transactional producer for the tests. It uses the original protocol and writes to partition 0.
+//! A minimal transactional producer for the tests. It uses the protocol from before KIP-890 and writes to partition 0.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -14,14 +14,14 @@ use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, Transactio
 use super::client::{Client, error_codes, produce_request};
 use super::process::TEST_TIMEOUT;
 
-/// A version of each request to the coordinator that predates KIP-890.
+/// The version of all requests to the transaction coordinator. It predates KIP-890 in each of those APIs.
 const VERSION: i16 = 3;
 /// The last Produce version with which a broker does not add the partition to the transaction.
 const PRODUCE_VERSION: i16 = 11;
 /// The `key_type` of FindCoordinator for a transactional id.
 const TRANSACTION_KEY: i8 = 1;
 
-/// One instance of a transactional id. Every `client` must be connected to the coordinator.
+/// One instance of a transactional id. The `client` passed to its methods must be connected to the coordinator.
 #[derive(Debug, Clone)]
 pub(crate) struct Producer {
     transactional_id: String,

@@ -160,7 +160,7 @@ Every node serves these metrics at `/metrics` on its HTTP port, in the Prometheu
 #[test]
 fn metrics_reference_is_current() {
     let node = Node::start(&["--ephemeral", "--set", "ottla.group.lag.interval.ms=1000"]);
-    // Labels appear only in samples, so the group metrics need a group with lag.
+    // The page takes each metric's labels from a sample. Create a group with lag, so that the group metrics have one.
     let mut client = Client::connect(node.kafka);
     client.create_topic("target", &[]);
     client.produce("target", batch(&["a", "b"])).unwrap().unwrap();

@@ -79,7 +79,8 @@ fn metrics_follow_transactions() {
 #[test]
 fn lag_skips_markers_and_names_the_blocking_transaction() {
     let dir = TempDir::new("transaction-lag");
-    // Without verification, a write outside a transaction is accepted and hangs.
+    // Without verification, a transactional write is accepted while no transaction is open, and leaves a hanging
+    // transaction.
     let (node, mut client) = start(&dir, &["transaction.partition.verification.enable=false"]);
     client.create_topic(TOPIC, &[]);
     let mut producer = Producer::init(&mut client, "shop", Producer::LONG_TIMEOUT_MS);
@@ -92,7 +93,7 @@ fn lag_skips_markers_and_names_the_blocking_transaction() {
     wait_for_lag(&node, &json!({ "high_watermark": 4, "verdict": "caught_up", "lag_records": 0, "lag_ms": 0 }));
 
     write(&mut producer, &mut client);
-    // A commit also renews the member's session.
+    // The member sends no heartbeats, so it repeats its offset commit to renew its session.
     member.commit(1);
     let open = json!({ "status": "open", "transactional_id": "shop", "producer_id": producer.id, "first_offset": 4 });
     let lag =

@@ -36,7 +36,7 @@ impl Consumer {
     }
 
     /// Like [`Self::commit`], for the given offsets. Returns `None` if an offset is negative or its partition is not
-    /// assigned, because that commit could overwrite the offset of the partition's new owner.
+    /// assigned. A commit for an unassigned partition could overwrite the offset of the partition's new owner.
     pub fn commit_offsets(&mut self, now: Now, offsets: &[PartitionOffset]) -> Option<CommitId> {
         let offsets = offsets.iter().map(|it| {
             let assigned = self.partitions.get(&it.partition).filter(|_| it.offset >= Offset::ZERO)?;
@@ -191,7 +191,7 @@ impl Consumer {
 
     fn complete_commit(&mut self, result: Result<(), ErrorCode>) {
         let Some(commit) = self.member.commits.pop_front() else { return };
-        // While a later commit is pending, the offset that the coordinator ends up storing is unknown.
+        // Record the offsets as committed only if no later commit is pending, because that commit may overwrite them.
         if result.is_ok() && self.member.commits.is_empty() {
             for (name, topic_id, position) in commit.offsets {
                 if let Some(partition) = self.partitions.get_mut(&name).filter(|it| it.topic_id == topic_id) {

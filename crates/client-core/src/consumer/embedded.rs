@@ -1,4 +1,5 @@
-//! The consumer protocol payloads embedded in JoinGroup and SyncGroup. Each is a version number followed by a message.
+//! The subscriptions and assignments that members of a classic group embed in JoinGroup and SyncGroup. Each is a
+//! version number followed by a message.
 
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;

@@ -87,7 +87,7 @@ pub enum ConsumerEvent {
     CommitRequested {
         /// The id of the commit.
         commit: CommitId,
-        /// The positions not already known to be committed. May be empty.
+        /// The offsets passed to `commit_offsets`, or else the positions not known to be committed. May be empty.
         offsets: Vec<(TopicPartition, Offset)>,
     },
     /// The coordinator stored a commit.

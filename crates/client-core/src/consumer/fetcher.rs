@@ -34,8 +34,8 @@ enum Need {
 #[derive(Default)]
 struct Demand {
     due: BTreeMap<(Peer, ApiKey), Vec<Slot>>,
-    /// The brokers with a partition that is about to become fetchable. A fetch can block at the broker, so it is
-    /// delayed until then. That partition would otherwise have to wait until the fetch returns.
+    /// The brokers with a partition that is about to become fetchable. The next fetch from such a broker waits for that
+    /// partition. A fetch sent without it could block at the broker, and the partition could not be fetched meanwhile.
     held_back: BTreeSet<Peer>,
     /// The ids of each broker's fetches whose records are still buffered.
     buffered: BTreeMap<Peer, BTreeSet<u64>>,
@@ -109,7 +109,8 @@ impl Consumer {
             let Some(peer) = peer else { continue };
             if partition.has_records() {
                 demand.buffered.entry(peer).or_default().extend(partition.buffered_fetches());
-                // A validation can move the position, so it applies only to records that have been consumed.
+                // A validation checks the position and can move it, so it waits until the buffered records are
+                // consumed.
                 if api != ApiKey::Fetch || partition.must_drain {
                     demand.held_back.insert(peer);
                     demand.awaits_drain = true;
@@ -168,8 +169,8 @@ fn plan_fetch(requested: &[(&TopicPartition, &Partition)], session: Option<&mut 
         Some(FetchEntry { name: (*name).clone(), topic_id: it.topic_id, offset, leader_epoch: it.leader_epoch() })
     });
     let Some(session) = session else { return FetchPlan::sessionless(entries.collect()) };
-    // A broker does not repeat an end offset that it has sent in the session, even if the consumer has discarded it.
-    // The same rule starts a new session for a re-created topic.
+    // Within a session, a broker does not repeat an unchanged end offset, so start a new session if a partition lacks
+    // one. This also covers a re-created topic, whose partitions start over without an end offset.
     if requested.iter().any(|(_, it)| it.end_offset.is_none()) {
         session.restart();
     }
@@ -216,8 +217,8 @@ fn update_from_metadata(
     if partition.topic_id.is_zero() {
         partition.topic_id = topic_id;
     } else if partition.topic_id != topic_id && !topic_id.is_zero() {
-        // The topic was re-created. The consumer protocol assigns by id, so wait for a new assignment. Everything else
-        // assigns by name, so start over on the new topic.
+        // The topic was re-created. The consumer protocol assigns by id, so wait for a new assignment. In all other
+        // cases the partition is assigned by name, so start over on the new topic.
         if is_assigned_by_id {
             return None;
         }

@@ -64,7 +64,8 @@ enum Request {
 /// Heartbeats, fetches and commits run in the background. Until the consumer starts closing, the assignment changes
 /// only inside [`Consumer::poll`], [`Consumer::receive`] and [`Consumer::assign`].
 ///
-/// The consumer starts on a partition only when no transaction has a pending offset commit for it (KIP-447).
+/// Before it starts reading a partition at the group's committed offset, the consumer waits until no transaction has a
+/// pending offset commit for that partition (KIP-447).
 ///
 /// Unlike the Java consumer, this one never blocks. After an empty poll, the application counts as still being inside
 /// `poll` until [`Consumer::wants_poll`] reports new work. A position that is known to be committed is not committed
@@ -174,8 +175,8 @@ impl Consumer {
     }
 
     /// Returns the consumer's current membership, with which the group coordinator fences transactional offset commits
-    /// (KIP-447). Returns `None` if the consumer must not commit offsets, because it has no `group.id` or because it
-    /// subscribed and is not a member.
+    /// (KIP-447). Returns `None` if the consumer must not commit offsets: it has no `group.id`, or it gets its
+    /// partitions from the group but is not currently a member.
     #[must_use]
     pub fn group_metadata(&self) -> Option<GroupMetadata> {
         let group_id = self.config.has_group().then(|| self.config.group_id.clone())?;

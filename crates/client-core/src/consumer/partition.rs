@@ -76,7 +76,7 @@ pub(super) struct Partition {
     pub(super) read_replica: Option<(NodeId, u64)>,
     /// The id of the in-flight request. Responses to any other request are stale.
     pub(super) request: Option<u64>,
-    /// The id of the last request that returned records.
+    /// The id of the last fetch that returned records for this partition.
     pub(super) served_by: u64,
     pub(super) failures: u32,
     pub(super) retry_us: u64,

@@ -8,7 +8,7 @@ use super::partition::Partition;
 use super::record::{ConsumerRecord, CorruptBatch};
 use crate::topic::TopicPartition;
 
-/// The position of a partition in [`Partitions`]. It is valid until the assignment changes.
+/// The index of a partition's entry in [`Partitions`]. It is valid until the assignment changes.
 pub(super) type Slot = usize;
 
 /// A map of the assigned partitions that finds the next buffered record in constant time.

@@ -1,5 +1,5 @@
-//! Applies assignment changes. This happens only inside `poll` and after `close`, when the application is not
-//! processing records.
+//! Applies assignment changes. This happens only inside `poll` or `receive` and after `close`, when the application is
+//! not processing records.
 
 use alloc::vec::Vec;
 use core::mem;
@@ -65,8 +65,8 @@ impl Consumer {
         }
     }
 
-    /// Revokes all partitions not in `keep`. Returns false if the revocation has only been announced, and while commits
-    /// are pending, because the next owner must see their offsets.
+    /// Revokes all partitions not in `keep`. Returns false if the revocation has to wait: either it has only just been
+    /// announced, or commits are pending whose offsets the next owner must see.
     fn commit_and_revoke(&mut self, keep: &Target, revocation: Revocation) -> bool {
         let is_kept = |name, it: &Partition| keep.get(name).is_some_and(|id| id.is_none_or(|id| id == it.topic_id));
         let surplus = self.partitions.iter().filter(|(name, it)| !is_kept(*name, it));
@@ -74,7 +74,8 @@ impl Consumer {
         if revocation == Revocation::Announced && partitions != self.member.announced {
             self.member.announced.clone_from(&partitions);
             if !partitions.is_empty() {
-                // Start over, so that the automatic commit follows whatever the application does now.
+                // Restart any revocation in progress, so that the next poll auto-commits the positions as they are
+                // after the application has handled this event.
                 self.member.is_revoking = false;
                 self.events.push_back(ConsumerEvent::Revoking { partitions });
                 return false;

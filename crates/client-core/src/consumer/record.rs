@@ -85,8 +85,8 @@ pub(super) struct CompletedFetch {
 }
 
 impl CompletedFetch {
-    /// Verifies batches up to the first corrupt one. Fails only if no earlier batch has advanced the position past
-    /// `from`.
+    /// Verifies and keeps the batches before the first corrupt one. A corrupt batch is an error only if no batch before
+    /// it has advanced the position past `from`.
     pub(super) fn new(
         bytes: &Bytes,
         mut aborted: AbortedTransactions,

@@ -91,7 +91,8 @@ impl Consumer {
                 has_records |= partition.has_records();
             }
         }
-        // A step visits every partition. Pausing a drained one needs none, because it only shortens the next fetch.
+        // A step is expensive, because it visits every partition. Pausing partitions without buffered records needs no
+        // step: its only effect is that the next fetch omits them.
         if has_records || !is_paused {
             self.step(now, Input::Tick);
         }

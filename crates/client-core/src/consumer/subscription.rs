@@ -86,7 +86,7 @@ impl Consumer {
         self.config.has_group() && !matches!(self.selection, Selection::Partitions)
     }
 
-    /// Without a group, targets all partitions of the subscribed topics.
+    /// Without a group, makes all partitions of the subscribed topics the target assignment.
     pub(super) fn target_all_partitions(&mut self) {
         if self.config.has_group() || matches!(self.selection, Selection::Partitions) {
             return;
@@ -116,7 +116,7 @@ impl Consumer {
             self.topic_errors.insert(Arc::clone(topic), error);
             if reported.get(topic) != Some(&error) {
                 self.events.push_back(ConsumerEvent::TopicUnavailable { topic: Arc::clone(topic), error });
-                // The topic may have been deleted, and then it leaves the subscription.
+                // List the topics again at once, so that a deleted topic leaves the pattern subscription.
                 if let Selection::Pattern(Pattern { list_us: Some(list_us), .. }) = &mut self.selection {
                     *list_us = 0;
                 }
@@ -150,7 +150,8 @@ impl Consumer {
         pattern.list_us = Some(self.network.clock.schedule_after(interval_ms));
         let names = listed.into_iter().filter(|it| !it.is_internal).filter_map(|it| it.name);
         let topics: BTreeSet<Arc<str>> = names.filter(|name| (pattern.matches)(name)).map(Arc::from).collect();
-        // Deleted topics must not accumulate in the metadata requests. A group leader may be waiting for them, though.
+        // Untrack deleted topics, so that they do not accumulate in the Metadata requests. A group leader keeps them
+        // while it is assigning, because its assignor waits for the metadata of every subscribed topic.
         if !matches!(self.member.phase, Phase::Assigning { .. }) {
             let deleted = self.subscription.difference(&topics).filter(|topic| (pattern.matches)(topic));
             deleted.for_each(|topic| self.network.metadata.untrack(topic));

@@ -38,8 +38,8 @@ impl<T> Network<T> {
                 self.peers.entry(peer).or_default().chosen_us = Some(self.clock.now_us());
                 return Some(peer);
             }
-            // Wait for a connecting or throttled peer only if it has not failed before. Endless reconnects to a dead
-            // leader must not keep the client from trying other brokers.
+            // Wait for a connecting or throttled peer only if its last connection did not fail. Endless reconnects to a
+            // dead leader must not keep the client from trying other brokers.
             Some((true, .., peer)) if !self.is_failing(peer) => {}
             _ => self.connect_one(peers),
         }

@@ -69,7 +69,8 @@ impl Producer {
         if is_exhausted && !self.is_exhausted {
             self.network.clock.request_step(0);
         }
-        // Only an accepted record clears the flag. Otherwise two blocked callers could toggle it in every step.
+        // Only an accepted record clears the flag. Otherwise a caller that waits for metadata would clear it, and one
+        // that waits for memory would set it again and request another step, without end.
         self.is_exhausted = is_exhausted || (self.is_exhausted && result.is_err());
         if let Err(AppendError::Failed(error)) = result {
             self.give_up(error);
@@ -127,7 +128,8 @@ impl Producer {
         self.queues.add_topic(topic).used_us = Some(self.network.clock.now_us());
     }
 
-    /// See [`Self::forget_idle_topics`]. This needs no deadline, because it precedes every metadata refresh.
+    /// See [`Self::forget_idle_topics`]. This needs no deadline: an idle topic matters only to the next metadata
+    /// refresh, and every step calls this before it refreshes.
     pub(super) fn untrack_idle_topics(&mut self) {
         let Some(max_idle_ms) = self.max_idle_ms else { return };
         let now_us = self.network.clock.now_us();
@@ -143,7 +145,8 @@ impl Producer {
 
     /// Requests the metadata of a topic for which a record has found no partition.
     pub(super) fn await_metadata(&mut self, topic: &str) -> AppendError {
-        // A caller tries again after every step, so asking for a step each time would spin.
+        // Request a step only if no update is pending yet. A blocked caller tries again after every step, so requesting
+        // one each time would spin.
         if !self.network.metadata.needs_update() {
             self.network.clock.request_step(0);
         }
@@ -250,7 +253,8 @@ fn close_full_batch(queue: &mut Queue, network: &mut Network<Request>, config: &
     }
 }
 
-/// Schedules a step to send a batch. A busy leader needs none, because its next response causes one.
+/// Schedules a step to send a batch. If the leader is busy, the batch must wait for a response, which causes a step
+/// anyway.
 fn request_send(queue: &Queue, delay_ms: u32, network: &mut Network<Request>, config: &ProducerConfig) {
     if !network.metadata.find_leader(&queue.partition).is_some_and(|leader| is_busy(network, leader.node, config)) {
         network.clock.request_step(delay_ms);

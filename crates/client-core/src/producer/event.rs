@@ -12,7 +12,7 @@ use super::transaction::TransactionEvent;
 use crate::topic::TopicPartition;
 
 /// A step in the delivery of records. Each batch and each token appears in exactly one `Acked` or `Failed` event. Only
-/// the records of `send` have tokens, and with them the first three events.
+/// the records passed to `send` have tokens, and only they get `Serialized`, `Partitioned` and `Batched` events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProducerEvent {
     /// A serialized record was passed to the producer.

@@ -51,9 +51,9 @@ enum Request {
 
 /// Produces records to topics. The application must drain [`Producer::poll_event`] after every call.
 ///
-/// There are two ways to pass it a record, which do not keep their order if they are mixed. [`Producer::append`] takes
-/// constant time and reports only on whole batches. [`Producer::send`] steps the producer and reports every stage of
-/// the record, for a driver that displays or checks them.
+/// There are two ways to pass it a record, and mixing them can reorder records. [`Producer::append`] takes constant
+/// time and reports only on whole batches. [`Producer::send`] steps the producer and reports every stage of the record,
+/// for a driver that displays or checks them.
 ///
 /// Differences from the Java producer:
 ///
@@ -83,7 +83,8 @@ pub struct Producer {
     waiting: BTreeMap<Arc<str>, VecDeque<WaitingRecord>>,
     queues: Queues,
     memory_bytes: u64,
-    /// Whether `append` has found the buffer full since it last succeeded. Lingering would only stall the application.
+    /// Whether `append` has found the buffer full since it last succeeded. While it is set, batches are sent without
+    /// lingering, because the application is waiting for their memory.
     is_exhausted: bool,
     combines_batches: bool,
     /// `None` keeps the metadata of every topic.

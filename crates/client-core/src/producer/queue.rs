@@ -20,7 +20,8 @@ pub(super) struct Queues(BTreeMap<Arc<str>, TopicQueues>);
 #[derive(Debug, Clone)]
 pub(super) struct TopicQueues {
     pub(super) name: Arc<str>,
-    /// When the topic was last asked for or written to. `None` while its metadata is not tracked.
+    /// When the application last needed the topic's metadata or wrote to the topic. `None` while its metadata is not
+    /// tracked.
     pub(super) used_us: Option<u64>,
     /// The last partition chosen by the sticky or round-robin strategy.
     pub(super) last_partition: Option<PartitionId>,
@@ -93,7 +94,7 @@ impl Queue {
             .is_some_and(|it| it.closed_by.is_none() && it.size_bytes as u64 + record_bytes <= limit_bytes)
     }
 
-    /// Returns whether there was an open batch.
+    /// Closes the open batch as full. Returns whether there was one.
     pub(super) fn close_full_batch(&mut self) -> bool {
         let open = self.batches.back_mut().filter(|batch| batch.closed_by.is_none());
         open.map(|batch| batch.closed_by = Some(SendReason::Size)).is_some()

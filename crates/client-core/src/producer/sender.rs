@@ -30,7 +30,7 @@ struct ReadyBatch {
     reason: SendReason,
 }
 
-/// Where and when the broker has stored a batch, as far as it says.
+/// The offset and append time of a stored batch, if the broker returned them.
 #[derive(Default)]
 struct Stored {
     base_offset: Option<Offset>,
@@ -129,7 +129,8 @@ impl Producer {
             let batch = ReadyBatch { id, partition: partition.clone(), topic_id, index, size_bytes, reason };
             list.entry(leader.node).or_default().push(batch);
         }
-        // A full batch takes no others along. At high throughput, that would cut them short just before they fill.
+        // Only a batch whose `linger.ms` has elapsed takes the lingering batches along. If full batches did too, then
+        // at high throughput most batches would be sent just before they fill.
         for (leader, batches) in &mut ready {
             if batches.iter().any(|batch| batch.reason == SendReason::Linger) {
                 batches.extend(lingering.remove(leader).unwrap_or_default());
@@ -241,7 +242,7 @@ impl Producer {
     }
 }
 
-/// Returns whether the broker has `max.in.flight.requests.per.connection` requests to answer.
+/// Returns whether `max.in.flight.requests.per.connection` requests to the broker are in flight.
 pub(super) fn is_busy(network: &Network<Request>, broker: NodeId, config: &ProducerConfig) -> bool {
     network.in_flight(Peer::Broker(broker)).count() >= config.max_in_flight as usize
 }

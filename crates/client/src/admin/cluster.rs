@@ -59,7 +59,7 @@ pub struct LogDir {
     pub is_online: bool,
     /// The size of its volume; `None` before Kafka 3.3 (KIP-827).
     pub total_bytes: Option<u64>,
-    /// The free space of its volume; `None` in the same case.
+    /// The free space of its volume; `None` before Kafka 3.3.
     pub usable_bytes: Option<u64>,
     /// The size of each replica in bytes.
     pub replica_bytes: BTreeMap<TopicPartition, u64>,

@@ -176,7 +176,8 @@ impl ConfigResource {
         }
     }
 
-    /// Only a broker itself knows its static configs.
+    /// Returns where to send requests for this resource. Only a broker itself knows its static configs, so
+    /// requests for a broker's configs go to that broker.
     const fn target(&self) -> Target {
         if let Self::Broker(node) = self { Target::Broker(*node) } else { Target::Any }
     }

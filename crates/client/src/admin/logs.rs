@@ -18,7 +18,8 @@ use crate::Error;
 const CLIENT_REPLICA_ID: i32 = -1;
 /// The last Fetch version that identifies topics by name.
 const LAST_FETCH_VERSION_WITH_NAMES: i16 = 12;
-/// The producer's default `batch.size`. A broker returns the first batch even if it is larger (KIP-74).
+/// The size limit of a `peek`, which equals the producer's default `batch.size`. A broker returns the first batch even
+/// if it is larger (KIP-74).
 const PEEK_BYTES: i32 = 16 * 1024;
 
 /// The offset to look up in a partition.
@@ -33,7 +34,7 @@ pub enum OffsetSpec {
 }
 
 impl Admin {
-    /// Looks up an offset in each partition. The result is `None` if no record is as late as a timestamp.
+    /// Looks up an offset in each partition. The result for a timestamp is `None` if all records are older.
     pub async fn list_offsets(
         &self,
         partitions: impl IntoIterator<Item = (TopicPartition, OffsetSpec)>,
@@ -119,7 +120,7 @@ impl Admin {
             let data = response.responses.pop().and_then(|mut topic| topic.partitions.pop()).ok_or_else(omitted)?;
             Ok([((partition, offset), Error::check(data.error_code, None).map(|()| data))].into())
         };
-        // Only the first partition of a request is exempt from the size limit.
+        // Send one request per position, because only the first partition of a request is exempt from the size limit.
         operation.on_leaders(positions, 1, |(partition, _)| partition, send).await
     }
 }

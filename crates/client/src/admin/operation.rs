@@ -65,8 +65,8 @@ impl Operation<'_> {
         self.within_deadline(self.admin.call_with(target, max_version, build)).await
     }
 
-    /// Repeats `attempt` until it ends without a transient error, or the deadline passes. It gets the number of failed
-    /// attempts.
+    /// Repeats `attempt` until it ends without a transient error, or the deadline passes. `attempt` receives the number
+    /// of failed attempts so far.
     pub(super) async fn retry<T, F: Future<Output = Result<T>>>(self, attempt: impl Fn(u32) -> F) -> Result<T> {
         let (mut result, mut failures) = (attempt(0).await, 0);
         while result.as_ref().is_err_and(is_transient) && self.back_off(&mut failures).await {
@@ -144,8 +144,8 @@ impl Operation<'_> {
     }
 }
 
-/// Returns whether a later attempt may succeed. The protocol marks a few more errors as retriable, which are final
-/// results for an administrator.
+/// Returns whether a later attempt may succeed. The errors in `FINAL` are retriable according to the protocol, but are
+/// final results for an admin call.
 pub(super) fn is_transient(error: &Error) -> bool {
     const FINAL: [ErrorCode; 6] = [
         ErrorCode::UnknownTopicOrPartition,

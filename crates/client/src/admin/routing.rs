@@ -44,7 +44,8 @@ impl Operation<'_> {
             let response = send(target, items);
             async move {
                 let mut results = response.await?;
-                // A leader may learn of a new partition later than the broker that named it.
+                // A leader may learn of a new partition later than the broker that served the metadata, so replace this
+                // error with one that is retried.
                 for error in results.values_mut().filter_map(|result| result.as_mut().err()) {
                     if error.code() == Some(ErrorCode::UnknownTopicOrPartition) {
                         *error = ErrorCode::NotLeaderOrFollower.into();
@@ -68,7 +69,7 @@ impl Operation<'_> {
             let mut found = Results::new();
             for keys in keys.chunks(ITEMS_PER_REQUEST) {
                 found.extend(self.find_coordinators(coordinator, keys.to_vec()).await?);
-                // An old broker has located only the first key.
+                // A broker that predates KIP-699 locates only the first key, so request the others one by one.
                 let mut requests = Vec::new();
                 for key in keys.iter().filter(|key| !found.contains_key(*key)) {
                     requests.push(self.find_coordinators(coordinator, vec![key.clone()]));
@@ -138,8 +139,8 @@ impl Operation<'_> {
         self.route(partitions, ITEMS_PER_REQUEST, locate, send).await
     }
 
-    /// Sends a request to every live broker. A retry includes all of them, because the others take over the groups and
-    /// transactions of a broker that fails.
+    /// Sends a request to every live broker. If one fails with a transient error, the retry goes to all of them again,
+    /// because the others may have taken over its groups and transactions.
     pub(super) async fn on_all_brokers<V, S: Future<Output = Result<V>>>(
         self,
         send: impl Fn(Target) -> S,
@@ -165,8 +166,9 @@ impl Operation<'_> {
         }
     }
 
-    /// Any broker of a KRaft cluster forwards to the controller (KIP-590), so the first attempt needs no lookup. A
-    /// broker of a ZooKeeper cluster responds with NOT_CONTROLLER instead.
+    /// Returns where to send a request for the controller. Any broker of a KRaft cluster forwards it (KIP-590), so the
+    /// first attempt needs no lookup. A broker of a ZooKeeper cluster responds with NOT_CONTROLLER instead, so retries
+    /// look the controller up.
     async fn controller(self, failures: u32) -> Result<Target> {
         let controller = if failures == 0 { None } else { self.cluster().await?.controller };
         Ok(controller.map_or(Target::Any, Target::Broker))

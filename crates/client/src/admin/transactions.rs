@@ -139,7 +139,8 @@ impl Admin {
 
     /// Writes an abort marker for a producer to one partition, bypassing the coordinator.
     ///
-    /// Use this only for a hanging transaction. Any other may still commit in its remaining partitions.
+    /// Use this only for a hanging transaction. A transaction that is not hanging may still commit in its other
+    /// partitions, and would then not be atomic.
     ///
     /// # Errors
     /// INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED if `state` is out of date.
@@ -166,7 +167,8 @@ impl Admin {
 
 fn producer_state(state: &describe_producers_response::ProducerState) -> ProducerState {
     ProducerState {
-        // This field is wider than the epoch is anywhere else. No broker accepts the replacement.
+        // The epoch is an `i32` in this response, and an `i16` everywhere else. A value that does not fit becomes -1,
+        // which is not a valid epoch.
         producer: ProducerIdAndEpoch::new(state.producer_id, i16::try_from(state.producer_epoch).unwrap_or(-1)),
         last_timestamp: Timestamp::from_wire(state.last_timestamp),
         coordinator_epoch: Some(state.coordinator_epoch).filter(|epoch| *epoch >= 0),

@@ -51,7 +51,7 @@ impl ConsumerBuilder {
         self.edit(|config| config.enable_auto_commit = is_enabled)
     }
 
-    /// Sets `auto.commit.interval.ms`. After a crash, the group receives about this much of its input again. The
+    /// Sets `auto.commit.interval.ms`. After a crash, the group receives the records of about one interval again. The
     /// default is 5 seconds.
     pub fn auto_commit_interval(self, interval: Duration) -> Self {
         self.set_ms("auto.commit.interval.ms", interval)
@@ -70,7 +70,7 @@ impl ConsumerBuilder {
     }
 
     /// Sets `fetch.max.wait.ms`, how long a broker holds a fetch for which it has no records. New records end the wait
-    /// at once, but a seek or a resume has to sit it out. The default is 500 milliseconds.
+    /// at once, but a seek or a resume has to wait until the pending fetch returns. The default is 500 milliseconds.
     pub fn fetch_max_wait(self, wait: Duration) -> Self {
         self.set_ms("fetch.max.wait.ms", wait)
     }

@@ -52,8 +52,8 @@ type RebalanceCallback = Box<dyn FnMut(&mut Consumer, &Rebalance) + Send>;
 /// # Commits
 ///
 /// By default, a consumer with a group commits automatically: periodically, before it gives up a partition, and in
-/// [`close`](Self::close). These commits cover only the records that the application has received *and has come back
-/// from*, by receiving again or by closing. A loop that finishes each record before it receives the next one therefore
+/// [`close`](Self::close). These commits cover a record only once the application has received it *and has then
+/// received again or closed the consumer*. A loop that finishes each record before it receives the next one therefore
 /// processes every record at least once.
 ///
 /// If records are handed to other tasks, turn [`auto_commit`](ConsumerBuilder::auto_commit) off and call
@@ -132,8 +132,8 @@ impl Consumer {
     }
 
     /// Returns the membership with which a transactional producer commits this consumer's [positions](Self::positions)
-    /// (KIP-447). Returns `None` without a `group.id`, and while a subscribed consumer is not a member of its group. An
-    /// open transaction must then be aborted.
+    /// (KIP-447). Returns `None` without a `group.id`, and while a subscribed consumer is not a member of its group. In
+    /// the second case, an open transaction must be aborted.
     #[must_use]
     pub fn group_metadata(&self) -> Option<GroupMetadata> {
         self.driver.with(|state, _| state.core.group_metadata())

@@ -79,7 +79,7 @@ impl State {
                 self.report_rebalance(Rebalance::Assigned(partitions));
             }
             CoreEvent::Revoking { partitions } => self.release(partitions, Rebalance::Revoking),
-            // An orderly revocation has been reported as `Revoking` before, and then nothing is left to release.
+            // An orderly revocation has already released its partitions as `Revoking`, so only lost ones are left.
             CoreEvent::Revoked { partitions, .. } => self.release(partitions, Rebalance::Lost),
             CoreEvent::PartitionEnd { partition, offset } => {
                 self.notices.retain(|notice| !is_end_of(notice, &partition));

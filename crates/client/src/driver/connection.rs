@@ -14,7 +14,7 @@ use tokio::time::{Sleep, sleep};
 use super::frames::{FrameReader, NotKafka};
 use crate::transport::{self, ConnectionError, ConnectionFailure, Stream};
 
-/// The maximum number of chunks per write. A request of 1 MiB with batches of 16 KiB has half as many.
+/// The maximum number of chunks per write. A request of 1 MiB with batches of 16 KiB has about 128 chunks.
 const WRITE_CHUNKS_MAX: usize = 256;
 
 type Result<T> = std::result::Result<T, ConnectionError>;

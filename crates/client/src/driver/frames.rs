@@ -8,7 +8,8 @@ const READ_BYTES: usize = 16 * 1024;
 /// The limit for the first response, which is to ApiVersions. Read as a length, the first bytes of an HTTP response, a
 /// TLS alert or any text exceed it.
 const FIRST_FRAME_BYTES_MAX: usize = 1024 * 1024;
-/// The most memory that is reserved on the word of a length prefix. It covers the default `fetch.max.bytes`.
+/// The most memory that a length prefix can reserve before the frame's bytes have arrived. It covers the default
+/// `fetch.max.bytes`.
 const RESERVED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// The stream does not consist of Kafka responses.

@@ -16,8 +16,8 @@ pub(crate) struct Status {
     bootstrap_servers: Vec<Address>,
     has_response: bool,
     failure_count: u64,
-    /// The last failure of each address that has not accepted a connection since, oldest first. Each has the value of
-    /// `failure_count` before it.
+    /// The last failure of each address that has not responded since, oldest first. Each is paired with the number of
+    /// failures that preceded it.
     failures: Vec<(u64, ConnectionError)>,
 }
 

@@ -60,7 +60,8 @@ impl<M: Machine> Task<M> {
                 return Poll::Ready(());
             }
             let is_due = deadline.is_some_and(|deadline| self.poll_timer(cx, deadline));
-            // With `acks=0`, calls wait for the writes, and no response will cause another round.
+            // Run another round after a write: with `acks=0`, `send` and `flush` wait for writes, and no response will
+            // arrive to wake them.
             let has_written = self.unwritten_bytes() < unwritten_bytes;
             if self.reports.is_empty() && !is_due && !has_written {
                 return Poll::Pending;

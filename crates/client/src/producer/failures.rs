@@ -2,8 +2,8 @@
 
 use crate::error::Error;
 
-/// Counts the failures. Each handle of a producer remembers the count at its last flush, so that one handle cannot take
-/// a failure away from another.
+/// Counts the failures. Each handle of a producer remembers the count at its last flush, so that a flush of one handle
+/// does not hide a failure from the others.
 #[derive(Debug, Default)]
 pub(super) struct Failures {
     count: u64,

@@ -67,7 +67,8 @@ impl Clone for Producer {
             driver: Arc::clone(&self.driver),
             config: Arc::clone(&self.config),
             line: Arc::clone(&self.line),
-            // The original may never flush, and its clones must not report one old failure forever.
+            // Start from the last flush of any handle, not of `self`. If `self` never flushes, each of its clones would
+            // otherwise report the same old failure again.
             seen_failures: AtomicU64::new(self.driver.with(|state, _| state.failures.reported())),
         }
     }
@@ -93,7 +94,7 @@ impl Producer {
     ///
     /// # Errors
     /// Fails if the record is too large, the topic is invalid or forbidden, the producer is closed, or `max.block.ms`
-    /// elapses. In a transaction, these errors are abortable.
+    /// elapses. In a transaction, all of these errors except a closed producer are abortable.
     pub async fn send(&self, record: Record<'_>) -> Result<Delivery> {
         // A loop of calls that never wait must still let the background task run.
         consume_budget().await;
@@ -137,7 +138,8 @@ impl Producer {
         self.driver.with(|state, _| self.report(state, seen))
     }
 
-    /// Ends a flush. `seen` is from its start, so that concurrent flushes of one handle all report a failure.
+    /// Returns the result of a flush. `seen` is the value of `seen_failures` when the flush started, so that concurrent
+    /// flushes of one handle all report a failure.
     fn report(&self, state: &mut State, seen: u64) -> Result<()> {
         let result = state.flush_result(seen);
         self.seen_failures.store(state.failures.reported(), Ordering::Relaxed);
@@ -145,7 +147,7 @@ impl Producer {
     }
 
     /// Repeats a call while it would block, for at most `max.block.ms`. Then it calls `give_up`. If `blocked_by` is
-    /// set, even the first attempt has to wait.
+    /// set, the call starts as blocked by that cause, so that it does not overtake the calls in the line.
     async fn retry<T>(
         &self,
         blocked_by: Option<ProduceError>,

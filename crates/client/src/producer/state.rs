@@ -79,7 +79,7 @@ impl State {
         self.transaction_error().or(failure).map_or(Ok(()), Err)
     }
 
-    /// Returns the error for a failed record. If its transaction has failed, the cause of that takes precedence.
+    /// Returns the error for a failed record. If its transaction has failed, returns the transaction's error instead.
     pub(super) fn explain(&self, cause: ProduceError, connection: Option<ConnectionError>) -> Error {
         let is_timeout = matches!(
             cause,

@@ -18,7 +18,8 @@ const RECORDS_PER_PROGRESS_UPDATE: u64 = 1024;
 pub(super) async fn connect(bench: &Bench<'_>, start: AutoOffsetReset) -> Result<(Consumer, Vec<TopicPartition>)> {
     let topic = bench.cx.admin().await?.describe_topic(bench.topic).await?;
     let partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
-    // A broker reports the end of empty partitions only after this wait, which would count as consuming.
+    // A fetch from empty partitions returns only after `fetch.max.wait.ms`. Keep that short, because it is part of the
+    // measured time.
     let builder = Consumer::builder("")
         .fetch_max_wait(Duration::from_millis(20))
         .set_all(bench.cx.properties(ClientKind::Consumer)?);

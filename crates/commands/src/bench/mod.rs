@@ -84,7 +84,7 @@ struct TopicArgs {
     replication_factor: Option<i16>,
 }
 
-/// What a benchmark runs in. On Ctrl-C, it stops and returns what it has measured.
+/// The context of a benchmark. On Ctrl-C, a benchmark stops and returns what it has measured.
 #[derive(Debug)]
 struct Bench<'a> {
     cx: &'a Context,

@@ -17,7 +17,8 @@ use crate::pace::Pace;
 use crate::producer_args::ProducerArgs;
 use crate::units::parse_bytes;
 
-/// Longer runs time only every n-th record, so that the measurement does not limit the throughput.
+/// The maximum number of records to time. A longer run times only every n-th record, so that the measurement does not
+/// limit the throughput.
 const SAMPLES: u64 = 50_000;
 /// Values repeat after this many bytes, which is more than a batch holds.
 const POOL_BYTES: usize = 2 << 20;
@@ -81,7 +82,7 @@ pub(super) async fn measure(
     let mut measurement = Measurement::new("produce");
     let (started_at, mut pace, stride) = (Instant::now(), rate.map(Pace::new), records.div_ceil(SAMPLES));
     let send_all = async {
-        // The timer ends early if a record has failed.
+        // `time_deliveries` closes `samples` if a timed record has failed.
         while measurement.records < records && !samples.is_closed() && bench.interrupt.received().is_none() {
             let due_at = match &mut pace {
                 Some(pace) => Some(pace.next().await),
@@ -107,7 +108,8 @@ pub(super) async fn measure(
     Ok(measurement)
 }
 
-/// Notes when each delivery completes. Partitions complete independently, so waiting in order would overstate it.
+/// Measures the latency of each delivery. Partitions complete independently, so awaiting the deliveries in order would
+/// overstate their latency.
 async fn time_deliveries(mut samples: mpsc::UnboundedReceiver<(Delivery, Instant)>) -> ottla_client::Result<Latencies> {
     let (mut pending, mut latencies) = (FuturesUnordered::new(), Latencies::new());
     loop {

@@ -165,7 +165,7 @@ async fn describe(cx: &Context, resource: &ConfigResource) -> Result<Vec<ConfigE
                 let error = Error::new(Exit::NotFound, format!("broker {id} does not exist or is not running"));
                 return Err(error.hint("`ottla broker list` shows the brokers"));
             }
-            // The cluster has only the configs that are set, so take the others from a broker.
+            // Describing the cluster returns only the configs that are set, so take the others from a broker.
             ConfigResource::Cluster => resources.extend(brokers.first().copied().map(ConfigResource::Broker)),
             ConfigResource::Broker(_) | ConfigResource::Topic(_) | ConfigResource::Group(_) => {}
         }
@@ -187,7 +187,7 @@ async fn describe(cx: &Context, resource: &ConfigResource) -> Result<Vec<ConfigE
     Ok(entries)
 }
 
-/// Removes what only one broker sets.
+/// Turns a broker's entry into the config's built-in default, by removing the values that are set for that broker.
 fn built_in_default(mut entry: ConfigEntry) -> ConfigEntry {
     entry.synonyms.retain(|it| it.source == ConfigSource::Default);
     if entry.source != ConfigSource::Default {

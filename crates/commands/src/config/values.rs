@@ -30,7 +30,7 @@ pub(crate) fn readable(key: &str, value: Option<&str>) -> Cell {
     }
 }
 
-/// Wraps a config's documentation, and removes the HTML tags that Apache Kafka's contains.
+/// Wraps a config's documentation, and removes the HTML tags that Apache Kafka puts in it.
 pub(super) fn plain_text(documentation: &str) -> String {
     let mut parts = documentation.split('<');
     let mut text = parts.next().unwrap_or_default().to_owned();

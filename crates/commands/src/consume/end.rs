@@ -35,7 +35,8 @@ pub(super) enum Place {
 
 #[derive(Debug, Default)]
 struct Progress {
-    /// The end of the log when the partition was first read. A fast producer must not keep the command running.
+    /// The end of the log when the partition was first read. It stays fixed, so that a fast producer cannot keep the
+    /// command running.
     log_end: Option<Offset>,
     is_caught_up: bool,
     is_finished: bool,
@@ -92,8 +93,8 @@ impl Ends {
         progress.is_finished
     }
 
-    /// Once the time bound has passed, finishes the partitions that caught up before it. Call this only when the
-    /// consumer has been waiting for records in vain, because these partitions may have grown since.
+    /// Once the time bound has passed, finishes the partitions that caught up before it. They may have grown since they
+    /// caught up, so call this only after the consumer has waited for records and received none.
     pub(super) fn expire(&mut self, now_ms: i64) {
         if self.bounds.has_passed(now_ms) {
             self.partitions.values_mut().for_each(|it| it.is_finished |= it.is_caught_up);

@@ -97,7 +97,7 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
     let mut from = args.from.filter(|_| args.group.is_none());
     if let Some(pattern) = pattern {
         if !check_pattern(cx, &pattern, bounds).await? {
-            // All records of a topic that is created from now on are new.
+            // No topic matches yet, so every record of a later match is new. Starting at the end would skip some.
             from = from.filter(|from| !matches!(from, Position::Latest | Position::Shift(..0)));
         }
         consumer.subscribe_pattern(pattern)?;

@@ -137,7 +137,8 @@ impl<'a> Reader<'a> {
         }
         if place != Place::Inside {
             self.consumer.pause([&record.partition])?;
-            // The seek takes an unprinted record out of the position again, and frees the records that follow it.
+            // Seek to just after the last printed record, so that no commit covers an unprinted one. The seek also
+            // frees the partition's buffered records.
             let position = if place == Place::Beyond { record.offset } else { record.offset.next() };
             if place == Place::Beyond || self.consumer.end_offset(&record.partition) != Some(position) {
                 self.consumer.seek(&record.partition, SeekTo::Offset(position))?;
@@ -208,7 +209,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Does not wait for the outcome. The next commit repeats the offsets of a failed one.
+    /// Starts a commit if one is due, without waiting for the outcome. The next commit repeats the offsets of a failed
+    /// one.
     fn commit_if_due(&mut self) -> Result<()> {
         let config = self.consumer.config();
         let interval = Duration::from_millis(config.auto_commit_interval_ms.into());

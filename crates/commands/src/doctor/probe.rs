@@ -88,8 +88,9 @@ impl Reached {
         }
     }
 
-    /// No response names the broker that sent it, but a broker refuses to describe the configuration of another one.
-    /// Any other error, such as a missing permission, says nothing about the address.
+    /// Checks that the address leads to the broker `expected`. No response names the broker that sent it, but a broker
+    /// rejects a DescribeConfigs request for another broker with INVALID_REQUEST. Any other error, such as a missing
+    /// permission, says nothing about the address.
     pub(super) async fn check_broker_id(&self, expected: i32) -> Result<(), Failure> {
         let resource = DescribeConfigsResource {
             resource_type: BROKER_RESOURCE,

@@ -132,7 +132,7 @@ async fn poll(cx: &Context, admin: &Admin, moves: &[Move]) -> ottla_client::Resu
     }
 }
 
-/// A reassignment keeps the leader as long as it remains a replica.
+/// Elects the preferred leaders, because a reassignment keeps the old leader if it is still a replica.
 async fn elect_leaders(cx: &Context, moves: &[Move]) -> Result<()> {
     let results = cx.admin().await?.elect_leaders(Election::Preferred, moves.iter().map(Move::topic_partition)).await;
     let results = accepting(ErrorCode::ElectionNotNeeded, results);

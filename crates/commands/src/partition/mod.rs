@@ -99,7 +99,7 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
         Command::Move(args) => {
             let partitions = topic::select(&topic::find(cx, &args.topic).await?, &args.partitions)?;
             let plan = read_layout(cx, Some(partitions)).await?.plan_move(&args.to)?;
-            // The loads would count only the selected partitions.
+            // Omit the brokers' loads, which would mislead because they count only the selected partitions.
             let plan = Plan { brokers: Vec::new(), ..plan };
             args.execution.run(cx, &plan, "The partitions already have these replicas.").await
         }
@@ -143,7 +143,8 @@ async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<Top
 /// Reads the layout of these partitions, or of all. Fails if one is being reassigned.
 pub(crate) async fn read_layout(cx: &Context, partitions: Option<Vec<TopicPartition>>) -> Result<Layout> {
     let (admin, _progress) = (cx.admin().await?, cx.progress("Planning", None));
-    // In this order, a move that ends in between is not mistaken for a larger replication factor.
+    // During a move, the metadata lists both the old and the new replicas. If it were read first, a move that ends
+    // between the two calls would look like a larger replication factor.
     let running = admin.list_partition_reassignments().await?;
     let metadata = admin.metadata().await?;
     let partitions = partitions.unwrap_or_else(|| metadata.partitions().map(|(partition, _)| partition).collect());

@@ -10,7 +10,8 @@ use super::input::Location;
 use crate::error::{Error, Result};
 use crate::units::{format_bytes, plural};
 
-/// `buffer.memory` does not bound the records that were acknowledged behind one that is stuck.
+/// The maximum length of `Deliveries::pending`. Acknowledged records stay in that queue while an earlier one is still
+/// in flight, and `buffer.memory` does not count them.
 const PENDING_MAX: usize = 1 << 20;
 
 /// What has been delivered.

@@ -106,7 +106,7 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
     // Ctrl-C also ends the program that writes the input, so the end of the input does not prove that it is complete.
     let sent = sent.and(interrupt.check());
     let mut result = if is_transactional {
-        // The first error makes the transaction's other records fail too.
+        // Prefer the error in `sent`: it is the first one, and makes the transaction's other records fail too.
         end_transaction(&producer, sent.and(flushed), started_at, cx).await
     } else {
         // A lost record matters more than whatever else ended the input.

@@ -5,7 +5,7 @@
 //!
 //! - No Kafka API shows whether a member fetches, so `stalled` stands for `not_fetching` and `not_committing`.
 //! - One measurement cannot tell whether an active consumer catches up, falls behind or hangs. Such a partition has no
-//!   verdict until the [`LagMonitor`] has seen two of its commits, or none for 30 s.
+//!   verdict until the [`LagMonitor`] has seen two of its commits, no commit for 30 s, or no lag.
 
 mod commits;
 mod explain;

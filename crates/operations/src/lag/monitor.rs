@@ -141,7 +141,8 @@ impl LagMonitor {
         };
         for lag in blocked {
             let first = open.items.iter().find(|it| it.topic == lag.topic && it.partition == lag.partition);
-            // If it began later, the transaction that blocked the partition has ended.
+            // If `first` starts after the measured last stable offset, it is not the transaction that blocked the
+            // partition. That one has ended since.
             lag.blocked_by = first.filter(|it| Some(it.first_offset) <= lag.last_stable_offset).cloned();
         }
     }

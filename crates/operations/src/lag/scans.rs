@@ -30,7 +30,7 @@ impl Scans {
     /// Scans from each position until it finds a record or the end of the log, and forgets all other positions.
     pub(super) async fn update(&mut self, admin: &Admin, positions: &BTreeMap<Position, (TopicPartition, LogBounds)>) {
         let (admin, started) = (admin.limited_to(BUDGET), Instant::now());
-        // A scan beyond the end predates a truncation.
+        // If a scan is beyond the end of the log, the log has been truncated since, so start again.
         self.scans
             .retain(|position, scan| positions.get(position).is_some_and(|(_, it)| scan.offset <= it.high_watermark));
         let mut pending = Vec::new();

@@ -70,9 +70,10 @@ fn cheapest_partition(draft: &Draft<'_>, source: i32, target: i32) -> Option<usi
         let placement = &draft.layout.partitions[it];
         // Redirecting a replica that the plan already moves costs no further copy.
         let needs_copy = placement.replicas.contains(&source);
-        // Without this, the smallest topic would end up entirely on a new broker, which would get no real traffic.
+        // Prefer a topic of which the source has more replicas than the target. By size alone, the smallest topic would
+        // end up entirely on a new broker, which would get no real traffic.
         let topic_excess = draft.topic_count(it, source).cast_signed() - draft.topic_count(it, target).cast_signed();
-        // Taking the leadership along saves reordering another partition.
+        // If the target needs more leaderships, moving a preferred leader saves reordering another partition later.
         let is_leader = draft.replicas(it).first() == Some(&source);
         let should_lead = draft.leader_count(target) + 1 < draft.leader_count(source);
         (needs_copy, Reverse(topic_excess), is_leader != should_lead, placement.size_bytes.unwrap_or(u64::MAX))
@@ -88,8 +89,9 @@ fn leader_changes(draft: &Draft<'_>, brokers: &[i32]) -> Option<Vec<(usize, i32)
     sources.find_map(|source| leader_chain(draft, source))
 }
 
-/// Searches breadth-first, because the two brokers may share no partition. Each broker in between then takes over one
-/// partition and gives up another.
+/// Returns the changes that shift one leadership from `source` to a broker with at least two fewer. The two may share
+/// no partition, so this searches breadth-first for a chain of brokers, each of which takes over one leadership and
+/// gives up another.
 fn leader_chain(draft: &Draft<'_>, source: i32) -> Option<Vec<(usize, i32)>> {
     let mut chains = BTreeMap::from([(source, Vec::new())]);
     let mut queue = VecDeque::from([source]);

@@ -21,8 +21,8 @@ use crate::topics::partition_sizes;
 use crate::{DETAIL_TIMEOUT, ids};
 
 impl Layout {
-    /// Returns the layout of these partitions, with the sizes that the brokers report. None of them must be in the
-    /// middle of a reassignment, because the metadata then lists both the old and the new replicas.
+    /// Returns the layout of these partitions, with the sizes that the brokers report. The partitions must not be in
+    /// the middle of a reassignment, because the metadata then lists both the old and the new replicas.
     pub async fn read(admin: &Admin, metadata: &Metadata, partitions: &[TopicPartition]) -> Self {
         let sizes = partition_sizes(&admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(partitions)).await);
         let partitions = partitions.iter().filter_map(|partition| {

@@ -5,12 +5,12 @@ use serde_json::{Value, json};
 use super::column;
 use crate::harness::{Cluster, eventually};
 
-/// Waits until exactly these checks of `cluster health` have findings, and returns its exit code.
+/// Waits until exactly the `expected` checks of `cluster health` have findings, and returns the command's exit code.
 fn wait_for_findings(cluster: &Cluster, expected: &[&str]) -> i32 {
     eventually(|| {
         let outcome = cluster.run("cluster health -o ndjson");
         let checks: Vec<Value> = outcome.text().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-        // A voter counts as behind only after some time.
+        // Ignore the quorum check: its result depends on timing, because a voter counts as behind only after a delay.
         let findings = checks.iter().filter(|it| it["status"] != "ok" && it["check"] != "quorum");
         (!checks.is_empty() && findings.map(|it| &it["check"]).eq(expected)).then_some(outcome.code)
     })
@@ -35,7 +35,8 @@ async fn commands_report_a_dead_broker_and_its_recovery() {
     assert_eq!(wait_for_findings(&cluster, &[]), 0);
     let leaders = cluster.partitions(&replicated, "leader");
 
-    // The commands start at once, so they have to retry with the new controller, leaders and coordinator.
+    // The commands run right after the kill, so they have to retry until the controller, the partition leaders and the
+    // coordinator have failed over.
     let victim = i32::try_from(cluster.items("cluster info")[0]["controller"].as_i64().unwrap()).unwrap();
     cluster.kill(victim);
     cluster.run("topic create after-failure -r 2").success();

@@ -61,7 +61,7 @@ async fn an_active_group_of_either_protocol_is_described_and_protected() {
         assert_eq!(described["group_type"], protocol);
         assert_eq!(described["members"][0]["assignment"], json!({ &topic: [0, 1] }));
         assert_eq!(described["partitions"][0]["owner"]["client_id"], "reader");
-        // One measurement cannot tell a slow consumer from one that hangs.
+        // Partition 0 has lag but no verdict, because one measurement cannot tell a slow consumer from one that hangs.
         assert_eq!(column(&described["partitions"], "verdict"), json!([null, "caught_up"]));
 
         cluster.run(&format!("group seek {group} --to @latest --dry-run")).success();

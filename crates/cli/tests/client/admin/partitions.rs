@@ -50,7 +50,7 @@ fn a_move_outlives_its_command_until_it_is_cancelled() {
     let cluster = Cluster::own(3);
     let topic = cluster.topic_with("-p 1 -r 1");
     cluster.run(&format!("partition move {topic} -p 0 --to 3 --yes")).success();
-    // The new replica has no leader to copy from.
+    // Kill the only replica, so that the next move cannot finish: its new replica has no leader to fetch from.
     cluster.kill(3);
     eventually(|| (cluster.partitions(&topic, "leader") == json!([null])).then_some(()));
     let moving = cluster.spawn(&["partition", "move", &topic, "-p", "0", "--to", "2", "--yes"]);

@@ -59,7 +59,8 @@ impl Producer {
         self.call(now, TransactionManager::commit)
     }
 
-    /// Fails the buffered records, and aborts once no request is in flight. [`TransactionEvent::Aborted`] follows.
+    /// Fails the buffered records, and aborts once those in flight have completed. [`TransactionEvent::Aborted`]
+    /// follows.
     ///
     /// # Errors
     /// Fails unless the state is [`TransactionState::InTransaction`] or [`TransactionState::AbortRequired`].

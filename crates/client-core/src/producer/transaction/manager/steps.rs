@@ -195,7 +195,8 @@ impl TransactionManager {
         step: &Step,
         error: ErrorCode,
     ) -> Option<TransactionEvent> {
-        // Offsets of a deleted topic would be retried forever. Records have `delivery.timeout.ms` to end their retries.
+        // These errors are retriable, but unlike records, offsets have no `delivery.timeout.ms`. A commit for a deleted
+        // topic would therefore be retried forever.
         let is_deleted = matches!(step, Step::CommitOffsets)
             && matches!(error, ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition);
         if error.is_retriable() && !is_deleted {
