@@ -10,6 +10,7 @@
 
 use std::fmt;
 use std::io::{IsTerminal as _, stdin};
+use std::process::ExitCode;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
@@ -24,6 +25,7 @@ use tracing::{Instrument as _, Span};
 
 use crate::demo::Demo;
 use crate::signals::Signals;
+use crate::start::EXIT_INTERRUPTED;
 use crate::start::StartArgs;
 use crate::stdin::read_lines;
 use crate::{banner, explorer};
@@ -111,14 +113,14 @@ pub(crate) async fn run(
     configs: Vec<NodeConfig>,
     args: &StartArgs,
     started_at: Instant,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<ExitCode> {
     let console = &args.explorer.console();
     let (failure_sender, mut failures) = mpsc::unbounded_channel();
     let mut members = tokio::select! {
         members = start_nodes(configs, console, &failure_sender) => members?,
         signal = signals.next() => {
             tracing::info!("Received {signal} during startup; exiting");
-            return Ok(());
+            return Ok(ExitCode::SUCCESS);
         }
     };
     let (line_sender, mut lines) = mpsc::unbounded_channel();
@@ -156,10 +158,15 @@ pub(crate) async fn run(
         stopped = stop_all(members) => {
             stopped?;
             tracing::info!("Cluster shutdown complete");
+            Ok(ExitCode::SUCCESS)
         }
-        () = signals.second_interrupt() => tracing::warn!("Received a second Ctrl-C; exiting immediately. The nodes will recover their logs on the next start"),
+        () = signals.second_interrupt() => {
+            tracing::warn!(
+                "Received a second Ctrl-C; exiting immediately. The nodes will recover their logs on the next start"
+            );
+            Ok(ExitCode::from(EXIT_INTERRUPTED))
+        }
     }
-    Ok(())
 }
 
 /// Starts all nodes. All ports are bound first, because each node needs the addresses of the other voters.

@@ -24,7 +24,7 @@ use crate::{banner, join, nodes, platform, settings};
 /// Exit code for an invalid setting or config file.
 const EXIT_SETTINGS: u8 = 2;
 /// Exit code after a second Ctrl-C: 128 + SIGINT, as shells report it.
-const EXIT_INTERRUPTED: u8 = 130;
+pub(crate) const EXIT_INTERRUPTED: u8 = 130;
 /// How long to wait for remaining disk I/O before exiting.
 const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -173,7 +173,7 @@ fn run_cluster(
         }
     };
     match runtime.block_on(nodes::run(signals, configs, args, started_at)) {
-        Ok(()) => ExitCode::SUCCESS,
+        Ok(code) => code,
         Err(error) => {
             let hint = error.downcast_ref().and_then(port_in_use_hint);
             let code = log_failure(&error.context("Cluster failed"));
