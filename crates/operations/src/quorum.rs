@@ -79,6 +79,32 @@ impl ReplicaStatus {
     #[must_use]
     pub fn is_behind(&self) -> bool {
         const MAX_LAG_MS: u64 = 10_000;
-        self.log_end_offset.is_none() || self.caught_up_ms_ago.is_some_and(|ms| ms > MAX_LAG_MS)
+        // A replica that has never caught up with this leader has been behind at least since its last fetch.
+        let behind_ms = self.caught_up_ms_ago.or(self.last_fetch_ms_ago);
+        self.log_end_offset.is_none() || behind_ms.is_some_and(|ms| ms > MAX_LAG_MS)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn replica_that_stopped_before_it_caught_up_is_behind() {
+        let is_behind = |last_fetch_ms_ago, caught_up_ms_ago| {
+            let (node, role, log_end_offset) = (2, Role::Follower, Some(5));
+            ReplicaStatus {
+                node,
+                role,
+                directory_id: None,
+                log_end_offset,
+                lag_records: None,
+                last_fetch_ms_ago,
+                caught_up_ms_ago,
+            }
+            .is_behind()
+        };
+        assert!(is_behind(Some(60_000), None) && is_behind(Some(0), Some(60_000)));
+        assert!(!is_behind(Some(0), None) && !is_behind(Some(0), Some(0)) && !is_behind(None, None));
     }
 }

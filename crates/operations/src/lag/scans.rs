@@ -1,7 +1,7 @@
 //! Finds the next record of each group: its timestamp gives the time lag, and the transaction markers and aborted
 //! records before it are not lag at all.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use ottla_client::{Admin, IsolationLevel, Offset, TopicPartition};
@@ -20,6 +20,8 @@ pub(super) type Position = (LogId, Offset);
 #[derive(Debug, Default)]
 pub(super) struct Scans {
     scans: BTreeMap<Position, Scan>,
+    /// The scans that have read beyond the last stable offset. The record that they found may still be aborted.
+    unstable: BTreeSet<Position>,
 }
 
 impl Scans {
@@ -30,9 +32,7 @@ impl Scans {
     /// Scans from each position until it finds a record or the end of the log, and forgets all other positions.
     pub(super) async fn update(&mut self, admin: &Admin, positions: &BTreeMap<Position, (TopicPartition, LogBounds)>) {
         let (admin, started) = (admin.limited_to(BUDGET), Instant::now());
-        // If a scan is beyond the end of the log, the log has been truncated since, so start again.
-        self.scans
-            .retain(|position, scan| positions.get(position).is_some_and(|(_, it)| scan.offset <= it.high_watermark));
+        self.forget_outdated(positions);
         let mut pending = Vec::new();
         for (position, (partition, bounds)) in positions {
             pending.push((*self.scans.entry(*position).or_insert_with(|| Scan::new(*position)), partition, bounds));
@@ -55,10 +55,45 @@ impl Scans {
                 let Some(Ok(data)) = fetched.get(&(partition.clone(), before.offset)) else { continue };
                 let scan = before.advance(data);
                 self.scans.insert(scan.position, scan);
+                self.unstable.extend((!is_first_stable).then_some(scan.position));
                 if scan != before {
                     pending.push((scan, partition, bounds));
                 }
             }
+        }
+    }
+
+    /// Forgets the scans of other positions, those whose log has been truncated, and those that stopped in a
+    /// transaction which has ended since.
+    fn forget_outdated(&mut self, positions: &BTreeMap<Position, (TopicPartition, LogBounds)>) {
+        self.scans.retain(|position, scan| {
+            let Some((_, bounds)) = positions.get(position) else { return false };
+            let is_decided = self.unstable.contains(position) && scan.offset < bounds.last_stable_offset;
+            scan.offset <= bounds.high_watermark && !is_decided
+        });
+        self.unstable.retain(|position| self.scans.contains_key(position));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::{PartitionId, TopicId};
+
+    use super::*;
+
+    #[test]
+    fn scan_is_repeated_once_its_transaction_has_ended() {
+        let position = (LogId { topic_id: TopicId::from_u128(7), partition: PartitionId::new(0) }, Offset::new(5));
+        let found = Scan { has_found_records: true, ..Scan::new(position) };
+        let mut scans = Scans { scans: [(position, found)].into(), unstable: [position].into() };
+        for (last_stable_offset, is_kept) in [(5, true), (7, false)] {
+            let bounds = LogBounds {
+                log_start_offset: Offset::ZERO,
+                last_stable_offset: Offset::new(last_stable_offset),
+                high_watermark: Offset::new(7),
+            };
+            scans.forget_outdated(&[(position, (TopicPartition::new("orders", 0), bounds))].into());
+            assert_eq!(scans.get(position).is_some(), is_kept);
         }
     }
 }
