@@ -122,7 +122,7 @@ impl Context {
     }
 
     /// Prints a report in the format that the user chose. A closed pipe is ignored, because the command must still
-    /// carry out the plan that it has printed, or exit with the result of its check.
+    /// execute the plan that it has printed, or exit with the result of its check.
     pub(crate) fn print(&self, report: &Report) -> Result<()> {
         self.print_to_reader(report).or_else(|error| if error.is_closed_pipe() { Ok(()) } else { Err(error) })
     }

@@ -1,4 +1,4 @@
-//! A stateless mock broker that answers each request with success. It leads both partitions of the topic [`TOPIC`].
+//! A stateless mock broker that responds to each request with success. It leads both partitions of the topic [`TOPIC`].
 
 use bytes::Bytes;
 use ottla_protocol::frame::{DecodedRequest, encode_response};

@@ -19,7 +19,7 @@ use ottla_protocol::ids::Timestamp;
 use self::broker::Broker;
 pub use self::workloads::WORKLOAD_COUNT;
 
-/// The number of rounds of one run. Each round answers one request or lets time pass.
+/// The number of rounds of one run. Each round serves one request or lets time pass.
 pub const ROUNDS: usize = 100;
 /// The most time that passes in one round. The application acts once per round, and must not miss its poll interval.
 const ROUND_US_MAX: u64 = 10_000_000;

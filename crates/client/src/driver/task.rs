@@ -102,7 +102,7 @@ impl<M: Machine> Task<M> {
             Effect::Connect { connection, host, port } => {
                 self.connections.insert(connection, Connection::open(Address { host, port }, self.write_timeout));
             }
-            // The connection is missing if it has failed and the client has not been told yet.
+            // The connection is missing if it has failed and the client does not know that yet.
             Effect::Send { connection, frame } => {
                 if let Some(connection) = self.connections.get_mut(&connection) {
                     connection.send(frame);

@@ -88,7 +88,7 @@ impl Move {
         needed.filter(|broker| !metadata.brokers.iter().any(|it| it.id.get() == *broker)).collect()
     }
 
-    /// Returns the reassignments that are in progress, whoever started them.
+    /// Returns the reassignments that are in progress, including those of other clients.
     ///
     /// # Errors
     /// Fails if the controller does not respond in time.
