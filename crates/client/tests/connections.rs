@@ -10,7 +10,7 @@ use tokio::net::TcpListener;
 /// Nothing listens on these privileged ports.
 const REFUSING: &str = "127.0.0.1:1,127.0.0.1:2";
 
-/// Starts a server that replies to the first bytes of each connection with `reply`, and returns its address. It keeps the
+/// Starts a server that sends `reply` after the first bytes of each connection, and returns its address. It keeps the
 /// connections open.
 async fn serve(reply: &'static [u8]) -> std::io::Result<String> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
