@@ -10,6 +10,7 @@ import time
 import brokers
 from brokers import WORK_DIR, Connection, one_record
 
+CLIENTS_DIR = brokers.ROOT / "bench" / "clients"
 GIB = 1 << 30
 CATCH_UP = [
     "-X",
@@ -20,6 +21,11 @@ CATCH_UP = [
     "check.crcs=false",
 ]
 BASE = ["-X", "linger.ms=5", "-X", "batch.size=131072", "-X", "acks=all", "-X", "queue.buffering.max.messages=1000000"]
+
+
+def build_rdk():
+    WORK_DIR.mkdir(parents=True, exist_ok=True)
+    brokers.run("cc", "-O2", "-Wall", "-o", WORK_DIR / "rdk", CLIENTS_DIR / "c" / "rdk.c", "-lrdkafka")
 
 
 def client(*command, timeout=240):

@@ -1,14 +1,25 @@
 /*
  * A librdkafka load generator.
  *
- *   rdk produce|consume|acks BROKERS TOPIC PARTITIONS SIZE SECONDS [-n RECORDS] [-X key=value]...
+ *   rdk produce|consume|acks BROKERS TOPIC PARTITIONS SIZE SECONDS [OPTION VALUE]...
+ *   rdk version
  *
  * produce: writes records of SIZE bytes (half random, half zeros) across PARTITIONS as fast as possible, for SECONDS or
  * up to RECORDS records. Then flushes and prints one line of JSON.
  *
- * consume: reads PARTITIONS from the beginning, for SECONDS or to the end. Then prints one line of JSON.
+ * consume: reads PARTITIONS from the beginning, for SECONDS, up to RECORDS records or to the end. Then prints one line
+ * of JSON, whose checksum is the sum of each record's offset and first value byte.
  *
  * acks: writes a record every 2 ms, and prints the time of each ack in seconds on the monotonic clock.
+ *
+ * Options:
+ *   -n RECORDS    the most records to write or read
+ *   -r RECORDS    consecutive records for the same partition (default 64)
+ *   -b RECORDS    the most records per consume call (default and maximum 10000)
+ *   -c 0|1        whether librdkafka copies each value when it is queued (default 1)
+ *   -w 0|1        whether to warm up before measuring (default 0): a producer writes one record to each partition, and
+ *                 a consumer fetches the topic's metadata
+ *   -X key=value  a librdkafka property
  */
 #include <errno.h>
 #include <librdkafka/rdkafka.h>
@@ -20,7 +31,11 @@
 #include <time.h>
 #include <unistd.h>
 
-static uint64_t delivered, failed, delivered_bytes;
+#define BATCH_MAX 10000
+
+static uint64_t delivered, failed, delivered_bytes, checksum;
+static double first_record_seconds;
+static uint64_t max_records = UINT64_MAX, run_length = 64, batch_records = BATCH_MAX, copies = 1, warms_up;
 
 static double now(void) {
     struct timespec t;
@@ -59,13 +74,20 @@ static void die(const char *what) {
 
 static void report(const char *mode, double seconds, double used) {
     printf(
-        "{\"mode\":\"%s\",\"records\":%llu,\"bytes\":%llu,\"failed\":%llu,\"seconds\":%.4f,\"client_cpu\":%.3f}\n",
+        "{\"mode\":\"%s\",\"records\":%llu,\"bytes\":%llu,\"failed\":%llu,\"seconds\":%.4f,\"client_cpu\":%.3f,"
+        "\"checksum\":%llu,\"first_record_seconds\":%.4f}\n",
         mode, (unsigned long long)delivered, (unsigned long long)delivered_bytes, (unsigned long long)failed, seconds,
-        used);
+        used, (unsigned long long)checksum, first_record_seconds);
 }
 
-static void produce(
-    rd_kafka_t *rk, const char *topic, int partitions, size_t size, double limit, uint64_t max_records) {
+static void enqueue(rd_kafka_t *rk, rd_kafka_topic_t *t, int32_t partition, char *value, size_t size) {
+    while (rd_kafka_produce(t, partition, copies ? RD_KAFKA_MSG_F_COPY : 0, value, size, NULL, 0, NULL) == -1) {
+        if (rd_kafka_last_error() != RD_KAFKA_RESP_ERR__QUEUE_FULL) die(rd_kafka_err2str(rd_kafka_last_error()));
+        rd_kafka_poll(rk, 20);
+    }
+}
+
+static void produce(rd_kafka_t *rk, const char *topic, int partitions, size_t size, double limit) {
     rd_kafka_topic_t *t = rd_kafka_topic_new(rk, topic, NULL);
     char *value = calloc(1, size);
     uint64_t x = 88172645463325252ULL;
@@ -73,14 +95,15 @@ static void produce(
         x ^= x << 13, x ^= x >> 7, x ^= x << 17;
         value[i] = (char)x;
     }
+    if (warms_up) {
+        for (int p = 0; p < partitions; p++) enqueue(rk, t, p, value, size);
+        if (rd_kafka_flush(rk, 60000) || failed) die("the warm-up records were not delivered");
+        delivered = delivered_bytes = 0;
+    }
     double start = now(), used = cpu();
     for (uint64_t n = 0; n < max_records; n++) {
         if ((n & 1023) == 0 && now() - start > limit) break;
-        int32_t partition = (int32_t)((n / 64) % (uint64_t)partitions);
-        while (rd_kafka_produce(t, partition, RD_KAFKA_MSG_F_COPY, value, size, NULL, 0, NULL) == -1) {
-            if (rd_kafka_last_error() != RD_KAFKA_RESP_ERR__QUEUE_FULL) die(rd_kafka_err2str(rd_kafka_last_error()));
-            rd_kafka_poll(rk, 20);
-        }
+        enqueue(rk, t, (int32_t)((n / run_length) % (uint64_t)partitions), value, size);
         if ((n & 255) == 0) rd_kafka_poll(rk, 0);
     }
     rd_kafka_flush(rk, 60000);
@@ -100,21 +123,32 @@ static void print_acks(rd_kafka_t *rk, const char *topic, size_t size, double li
 static void consume(rd_kafka_t *rk, const char *topic, int partitions, double limit) {
     rd_kafka_topic_t *t = rd_kafka_topic_new(rk, topic, NULL);
     rd_kafka_queue_t *queue = rd_kafka_queue_new(rk);
-    for (int p = 0; p < partitions; p++)
-        if (rd_kafka_consume_start_queue(t, p, RD_KAFKA_OFFSET_BEGINNING, queue)) die("consume_start");
-    int ended = 0;
-    rd_kafka_message_t *batch[10000];
+    if (warms_up) {
+        const struct rd_kafka_metadata *metadata;
+        if (rd_kafka_metadata(rk, 0, t, &metadata, 60000)) die("the topic's metadata is not available");
+        rd_kafka_metadata_destroy(metadata);
+    }
+    /* A numeric offset saves one ListOffsets request per partition. */
+    int64_t from = warms_up ? 0 : RD_KAFKA_OFFSET_BEGINNING;
     double start = now(), used = cpu(), last = start;
-    while (ended < partitions && now() - start < limit) {
-        ssize_t n = rd_kafka_consume_batch_queue(queue, 100, batch, 10000);
+    for (int p = 0; p < partitions; p++)
+        if (rd_kafka_consume_start_queue(t, p, from, queue)) die("consume_start");
+    int ended = 0;
+    rd_kafka_message_t *batch[BATCH_MAX];
+    while (ended < partitions && delivered < max_records && now() - start < limit) {
+        /* The call waits until the batch is full, so never ask for more records than remain. */
+        uint64_t remaining = max_records - delivered;
+        size_t wanted = remaining < batch_records ? remaining : batch_records;
+        ssize_t n = rd_kafka_consume_batch_queue(queue, 100, batch, wanted);
         for (ssize_t i = 0; i < n; i++) {
             if (batch[i]->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
                 ended++;
             } else if (batch[i]->err) {
                 failed++;
             } else {
-                delivered++;
+                if (delivered++ == 0) first_record_seconds = now() - start;
                 delivered_bytes += batch[i]->len;
+                checksum += (uint64_t)batch[i]->offset + (batch[i]->len ? *(const uint8_t *)batch[i]->payload : 0);
                 last = 0;
             }
             rd_kafka_message_destroy(batch[i]);
@@ -124,9 +158,21 @@ static void consume(rd_kafka_t *rk, const char *topic, int partitions, double li
     report("consume", last - start, cpu() - used);
 }
 
+static uint64_t *numeric_option(const char *name) {
+    if (!strcmp(name, "-n")) return &max_records;
+    if (!strcmp(name, "-r")) return &run_length;
+    if (!strcmp(name, "-b")) return &batch_records;
+    if (!strcmp(name, "-c")) return &copies;
+    if (!strcmp(name, "-w")) return &warms_up;
+    return NULL;
+}
+
 int main(int argc, char **argv) {
-    if (argc < 7)
-        die("usage: rdk produce|consume|acks BROKERS TOPIC PARTITIONS SIZE SECONDS [-n RECORDS] [-X key=value]...");
+    if (argc == 2 && !strcmp(argv[1], "version")) {
+        printf("{\"version\":\"%s\",\"number\":%d}\n", rd_kafka_version_str(), rd_kafka_version());
+        return 0;
+    }
+    if (argc < 7) die("usage: rdk produce|consume|acks BROKERS TOPIC PARTITIONS SIZE SECONDS [OPTION VALUE]...");
     int is_acks = strcmp(argv[1], "acks") == 0;
     int is_produce = is_acks || strcmp(argv[1], "produce") == 0;
     char error[512];
@@ -137,10 +183,10 @@ int main(int argc, char **argv) {
     } else {
         rd_kafka_conf_set(conf, "enable.partition.eof", "true", error, sizeof error);
     }
-    uint64_t max_records = UINT64_MAX;
     for (int i = 7; i + 1 < argc; i += 2) {
-        if (!strcmp(argv[i], "-n")) {
-            max_records = strtoull(argv[i + 1], NULL, 10);
+        uint64_t *option = numeric_option(argv[i]);
+        if (option) {
+            *option = strtoull(argv[i + 1], NULL, 10);
             continue;
         }
         char *eq = strchr(argv[i + 1], '=');
@@ -148,13 +194,14 @@ int main(int argc, char **argv) {
         *eq = 0;
         if (rd_kafka_conf_set(conf, argv[i + 1], eq + 1, error, sizeof error)) die(error);
     }
+    if (!run_length || !batch_records || batch_records > BATCH_MAX) die("-r or -b is out of range");
     rd_kafka_t *rk = rd_kafka_new(is_produce ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER, conf, error, sizeof error);
     if (!rk) die(error);
     int partitions = atoi(argv[4]);
     if (is_acks) {
         print_acks(rk, argv[3], (size_t)atol(argv[5]), atof(argv[6]));
     } else if (is_produce) {
-        produce(rk, argv[3], partitions, (size_t)atol(argv[5]), atof(argv[6]), max_records);
+        produce(rk, argv[3], partitions, (size_t)atol(argv[5]), atof(argv[6]));
     } else {
         consume(rk, argv[3], partitions, atof(argv[6]));
     }

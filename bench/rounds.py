@@ -1,0 +1,28 @@
+"""Orders, prepares and summarizes the rounds of a benchmark."""
+
+import os
+import statistics
+
+import workloads
+
+
+def order(names, rounds):
+    """Yields A B B A A B ..., so that no name always runs first."""
+    for n in range(rounds):
+        yield from names if n % 2 == 0 else reversed(names)
+
+
+def prepare_machine(fresh=False):
+    """Finishes the previous round's disk writes and, unless `fresh`, warms up memory."""
+    os.sync()
+    if not fresh:
+        workloads.warm_memory()
+
+
+def summary(values, reference=None, digits=2):
+    """Formats the median, half of the range in percent, and the ratio to the median of `reference`."""
+    median = statistics.median(values)
+    spread = (max(values) - min(values)) / median * 100 if median else 0
+    base = statistics.median(reference) if reference else None
+    ratio = f" ({median / base:.2f}x)" if base else ""
+    return f"{median:,.{digits}f} ±{spread / 2:.0f}%{ratio}"
