@@ -127,7 +127,7 @@ class Node:
 class Cluster:
     """The nodes under test. If `controllers` is empty, every broker is also a controller.
 
-    `overrides` holds properties that take precedence over SETTINGS on every node.
+    `overrides` holds properties that take precedence over all other settings on every node.
     """
 
     def __init__(self, directory, controllers, broker_kinds, network, overrides=()):
@@ -159,12 +159,12 @@ class Cluster:
             "controller.listener.names": "CONTROLLER",
             "log.dirs": node.data,
             **SETTINGS,
-            **self.overrides,
         }
         if self.uses_short_timeouts:
             values |= SHORT_TIMEOUTS
         if node in self.controllers:
             values |= CONTROLLER_SETTINGS
+        values |= self.overrides
         if node.kind == "ottla":
             values["ottla.cluster.id"] = self.id
         node.config.write_text("".join(f"{key}={value}\n" for key, value in values.items()))

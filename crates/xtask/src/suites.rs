@@ -52,6 +52,8 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
         Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
             .needs(&[CC, JAVA, MAVEN, PYTHON]),
+        Step::new("client", "the client library and commands on Apache Kafka, and in mixed groups", client)
+            .needs(&[CC, JAVA, MAVEN, PYTHON]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
         Step::new("site", "the static site in Chromium", web::check_site).needs(&[CC, CHROMIUM, CLANG, NODE, XZ]),
         Step::new("fuzz", "5 minutes of fuzzing per target", |workspace| fuzz(workspace, "300")).needs(&[CXX]),
@@ -159,6 +161,10 @@ fn exactly_once(workspace: &Workspace) -> Result<()> {
             ("exactly-once", &["copier", "--nodes", "ottla,kafka,ottla", "--transaction-version", "1"]),
         ],
     )
+}
+
+fn client(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("client", &[]), ("client", &["--broker", "ottla", "--only", "groups"])])
 }
 
 fn run_conformance(workspace: &Workspace, runs: &[(&str, &[&str])]) -> Result<()> {

@@ -21,15 +21,21 @@ fn benchmarks_count_their_records_and_order_their_percentiles() {
 
 #[test]
 fn temporary_topic_is_deleted_after_a_failure_or_ctrl_c() {
-    let cluster = Cluster::own(1);
-    let topics = || cluster.ottla(&["topic", "list", "-o", "name"]).success();
+    let cluster = Cluster::start();
+    // No other test creates a temporary topic, but an external cluster may have some from earlier runs.
+    let list = || cluster.ottla(&["topic", "list", "-o", "name"]).success();
+    let before = list();
+    let new_topic =
+        || list().lines().find(|it| it.starts_with("ottla-bench-") && !before.contains(*it)).map(str::to_owned);
     cluster.ottla(&["bench", "produce", "--size", "2MiB"]).failure(1);
-    assert_eq!(topics(), "");
+    assert_eq!(new_topic(), None);
 
     let bench = cluster.spawn(&["bench", "produce", "--rate", "10"]);
-    eventually(|| topics().contains("ottla-bench-").then_some(()));
+    let topic = eventually(new_topic);
+    cluster.await_metadata();
+    cluster.ottla(&["consume", &topic, "--limit", "1"]).success();
     bench.signal(Signal::INT);
     let outcome = bench.wait();
     assert!(outcome.code == 130 && outcome.text().contains("RECORDS/S"), "{outcome:?}");
-    assert_eq!(topics(), "");
+    assert_eq!(new_topic(), None);
 }

@@ -105,8 +105,8 @@ async fn records_deleted_before_the_group_read_them_are_reported() {
 }
 
 #[test]
-fn bounded_command_gives_up_on_a_partition_without_a_leader() {
-    let cluster = Cluster::own(3);
+fn exclusive_bounded_command_gives_up_on_a_partition_without_a_leader() {
+    let cluster = Cluster::exclusive();
     cluster.ottla(&["topic", "create", "single", "--partitions", "3", "--replication-factor", "1"]).success();
     cluster.kill(3);
     let stderr = cluster.ottla(&["consume", "single", "-e", "--timeout", "2s"]).failure(4);

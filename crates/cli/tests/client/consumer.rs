@@ -218,8 +218,8 @@ async fn read_committed_skips_aborted_transactions() {
 
 /// Each node is killed in turn, so the test loses the coordinator and every leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn groups_keep_reading_and_committing_while_brokers_are_killed() {
-    let cluster = Cluster::own(3);
+async fn exclusive_groups_keep_reading_and_committing_while_brokers_are_killed() {
+    let cluster = Cluster::exclusive();
     let topic = cluster.create_topic(3);
     let member = |protocol| builder(&cluster).group_id(unique("group")).group_protocol(protocol).auto_commit(false);
     let mut consumers = [GroupProtocol::Classic, GroupProtocol::Consumer].map(|it| subscribed(member(it), &topic));

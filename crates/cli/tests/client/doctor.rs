@@ -19,12 +19,16 @@ fn every_broker_of_a_healthy_cluster_passes() {
 
 #[test]
 fn each_bootstrap_address_fails_at_its_own_step() {
-    let (cluster, other) = (Cluster::own(1), Cluster::own(1));
+    let (cluster, other) = (Cluster::start(), Cluster::own(1));
+    let first = cluster.bootstrap().split(',').next().unwrap();
     let http = other_server("HTTP/1.1 400 Bad Request\r\n\r\n");
     // The resolver rejects an empty label without asking a name server.
-    let addresses = ["no..host:9092", &closed_port(), &http, cluster.bootstrap(), other.bootstrap()].join(",");
+    let addresses = ["no..host:9092", &closed_port(), &http, first, other.bootstrap()].join(",");
     let outcome = run(&["doctor", "-b", &addresses, "-o", "json"]);
-    let expected = json!([[null, "dns"], [null, "tcp"], [null, "kafka"], [null, null], [null, "identity"], [1, null]]);
+    let steps = [Some("dns"), Some("tcp"), Some("kafka"), None, Some("identity")].map(|step| json!([null, step]));
+    let ids = cluster.ottla(&["broker", "list", "-o", "name"]).success();
+    let brokers = ids.lines().map(|id| id.parse::<i32>().unwrap()).map(|id| json!([id, null]));
+    let expected: Value = steps.into_iter().chain(brokers).collect();
     assert_eq!((outcome.code, failed_steps(&outcome)), (10, expected));
 }
 

@@ -2,13 +2,15 @@
 //!
 //! An example must exit with 0, with two exceptions. One that ends with a comment such as `# exits with 10 if ...` may
 //! exit with that code. One that has `--watch` or the comment `# until Ctrl-C` is interrupted after its first line.
+//!
+//! The examples use fixed names and `ottla start`, so they always run on their own nodes.
 
 use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
 
 use crate::demo::wait_for_groups;
-use crate::harness::{Cluster, Running, Signal, environment};
+use crate::harness::{Cluster, Running, Signal, environment, test_name};
 use crate::help::HelpPage;
 use crate::process::TempDir;
 
@@ -31,7 +33,8 @@ fn help_examples_run() {
     let next_page = || pages.lock().unwrap().pop();
     std::thread::scope(|scope| {
         for _ in 0..CONCURRENT_CLUSTERS {
-            scope.spawn(|| std::iter::from_fn(next_page).for_each(|page| run_page(&page)));
+            let thread = std::thread::Builder::new().name(test_name());
+            thread.spawn_scoped(scope, || std::iter::from_fn(next_page).for_each(|page| run_page(&page))).unwrap();
         }
     });
 }

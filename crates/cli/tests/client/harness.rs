@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::TcpStream;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -17,17 +18,10 @@ use serde_json::Value;
 use crate::process::{self, KillOnDrop, LogLines, TEST_TIMEOUT, TempDir};
 
 const EXTERNAL_CLUSTER: &str = "OTTLA_TEST_BOOTSTRAP";
+/// The address at which `conformance/client` accepts commands for the external cluster.
+const CONTROL_SOCKET: &str = "OTTLA_TEST_CONTROL";
 
-/// Settings that make groups, transactions and failovers quick.
-const QUICK_SETTINGS: [&str; 7] = [
-    "group.initial.rebalance.delay.ms=0",
-    "group.consumer.heartbeat.interval.ms=100",
-    "group.consumer.min.heartbeat.interval.ms=100",
-    "offsets.topic.num.partitions=3",
-    "transaction.state.log.num.partitions=3",
-    "broker.session.timeout.ms=3000",
-    "broker.heartbeat.interval.ms=200",
-];
+const QUICK_SETTINGS: &str = include_str!("quick.properties");
 
 /// A cluster for one test.
 pub(crate) struct Cluster {
@@ -55,21 +49,39 @@ impl Cluster {
         Self::external().unwrap_or_else(|| Self::own(3))
     }
 
-    /// Starts nodes with the ids 1 to `count`, for a test that disrupts its cluster or needs it to be empty.
+    /// Returns the brokers 1 to 3, which no other test uses meanwhile and which the test may kill. They have no topics
+    /// except internal ones. The name of the test must start with `exclusive_`.
+    pub(crate) fn exclusive() -> Self {
+        Self::exclusive_with(&[])
+    }
+
+    /// Like `exclusive`, with more arguments for `ottla start`. `conformance/client` must apply the same settings.
+    pub(crate) fn exclusive_with(args: &[&str]) -> Self {
+        Self::controlled("reset").unwrap_or_else(|| Self::own_with(3, args))
+    }
+
+    /// Like `exclusive`, but without internal topics either. This may restart the whole external cluster.
+    pub(crate) fn exclusive_and_empty() -> Self {
+        Self::controlled("erase").unwrap_or_else(|| Self::own(3))
+    }
+
+    /// Starts Ottla nodes with the ids 1 to `count`, even if there is an external cluster.
     pub(crate) fn own(count: u16) -> Self {
         Self::own_with(count, &[])
     }
 
     /// Like `own`, with more arguments for `ottla start`.
     pub(crate) fn own_with(count: u16, args: &[&str]) -> Self {
+        send_control(&format!("uses own {}", test_name()));
         let data = TempDir::new("cluster");
         let nodes = count.to_string();
         let mut all = vec!["--ephemeral", "--nodes", &nodes, "--port", "0", "--http-port", "0"];
-        all.extend(QUICK_SETTINGS.iter().flat_map(|setting| ["--set", setting]).chain(args.iter().copied()));
+        let settings = QUICK_SETTINGS.lines().filter(|line| !line.starts_with('#'));
+        all.extend(settings.flat_map(|setting| ["--set", setting]).chain(args.iter().copied()));
         let mut command = process::command(&all);
         // A killed process does not remove its temporary directory, so put that directory inside `data`.
-        let mut child =
-            command.env("TMPDIR", &data.0).env_remove(EXTERNAL_CLUSTER).stdin(Stdio::piped()).spawn().unwrap();
+        command.env("TMPDIR", &data.0).env_remove(EXTERNAL_CLUSTER).env_remove(CONTROL_SOCKET);
+        let mut child = command.stdin(Stdio::piped()).spawn().unwrap();
         let log = process::read_log(&mut child);
         let process = Mutex::new(KillOnDrop(child));
         let ready = log.find(if count == 1 { "Node is ready" } else { "nodes are ready" });
@@ -81,7 +93,15 @@ impl Cluster {
     }
 
     fn external() -> Option<Self> {
-        Some(Self { bootstrap: std::env::var(EXTERNAL_CLUSTER).ok()?, nodes: None })
+        let bootstrap = std::env::var(EXTERNAL_CLUSTER).ok()?;
+        send_control(&format!("uses external {}", test_name()));
+        Some(Self { bootstrap, nodes: None })
+    }
+
+    /// Returns the external cluster if it has a control socket, after preparing it with `command`.
+    fn controlled(command: &str) -> Option<Self> {
+        assert!(test_name().contains("::exclusive_"), "the name of this test must start with `exclusive_`");
+        if send_control(command) { Self::external() } else { None }
     }
 
     /// The brokers' addresses, comma-separated.
@@ -102,7 +122,11 @@ impl Cluster {
     }
 
     fn control(&self, command: &str, confirmation: &str) {
-        let nodes = self.nodes.as_ref().expect("the cluster was started with `Cluster::own`");
+        let Some(nodes) = &self.nodes else {
+            assert!(test_name().contains("::exclusive_"), "only an exclusive test may disrupt the external cluster");
+            assert!(send_control(command), "the external cluster has no control socket");
+            return;
+        };
         let confirmations = || nodes.log.all().iter().filter(|line| line["message"] == confirmation).count();
         let before = confirmations();
         writeln!(nodes.process.lock().unwrap().0.stdin.as_mut().unwrap(), "{command}").unwrap();
@@ -129,6 +153,14 @@ impl Cluster {
         topic
     }
 
+    /// Waits for the brokers to apply all earlier metadata changes, so that it does not matter which broker the next
+    /// command asks. They apply changes in order, and creating or deleting a topic waits for all of them.
+    pub(crate) fn await_metadata(&self) {
+        let marker = unique("marker");
+        self.ottla(&["topic", "create", &marker, "--partitions", "1", "--replication-factor", "1"]).success();
+        self.ottla(&["topic", "delete", &marker, "--yes"]).success();
+    }
+
     pub(crate) fn spawn(&self, args: &[&str]) -> Running {
         Running::spawn(command(args).env("OTTLA_BOOTSTRAP", &self.bootstrap))
     }
@@ -140,6 +172,20 @@ impl Drop for Nodes {
             self.log.all().iter().rev().take(30).rev().for_each(|line| eprintln!("{line}"));
         }
     }
+}
+
+/// Returns the name of the running test, which is the name of its thread.
+pub(crate) fn test_name() -> String {
+    thread::current().name().expect("the thread is named after its test").to_owned()
+}
+
+/// Sends a command to the control socket, and waits until it is complete. Returns false if there is no such socket.
+fn send_control(command: &str) -> bool {
+    let Ok(address) = std::env::var(CONTROL_SOCKET) else { return false };
+    let mut stream = TcpStream::connect(address).unwrap();
+    writeln!(stream, "{command}").unwrap();
+    assert_eq!(std::io::read_to_string(stream).unwrap().trim_end(), "ok", "`{command}` failed");
+    true
 }
 
 /// Builds an `ottla` command that the user's environment and profiles do not affect.
@@ -264,7 +310,8 @@ impl Outcome {
 pub(crate) fn unique(prefix: &str) -> String {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
-    format!("{prefix}-{now_ms:x}-{}", COUNT.fetch_add(1, Ordering::Relaxed))
+    // With a fixed width, no name is a prefix of another.
+    format!("{prefix}-{now_ms:x}-{:04}", COUNT.fetch_add(1, Ordering::Relaxed))
 }
 
 /// Polls until `attempt` returns a value.

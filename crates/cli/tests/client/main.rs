@@ -1,7 +1,14 @@
 //! Tests of the client library and the client commands against a running cluster.
 //!
 //! The tests start their own nodes. To run them against another cluster, such as Apache Kafka, set
-//! `OTTLA_TEST_BOOTSTRAP` to its address. That cluster needs three brokers.
+//! `OTTLA_TEST_BOOTSTRAP` to its address. That cluster needs three brokers. `conformance/client` starts one, and also
+//! sets `OTTLA_TEST_CONTROL`, through which tests kill and restart its brokers.
+//!
+//! | Constructor of `Cluster` | Uses the external cluster |
+//! |---|---|
+//! | `start`, `with_three_brokers` | yes, together with other tests |
+//! | `exclusive*`, in tests named `exclusive_*` | only with `OTTLA_TEST_CONTROL`; one at a time, after the others |
+//! | `own`, `own_with` | no |
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a test failure")]
 
 mod harness;

@@ -214,9 +214,9 @@ async fn offsets_are_committed_with_their_transaction() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn killed_leader_causes_no_loss_duplicate_or_reordering() {
+async fn exclusive_killed_leader_causes_no_loss_duplicate_or_reordering() {
     const COUNT: usize = 3_000;
-    let cluster = Cluster::own(3);
+    let cluster = Cluster::exclusive();
     let topic = create(&cluster, |it| it.partitions(3).replication_factor(3).config("min.insync.replicas", "2")).await;
     let admin = Admin::builder(cluster.bootstrap()).build().unwrap();
     let leader = admin.describe_topic(&topic).await.unwrap().partitions[0].leader.unwrap();
@@ -243,6 +243,7 @@ async fn killed_leader_causes_no_loss_duplicate_or_reordering() {
 
 #[tokio::test]
 async fn delivery_timeout_reports_why_the_broker_is_unreachable() {
+    // The test loses its whole cluster.
     let cluster = Cluster::own(1);
     let topic = create(&cluster, |it| it).await;
     let producer = builder(&cluster).delivery_timeout(Duration::from_secs(1)).build().unwrap();

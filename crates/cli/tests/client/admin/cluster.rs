@@ -27,8 +27,8 @@ fn info_and_quorum_agree_on_the_controller() {
 }
 
 #[tokio::test]
-async fn commands_report_a_dead_broker_and_its_recovery() {
-    let cluster = Cluster::own(3);
+async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
+    let cluster = Cluster::exclusive();
     let (single, replicated) =
         (cluster.topic_with("-p 3 -r 1"), cluster.topic_with("-p 3 -r 3 -c min.insync.replicas=3"));
     cluster.run(&format!("group seek billing --to 0 -t {single} --create --yes")).success();
@@ -42,6 +42,7 @@ async fn commands_report_a_dead_broker_and_its_recovery() {
     cluster.run("topic create after-failure -r 2").success();
     cluster.run(&format!("group seek audit --to @latest -t {replicated} --create --yes")).success();
     assert_eq!(wait_for_findings(&cluster, &["brokers", "offline_partitions", "min_isr", "replication"]), 10);
+    cluster.await_metadata();
     let lag = &cluster.items("group lag billing")[0];
     assert_eq!((&lag["verdict"], &lag["lag_records"]), (&json!("partition_offline"), &json!(null)));
     assert_eq!(cluster.items(&format!("topic describe {single}"))[0]["records"], json!(null));

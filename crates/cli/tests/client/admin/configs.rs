@@ -15,6 +15,7 @@ fn a_config_is_set_explained_and_restored() {
     };
     let set = cluster.run(&format!("config set -t {topic} retention.ms=3d"));
     set.success();
+    cluster.await_metadata();
     let config = wait_for_source("topic");
     assert_eq!((&config["value"], &config["type"]), (&json!("259200000"), &json!("long")));
     assert!(config["documentation"].is_string());

@@ -20,6 +20,7 @@ async fn seek_moves_the_offsets_and_lag_follows() {
 
     seek(&format!("--to @earliest -t {topic} --yes")).failure(3);
     seek(&format!("--to @earliest -t {topic} --create --yes")).success();
+    cluster.await_metadata();
     cluster.run("topic add-partitions __consumer_offsets --add 1 --dry-run").failure(11);
     let lag = &cluster.items(&format!("group lag {group}"))[0];
     assert_eq!((&lag["lag_records"], &lag["verdict"]), (&json!(4), &json!("no_members")));

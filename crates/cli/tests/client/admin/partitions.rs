@@ -23,22 +23,25 @@ async fn partitions_are_moved_and_balanced_with_their_records() {
     cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b} --yes")).success();
     eventually(|| (cluster.partitions(&topic, "leader") == json!([a, a, a])).then_some(()));
     eventually(|| (cluster.partitions(&topic, "replicas") == json!([[a, b], [a, b], [a, b]])).then_some(()));
+    cluster.await_metadata();
 
     let plan = &cluster.items(&format!("partition balance -t {topic} --yes"))[0];
     assert_eq!(column(&plan["brokers"], "replicas_after"), json!([2, 2, 2]));
     eventually(|| (sorted(&cluster.partitions(&topic, "leader")) == brokers).then_some(()));
     eventually(|| (cluster.partitions(&topic, "records") == json!([2, 0, 0])).then_some(()));
+    cluster.await_metadata();
     assert_eq!(cluster.items(&format!("partition balance -t {topic}"))[0]["moves"], json!([]));
 }
 
 #[test]
-fn a_dead_broker_is_drained() {
-    let cluster = Cluster::own(3);
+fn exclusive_dead_broker_is_drained() {
+    let cluster = Cluster::exclusive_and_empty();
     let (topic, full) = (cluster.topic_with("-p 3 -r 2"), cluster.topic_with("-p 1 -r 3"));
     assert!(cluster.run("broker drain 3 --yes").failure(8).contains(&full));
     cluster.run(&format!("topic delete {full} --yes")).success();
     cluster.kill(3);
     eventually(|| (cluster.items("broker list")[2]["state"] == "down").then_some(()));
+    cluster.await_metadata();
     cluster.run("partition balance --yes").failure(8);
     cluster.run("broker drain 3 --yes").success();
     let is_drained = || cluster.partitions(&topic, "isr").as_array().unwrap().iter().all(|isr| sorted(isr) == [1, 2]);
@@ -46,13 +49,14 @@ fn a_dead_broker_is_drained() {
 }
 
 #[test]
-fn a_move_outlives_its_command_until_it_is_cancelled() {
-    let cluster = Cluster::own(3);
+fn exclusive_move_outlives_its_command_until_it_is_cancelled() {
+    let cluster = Cluster::exclusive_and_empty();
     let topic = cluster.topic_with("-p 1 -r 1");
     cluster.run(&format!("partition move {topic} -p 0 --to 3 --yes")).success();
     // Kill the only replica, so that the next move cannot finish: its new replica has no leader to fetch from.
     cluster.kill(3);
     eventually(|| (cluster.partitions(&topic, "leader") == json!([null])).then_some(()));
+    cluster.await_metadata();
     let moving = cluster.spawn(&["partition", "move", &topic, "-p", "0", "--to", "2", "--yes"]);
     let running = eventually(|| cluster.items("partition status").get(0).cloned());
     assert_eq!((&running["from"], &running["to"]), (&json!([3]), &json!([2])));
@@ -66,5 +70,6 @@ fn a_move_outlives_its_command_until_it_is_cancelled() {
     waiting.read_line();
     cluster.run("partition cancel --yes").success();
     waiting.wait().failure(9);
+    cluster.await_metadata();
     assert_eq!(cluster.partitions(&topic, "replicas"), json!([[3]]));
 }

@@ -46,11 +46,15 @@ async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
 }
 
 #[tokio::test]
-async fn a_hanging_transaction_is_found_and_aborted() {
+async fn exclusive_hanging_transaction_is_found_and_aborted() {
     /// The last Produce version with which a broker does not add the partition to the transaction (KIP-890).
     const OLD_VERSION: i16 = 11;
-    let cluster = Cluster::own_with(1, &["--set", "transaction.partition.verification.enable=false"]);
-    let topic = cluster.topic_with("-p 1");
+    let cluster = Cluster::exclusive_with(&["--set", "transaction.partition.verification.enable=false"]);
+    let topic = cluster.topic_with("-p 1 -r 1");
+    let admin = cluster.admin_client().await;
+    let leader = admin.describe_topic(&topic).await.unwrap().partitions[0].leader.unwrap();
+    // The raw request is not retried, so the leader must already serve the partition.
+    eventually(|| (cluster.partitions(&topic, "records") == json!([0])).then_some(()));
     let producer =
         ProducerBatch { id: ProducerId::new(77), epoch: ProducerEpoch::new(0), base_sequence: Some(Sequence::new(0)) };
     let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis().try_into().unwrap();
@@ -66,8 +70,7 @@ async fn a_hanging_transaction_is_found_and_aborted() {
         topic_data,
         ..Default::default()
     };
-    let response =
-        cluster.admin_client().await.call_with(Target::Any, OLD_VERSION, move |_| request.clone()).await.unwrap();
+    let response = admin.call_with(Target::Broker(leader), OLD_VERSION, move |_| request.clone()).await.unwrap();
     assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
 
     let hanging = &cluster.items("txn list --hanging")[0];

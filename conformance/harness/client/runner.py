@@ -1,0 +1,179 @@
+"""Starts three nodes, runs the `client` test binary on them, and executes the commands that its tests send."""
+
+import collections
+import socketserver
+import subprocess
+import threading
+
+from .. import brokers, topics
+from ..cluster.driver import Driver
+from ..cluster.network import Network
+from ..cluster.nodes import ENVIRONMENT, Cluster, ClusterFailure
+from ..paths import ROOT, HarnessError, run
+from .groups import MixedGroups
+
+# Without --workspace, Cargo would resolve other features and build everything again.
+CARGO_TEST = ["cargo", "test", "--workspace", "--test", "client", "--"]
+QUICK_SETTINGS = ROOT / "crates" / "cli" / "tests" / "client" / "quick.properties"
+EXCLUSIVE = "::exclusive_"
+SETTINGS = {
+    # Kafka's defaults, instead of the values for fault injection.
+    "min.insync.replicas": 1,
+    "auto.create.topics.enable": "true",
+    "group.consumer.session.timeout.ms": 45000,
+    "replica.lag.time.max.ms": 30000,
+    "replica.socket.timeout.ms": 30000,
+    "default.replication.factor": 3,
+    # The tests elect preferred leaders themselves.
+    "auto.leader.rebalance.enable": "false",
+    # Lets a test create a hanging transaction with an old Produce version.
+    "transaction.partition.verification.enable": "false",
+}
+CLUSTER_USES = {
+    ("external",): "used the {kind} cluster",
+    ("external", "own"): "used the {kind} cluster and their own Ottla nodes",
+    ("own",): "used only their own Ottla nodes",
+    (): "used no cluster",
+}
+
+
+def list_tests(filters):
+    """Builds the test binary if necessary, and returns the names of the tests that `filters` select."""
+    rows = run(*CARGO_TEST, "--list", *filters, cwd=ROOT).splitlines()
+    names = [row.removesuffix(": test") for row in rows if row.endswith(": test")]
+    if not names:
+        raise HarnessError(f"no test matches {' '.join(filters)}; see `{' '.join(CARGO_TEST)} --list`")
+    return names
+
+
+class ControlHandler(socketserver.StreamRequestHandler):
+    """Reads one command. Once it is complete, responds with `ok` or with the reason why it failed."""
+
+    def handle(self):
+        try:
+            self.server.execute(self.rfile.readline().decode().split())
+            response = "ok"
+        except Exception as error:
+            response = f"{type(error).__name__}: {error}"
+        self.wfile.write(f"{response}\n".encode())
+
+
+class Runner(Driver):
+    def __init__(self, directory, kind, runs_groups, tests):
+        quick = dict(row.split("=", 1) for row in QUICK_SETTINGS.read_text().splitlines() if not row.startswith("#"))
+        super().__init__(directory, Cluster(directory, [], [kind] * 3, Network(), SETTINGS | quick))
+        self.kind, self.runs_groups, self.tests = kind, runs_groups, tests
+        self.uses = collections.defaultdict(set)  # test name -> "external", "own" or both
+        self.has_elr = False
+
+    def test(self):
+        self.start_cluster()
+        violations = MixedGroups(self).run() if self.runs_groups else []
+        return violations + (self.run_tests() if self.tests else [])
+
+    def start_cluster(self):
+        for node in self.cluster.nodes:
+            self.start_node(node)
+        self.wait(self.cluster.check_in_sync, "during startup")
+        self.has_elr = self.kind == "kafka"
+        self.log(f"started {', '.join(map(str, self.cluster.nodes))}")
+
+    def ottla_command(self, *args):
+        return [str(part) for part in (brokers.ottla_binary(), *args, "--bootstrap", self.cluster.bootstrap)]
+
+    def ottla(self, *args):
+        """Runs an `ottla` command on the cluster, and returns the completed process."""
+        return subprocess.run(
+            self.ottla_command(*args), stdin=subprocess.DEVNULL, capture_output=True, text=True, env=ENVIRONMENT
+        )
+
+    def run_tests(self):
+        server = socketserver.TCPServer(("127.0.0.1", 0), ControlHandler)
+        server.execute = self.execute
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        environment = ENVIRONMENT | {
+            "OTTLA_TEST_BOOTSTRAP": self.cluster.bootstrap,
+            "OTTLA_TEST_CONTROL": f"127.0.0.1:{server.server_address[1]}",
+        }
+        violations = []
+        for label, names, flags in (
+            ("concurrent", [name for name in self.tests if EXCLUSIVE not in name], []),
+            ("exclusive", [name for name in self.tests if EXCLUSIVE in name], ["--test-threads=1"]),
+        ):
+            if names and subprocess.call([*CARGO_TEST, "--exact", *flags, *names], cwd=ROOT, env=environment):
+                violations.append(f"some {label} tests; see the output above")
+        server.shutdown()
+        server.server_close()
+        self.print_uses()
+        for node in self.cluster.nodes:
+            node.check()
+        return violations
+
+    def print_uses(self):
+        for uses, text in CLUSTER_USES.items():
+            if names := [name for name in self.tests if self.uses[name] == set(uses)]:
+                print(f"{len(names)} tests {text.format(kind=self.kind)}:", *names, sep="\n  ", flush=True)
+
+    def execute(self, words):
+        """Executes a command from crates/cli/tests/client/harness.rs."""
+        nodes = {str(node.number): node for node in self.cluster.nodes}
+        match words:
+            case ["uses", cluster, test]:
+                self.uses[test].add(cluster)
+            case ["kill", number]:
+                nodes[number].kill()
+            case ["start", number]:
+                self.restart([nodes[number]])
+            case ["reset"]:
+                self.reset()
+                self.set_elr(True)
+            case ["erase"]:
+                self.erase()
+                # With eligible leader replicas, the ISR of an offline partition is empty, and Kafka then refuses to
+                # cancel its reassignment.
+                self.set_elr(False)
+            case _:
+                raise ClusterFailure(f"unknown command {' '.join(words)}")
+
+    def restart(self, nodes):
+        for node in nodes:
+            node.start()
+        self.wait(self.cluster.check_in_sync, "after a restart")
+
+    def topic_names(self, node):
+        return {name.rpartition("-")[0] for name in topics.metadata(node.host, node.port)[1]}
+
+    def reset(self):
+        """Starts the nodes that are down, deletes all topics but the internal ones, and elects preferred leaders."""
+
+        def user_topics():
+            names = {name for node in self.cluster.nodes for name in self.topic_names(node)}
+            return sorted(name for name in names if not name.startswith("__"))
+
+        def elect():
+            if pending := self.cluster.check_balanced():
+                self.ottla("partition", "elect")
+            return pending
+
+        self.restart([node for node in self.cluster.nodes if not node.is_up])
+        for name in user_topics():
+            topics.delete(self.cluster.nodes[0], name)
+        self.wait(user_topics, "while deleting topics")
+        self.wait(elect, "while electing preferred leaders")
+
+    def erase(self):
+        """Like `reset`, but if there are internal topics, starts again with empty disks."""
+        if not any(name.startswith("__") for n in self.cluster.nodes if n.is_up for name in self.topic_names(n)):
+            self.reset()
+            return
+        self.cluster.kill_all()
+        for node in self.cluster.nodes:
+            node.lose_disk()
+        self.start_cluster()
+
+    def set_elr(self, is_enabled):
+        """Turns Apache Kafka's eligible leader replicas (KIP-966) on or off."""
+        if self.kind == "kafka" and is_enabled != self.has_elr:
+            feature = f"eligible.leader.replicas.version={int(is_enabled)}"
+            self.tool("kafka-features", "upgrade" if is_enabled else "downgrade", "--feature", feature)
+            self.has_elr = is_enabled
