@@ -76,6 +76,11 @@ impl Metadata {
         self.topics.remove(name);
     }
 
+    /// Untracks every topic for which `is_needed` returns false.
+    pub(crate) fn retain(&mut self, mut is_needed: impl FnMut(&str) -> bool) {
+        self.topics.retain(|name, _| is_needed(name));
+    }
+
     pub(crate) const fn request_update(&mut self) {
         self.is_stale = true;
     }

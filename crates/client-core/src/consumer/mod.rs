@@ -268,6 +268,7 @@ impl Consumer {
             self.report_partition_ends();
             self.partitions.find_ready();
         }
+        self.untrack_unused_topics();
         self.watch_topics();
         self.list_topics();
         self.network.end_step();

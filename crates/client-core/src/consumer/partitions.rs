@@ -34,6 +34,11 @@ impl Partitions {
         self.entries.binary_search_by(|(it, _)| it.cmp(name)).ok()
     }
 
+    /// Returns whether any partition of the topic is assigned.
+    pub(super) fn has_topic(&self, topic: &str) -> bool {
+        self.entries.binary_search_by(|(it, _)| (*it.topic).cmp(topic)).is_ok()
+    }
+
     pub(super) fn at(&self, slot: Slot) -> (&TopicPartition, &Partition) {
         let (name, partition) = &self.entries[slot];
         (name, partition)

@@ -124,6 +124,19 @@ impl Consumer {
         }
     }
 
+    /// Stops requesting metadata for topics that are no longer needed. Otherwise the Metadata requests would keep
+    /// growing, and could re-create a deleted topic on a cluster that creates topics automatically.
+    pub(super) fn untrack_unused_topics(&mut self) {
+        // The group leader's assignor is waiting for the metadata of the other members' topics.
+        if matches!(self.member.phase, Phase::Assigning { .. }) {
+            return;
+        }
+        let Self { network, subscription, member, partitions, .. } = self;
+        network.metadata.retain(|topic| {
+            subscription.contains(topic) || member.partition_counts.contains_key(topic) || partitions.has_topic(topic)
+        });
+    }
+
     /// Lists the cluster's topics if a pattern subscription is due for an update.
     pub(super) fn list_topics(&mut self) {
         if let Selection::Pattern(pattern) = &mut self.selection
@@ -150,12 +163,6 @@ impl Consumer {
         pattern.list_us = Some(self.network.clock.schedule_after(interval_ms));
         let names = listed.into_iter().filter(|it| !it.is_internal).filter_map(|it| it.name);
         let topics: BTreeSet<Arc<str>> = names.filter(|name| (pattern.matches)(name)).map(Arc::from).collect();
-        // Untrack deleted topics, so that they do not accumulate in the Metadata requests. A group leader keeps them
-        // while it is assigning, because its assignor waits for the metadata of every subscribed topic.
-        if !matches!(self.member.phase, Phase::Assigning { .. }) {
-            let deleted = self.subscription.difference(&topics).filter(|topic| (pattern.matches)(topic));
-            deleted.for_each(|topic| self.network.metadata.untrack(topic));
-        }
         self.set_topics(self.network.clock.now_us(), topics);
     }
 

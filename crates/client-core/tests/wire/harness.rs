@@ -30,6 +30,8 @@ pub(crate) struct Harness<C> {
     /// The times of the client's connection attempts, in ms.
     pub(crate) connects: Vec<u64>,
     pub(crate) ticks: u32,
+    /// The topics in the latest Metadata request.
+    pub(crate) requested_topics: Vec<String>,
 }
 
 impl<C: Client> Harness<C> {
@@ -44,6 +46,7 @@ impl<C: Client> Harness<C> {
             requests: VecDeque::new(),
             connects: Vec::new(),
             ticks: 0,
+            requested_topics: Vec::new(),
         }
     }
 
@@ -86,6 +89,9 @@ impl<C: Client> Harness<C> {
         let header = &received.1.header;
         let is_transactional =
             matches!(&received.1.body, RequestBody::InitProducerId(it) if it.transactional_id.is_some());
+        if let RequestBody::Metadata(request) = &received.1.body {
+            self.requested_topics = request.topics.iter().flatten().filter_map(|it| it.name.clone()).collect();
+        }
         match header.api_key {
             ApiKey::ApiVersions if header.version > self.max_version => {
                 let frame = unsupported_api_versions(header.correlation_id).unwrap().to_bytes().slice(4..);

@@ -3,6 +3,7 @@
 
 mod commits;
 mod fetches;
+mod subscriptions;
 
 use bytes::Bytes;
 use ottla_client_core::{Consumer, ConsumerConfig, ConsumerEvent, SeekTo, TopicPartition};
