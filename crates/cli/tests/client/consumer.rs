@@ -95,7 +95,10 @@ async fn members_hand_partitions_over_without_loss_or_duplicates() {
             }
             sender.send(change.clone()).unwrap();
         });
-        in_time(first.recv_event()).await.unwrap();
+        // With the consumer protocol, the first assignment is empty if it arrives before the topic's metadata.
+        while first.assignment().len() < 4 {
+            in_time(first.recv_event()).await.unwrap();
+        }
         let all = first.assignment();
         first.resume(&all).unwrap();
         let mut numbers = read(&mut first, 150).await;
