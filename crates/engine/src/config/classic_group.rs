@@ -12,3 +12,10 @@ pub struct Settings {
     /// `group.max.size`.
     pub max_size: usize,
 }
+
+impl Settings {
+    /// Returns whether a member may use this session timeout.
+    pub(crate) fn allows_session_timeout(&self, timeout_ms: i32) -> bool {
+        (self.min_session_timeout_ms..=self.max_session_timeout_ms).contains(&timeout_ms)
+    }
+}

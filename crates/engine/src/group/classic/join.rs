@@ -48,10 +48,9 @@ impl ClassicGroup {
 
     /// Runs the checks that apply to both new and existing members, in Kafka's order.
     fn validate_join(&self, request: &JoinGroupRequest, settings: &Settings) -> Result<(), ErrorCode> {
-        let session_timeouts = settings.min_session_timeout_ms..=settings.max_session_timeout_ms;
         if request.group_id.is_empty() {
             Err(ErrorCode::InvalidGroupId)
-        } else if !session_timeouts.contains(&request.session_timeout_ms) {
+        } else if !settings.allows_session_timeout(request.session_timeout_ms) {
             Err(ErrorCode::InvalidSessionTimeout)
         } else if !self.accepts_member(request, settings.max_size) {
             Err(ErrorCode::GroupMaxSizeReached)

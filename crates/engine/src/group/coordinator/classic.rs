@@ -33,9 +33,8 @@ pub(super) fn join(
 ) -> Result<(), ErrorCode> {
     let settings = cx.config.groups.classic;
     let is_known = groups.state.groups.contains_key(body.group_id.as_str());
-    let timeouts = settings.min_session_timeout_ms..=settings.max_session_timeout_ms;
     // Checked first, so that the request cannot replace an empty consumer group.
-    if !timeouts.contains(&body.session_timeout_ms) {
+    if !settings.allows_session_timeout(body.session_timeout_ms) {
         return Err(ErrorCode::InvalidSessionTimeout);
     }
     if !is_known && !body.member_id.is_empty() {

@@ -88,7 +88,7 @@ impl ConsumerGroup {
         if request.group_id.is_empty() {
             return Err(ErrorCode::InvalidGroupId);
         }
-        if !(classic.min_session_timeout_ms..=classic.max_session_timeout_ms).contains(&request.session_timeout_ms) {
+        if !classic.allows_session_timeout(request.session_timeout_ms) {
             return Err(ErrorCode::InvalidSessionTimeout);
         }
         if !ids_fit_record(&request.group_id, &request.member_id) {
