@@ -57,11 +57,9 @@ impl Confirm {
                 .hint("add --yes to confirm, or --dry-run to see what would change"));
         }
         anstream::eprint!("{} [y/N] ", question.as_ref());
-        let mut answer = String::new();
-        stdin()
-            .read_line(&mut answer)
-            .map_err(|error| Error::new(Exit::Failure, "cannot read the answer").why(error))?;
-        match answer.trim().to_ascii_lowercase().as_str() {
+        let mut reply = String::new();
+        stdin().read_line(&mut reply).map_err(|error| Error::new(Exit::Failure, "cannot read the reply").why(error))?;
+        match reply.trim().to_ascii_lowercase().as_str() {
             "y" | "yes" => Ok(true),
             _ => Err(Error::new(Exit::Unsafe, "not confirmed; nothing was changed")),
         }

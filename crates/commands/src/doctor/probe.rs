@@ -101,9 +101,9 @@ impl Reached {
         let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
         let results = self.admin.call(Target::Any, request).await.map(|response| response.results).unwrap_or_default();
         match results.into_iter().find(|result| result.error_code == ErrorCode::InvalidRequest.code()) {
-            Some(refusal) => Err(Step::Identity.failed(format_args!(
+            Some(rejection) => Err(Step::Identity.failed(format_args!(
                 "the broker at this address replied: {}",
-                refusal.error_message.as_deref().unwrap_or(ErrorCode::InvalidRequest.name())
+                rejection.error_message.as_deref().unwrap_or(ErrorCode::InvalidRequest.name())
             ))),
             None => Ok(()),
         }
