@@ -1,4 +1,4 @@
-"""Three-node clusters that replace a broker in the throughput and latency cells. CPU and memory are summed."""
+"""Three-node clusters for the throughput and latency benchmarks. CPU and memory are summed over the nodes."""
 
 import base64
 import struct

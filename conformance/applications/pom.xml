@@ -7,7 +7,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <!-- The file connector needs a worker of its own version. -->
+    <!-- The worker and the file connector must have the same version. -->
     <connect.version>4.3.1</connect.version>
     <flink.version>2.2.1</flink.version>
     <log4j.version>2.25.4</log4j.version>

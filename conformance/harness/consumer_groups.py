@@ -103,7 +103,7 @@ class Group(Scenario):
         Assignment sizes may differ by at most one.
 
         With the consumer protocol, the assignment depends on IDs that differ between runs. The trace then holds only
-        the assignment sizes. If `compare` is "unnamed", it holds the assignments instead, but without member names.
+        the assignment sizes. If `compare` is "unnamed", the trace holds the assignments, without member names.
         """
 
         def is_stable():
@@ -292,7 +292,7 @@ def resume(s):
 def reset_latest(s):
     """Checks that a reset to "latest" skips old records.
 
-    The member may look up the latest offset only after the first new records are written, and then skips those too.
+    The member may look up the latest offset only after the first new records are written, and so skip them too.
     The scenario therefore keeps producing until the member has consumed a record.
     """
     s.create()

@@ -133,7 +133,7 @@ def digest(data):
 
 
 def summarize(rows):
-    """Returns a short list of records in full, and a long one as its first and last record, count and hash."""
+    """Returns all records if there are few. Otherwise returns the first, the last, the count and a hash."""
     if len(rows) <= MAX_INLINE_RECORDS:
         return {"records": rows}
     return {"first": rows[0], "last": rows[-1], "count": len(rows), "sha256": digest(json.dumps(rows).encode())}
@@ -342,7 +342,7 @@ SCENARIOS = {
 # kcat needs one process per partition, cannot set timestamps and does not report the offsets of produced records.
 UNSUPPORTED = {"kcat": {"partitions-1000", "create-time", "future-time", "offsets-by-time"}}
 CLIENTS = ("kcat", "confluent-kafka", "java", "franz-go", "sarama", "kafka-python", "aiokafka", "kafkajs")
-# The latest releases (`clients/*/newest.*`) of those clients that run the full suite at an older version.
+# Some clients run the full suite at an older version. These are their latest releases (`clients/*/newest.*`).
 NEWEST = ("confluent-kafka-newest", "franz-go-newest", "sarama-newest", "kafka-python-newest")
 # Clients that run only the listed scenarios, and skip the cases that read another client's records.
 PARTIAL_CLIENTS = {"kafka-go": ("admin",), **dict.fromkeys(NEWEST, ("codec-gzip", "idempotent", "admin"))}

@@ -8,7 +8,8 @@ from .scenarios import BASE_TIMESTAMP, digest
 
 MAX_LINE_LENGTH = 2000
 # Apache Kafka sets this config cluster-wide when eligible leader replicas (KIP-966) are enabled. The wire cases compare
-# its value but not its source. The tool cases remove it from topic descriptions and drop the rows in which it is 1.
+# its value but not its source. The tool cases remove the config from topic descriptions, and drop output rows in which
+# its value is 1.
 MIN_ISR_CONFIG = "min.insync.replicas"
 TOOLS_PACKAGE = "org.apache.kafka.tools."
 CLASSES = {

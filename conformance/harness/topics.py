@@ -135,7 +135,7 @@ def committed_offset(broker, group, name):
 
 def await_markers(broker, transactional_id):
     """Waits until a transaction is complete. EndTxn returns before the markers are written."""
-    # A flexible version: each zero is an empty list of tagged fields, and lengths are stored plus one.
+    # This API uses the flexible encoding. Each zero is an empty list of tagged fields, and a length N is N + 1.
     body = bytes([0, 2, len(transactional_id) + 1]) + transactional_id.encode() + b"\0"
 
     def is_complete(port):

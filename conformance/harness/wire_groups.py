@@ -89,7 +89,7 @@ def heartbeat_body(group, generation, member, **extra):
 
 
 def sort_members(s):
-    """Returns a function that sorts a response's members by their `remember_member` names. Brokers use any order."""
+    """Returns a function that sorts a response's members by their `remember_member` names, as the order varies."""
     return lambda response: {
         **response,
         "members": sorted(response["members"], key=lambda item: s.normalize(item["memberId"])),

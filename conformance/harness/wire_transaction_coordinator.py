@@ -16,7 +16,8 @@ from .wire_transactions import (
     trace,
 )
 
-# The states that last until the next request. A client cannot hold a transaction in PrepareCommit or PrepareAbort.
+# A transaction stays in each of these states until the next request. A client cannot hold a transaction in
+# PrepareCommit or PrepareAbort.
 STATES = ("Empty", "Ongoing", "CompleteCommit", "CompleteAbort")
 EPOCH_DELTAS = {"previous": -1, "current": 0, "next": 1}
 

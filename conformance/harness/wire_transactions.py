@@ -13,10 +13,12 @@ TRANSIENT_ERRORS = {*NOT_READY, NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS}
 TRANSACTION_KEY_TYPE = 1
 TIMEOUT_MS = 600_000  # no transaction times out during its case
 ABSENT_PRODUCER_ID = 1 << 40
-# Keeps each log in one segment, so that a fetch, which stops at the end of a segment, can return all of it. With the
-# default `segment.ms`, a marker would roll the segment, because records have old timestamps and markers current ones.
+# Keeps each log in one segment, so that one fetch can return the whole log. A fetch stops at the end of a segment. With
+# the default `segment.ms`, a marker would roll the segment, because the records have old timestamps and the marker has
+# a current timestamp.
 ONE_SEGMENT = {"segment_ms": 1 << 60}
-# The first version of each API that selects `transaction.version=2` (KIP-890). Lower ones select the original protocol.
+# The first version of each API that selects `transaction.version=2` (KIP-890). Lower versions select the original
+# protocol.
 PRODUCE_V2, END_TXN_V2, TXN_OFFSET_COMMIT_V2 = 12, 5, 5
 
 
@@ -92,7 +94,7 @@ class Producer:
         return {**own, **overrides}
 
     def wrong_identities(self):
-        """Returns the overrides that make a request invalid in any state, by label."""
+        """Returns {label: overrides}. Each set of overrides makes a request invalid in any state."""
         return {
             "empty transactional id": {"transactionalId": ""},
             "unknown transactional id": {"transactionalId": "wire.absent"},

@@ -6,8 +6,8 @@ fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     // Debug builds read the bundle from disk at runtime.
     if std::env::var_os("CARGO_CFG_DEBUG_ASSERTIONS").is_none() {
-        // Cargo treats a missing directory as changed on every build, so create it. In a read-only source tree this
-        // fails, which only causes rebuilds.
+        // Cargo treats a missing directory as changed on every build, so create it. In a read-only source tree,
+        // creating the directory fails. The only consequence is extra rebuilds.
         let _ = std::fs::create_dir_all(BUNDLE);
         println!("cargo::rerun-if-changed={BUNDLE}");
     }

@@ -52,8 +52,8 @@ fn metadata(bytes: &[u8]) {
     assert_eq!(again.to_value(version).expect("a decoded record encodes"), first, "the encoding is stable");
 }
 
-/// Unwraps an encoding result. Every decoded message must encode, unless it has a duplicate unknown tagged field: as in
-/// Kafka, the decoder accepts that and the encoder rejects it.
+/// Unwraps an encoding result. Every decoded message must encode, unless it has a duplicate unknown tagged field. As in
+/// Kafka, the decoder accepts such a duplicate and the encoder rejects it.
 fn encoded<T>(result: Result<T, EncodeError>) -> Option<T> {
     match result {
         Ok(value) => Some(value),

@@ -29,7 +29,8 @@ const LOG_DIR: &str = "/data/d0";
 const PRODUCER: ProducerId = ProducerId::new(1);
 /// Limits the edits per input, because long inputs slow the fuzzer down.
 const MAX_EDITS: usize = 32;
-/// Limits the number of reads. The log has fewer offsets than this, unless corruption inflates them.
+/// Limits the number of reads. An intact log has fewer offsets than this, but corruption can make its offset range much
+/// larger.
 const MAX_READS: usize = 200;
 
 /// The disk after a crash and after a clean shutdown.
@@ -316,7 +317,7 @@ pub(crate) fn open_request(gaps: bool) -> LogOpen {
         segment_bytes: 600,
         index_interval_bytes: 150,
         cleanup_policy,
-        // Flushed appends use the journal, if it is enabled.
+        // With this setting, appends go through the journal if it is enabled.
         flush_messages: Some(1),
         ..LogConfig::default()
     };

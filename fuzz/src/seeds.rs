@@ -26,7 +26,7 @@ pub fn records() -> Vec<Vec<u8>> {
     batches.iter().flat_map(|batch| [wrap(5, batch), wrap(0, batch), wrap(4, batch), wrap(0x23, batch)]).collect()
 }
 
-/// Returns each client's compressed payloads to decompress, and the uncompressed ones to compress.
+/// Returns one seed per client payload. The target decompresses the compressed payloads and compresses the others.
 pub fn compression() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for file in client_batches() {
@@ -100,8 +100,8 @@ pub fn journal() -> Vec<Vec<u8>> {
     std::iter::once(Vec::new()).chain(edits).collect()
 }
 
-/// Returns each workload with a new and an old broker, with a harmless patch for every response that the fuzzer can
-/// turn into a harmful one.
+/// Returns two seeds per workload: one for a new broker and one for an old broker. Each seed holds empty response
+/// patches, which the fuzzer can mutate into harmful ones.
 pub fn clients() -> Vec<Vec<u8>> {
     let faults = [4, 8, 0].repeat(crate::clients::ROUNDS / 2);
     let selectors = (0..crate::clients::WORKLOAD_COUNT).flat_map(|workload| [[workload, 0], [workload, 1]]);

@@ -57,7 +57,7 @@ test("an evicted simulation is restored with the same digest", async ({ page }) 
   await choose(page, "Break something", "Stop Broker 2");
   await advance(page, 1);
   const before = await moment(page);
-  // The node evicts the least recently used simulation, so it evicts the page's simulation before any of those opened
+  // The node evicts the least recently used simulation, so it evicts the page's simulation before any simulation opened
   // here.
   await page.evaluate(async () => {
     const sockets: WebSocket[] = [];

@@ -13,7 +13,8 @@ const probeInterval = 2 * time.Millisecond
 // A classicGroup drives the members of a classic-protocol group.
 //
 // Members detect a rebalance through heartbeats, so the heartbeat interval would dominate the measurement. To avoid
-// that, one member (the prober) heartbeats every probeInterval. Once it detects a rebalance, all others heartbeat too.
+// that, one member (the prober) heartbeats every probeInterval. When the prober detects a rebalance, all other members
+// send a heartbeat too.
 //
 //	| state   | event                             | next state                                    |
 //	| joining | JoinGroup succeeds                | syncing                                       |

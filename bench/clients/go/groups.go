@@ -156,9 +156,9 @@ func awaitListener(address string) {
 	fail(fmt.Errorf("%s did not accept connections within a minute", address))
 }
 
-// isReloaded reports whether the coordinator has loaded the group. It aborts the benchmark on any response that would
-// make a client rejoin or resume at another offset. It fetches the offset first, because a heartbeat can succeed while
-// the groups are still loading.
+// isReloaded reports whether the coordinator has loaded the group. It aborts the benchmark if a response would make a
+// client rejoin the group or resume at another offset. It fetches the offset first, because a heartbeat can succeed
+// while the groups are still loading.
 func isReloaded(m *member, offset int64) bool {
 	found, code, err := m.committed()
 	switch code {

@@ -1,9 +1,9 @@
 //! A minimal broker that responds to real Kafka clients while doing almost no work.
 //!
-//! It gives upper bounds for any broker on this machine, using the same clients that benchmark Ottla and Apache Kafka.
-//! The `discard` mode parses requests and drops the records. The other modes also verify the CRC and write the records:
-//! `append` through the page cache, `overwrite` into cached pages, and `direct` with 1 MiB `O_DIRECT` writes. The
-//! `append` mode also serves fetches, with plain `sendfile`.
+//! Its results are upper bounds for any broker on this machine. It is measured with the same clients as Ottla and
+//! Kafka. The `discard` mode parses requests and drops the records. The other modes also verify the CRC and write the
+//! records: `append` through the page cache, `overwrite` into cached pages, and `direct` with 1 MiB `O_DIRECT` writes.
+//! The `append` mode also serves fetches, with plain `sendfile`.
 //!
 //! Only old, non-flexible message versions are supported. Every client can still fall back to them.
 

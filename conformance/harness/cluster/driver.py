@@ -1,4 +1,4 @@
-"""What every test of a cluster under load needs: starting nodes, waiting for progress and reporting the result."""
+"""The base class of the cluster tests. It starts nodes, waits for progress and reports the result."""
 
 import shutil
 import time
@@ -11,7 +11,7 @@ MAX_REPORTED = 20
 
 
 class Driver:
-    """Subclasses implement `test` and set `load`, which provides `check`, `progress_check`, `violations` and `kill`."""
+    """Subclasses implement `test`, and set `load` to an object with `check`, `progress_check`, `violations`, `kill`."""
 
     def __init__(self, directory, cluster):
         self.dir, self.cluster = directory, cluster
@@ -77,7 +77,7 @@ class Driver:
         return result["out"]
 
     def start_node(self, node):
-        """Starts a node whose data directory is empty. Apache Kafka needs it formatted first."""
+        """Starts a node whose data directory is empty. For Apache Kafka, formats the directory first."""
         if node.kind == "kafka":
             self.tool("kafka-storage", "format", "-t", self.cluster.id, "-c", node.config)
         node.start()

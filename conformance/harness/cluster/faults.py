@@ -40,7 +40,7 @@ def kill_and_restart(runner, node):
 
 
 def pause(runner, node):
-    """Suspends the node until other nodes have taken over. It resumes as a stale leader."""
+    """Suspends the node until other nodes have taken over. The node then resumes as a stale leader."""
     node.signal(signal.SIGSTOP)
     runner.wait_for_records(f"while {node} is paused")
     node.signal(signal.SIGCONT)

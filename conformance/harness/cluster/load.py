@@ -16,8 +16,8 @@ after the event that it reports, except for `fetching`.
     stored PARTITION OFFSET RECORD        A record from the final read of the whole log, in offset order.
     note TEXT                             Free text for debugging.
 
-The first line on a client's stdin stops its producers, and the second line stops its consumers. The first client,
-whose JSON argument sets `watches`, then does the final read.
+The first line on a client's stdin stops its producers, and the second line stops its consumers. The client whose JSON
+argument sets `watches` then does the final read.
 """
 
 import json

@@ -26,9 +26,9 @@ class Network:
 
 
 class Namespaces(Network):
-    """Runs each node in a separate namespace. The harness and clients share another one, which acts as the router.
+    """Runs each node in a separate namespace. The harness and clients share a namespace that acts as the router.
 
-    The namespaces are anonymous, so the kernel removes them with their last process, even if the harness crashes.
+    The namespaces are anonymous, so the kernel removes each when its last process exits, even after a harness crash.
     """
 
     can_partition = True

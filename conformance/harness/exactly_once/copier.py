@@ -1,4 +1,4 @@
-"""Kafka's TransactionalMessageCopier: one process for each input partition, which also aborts at random."""
+"""Kafka's TransactionalMessageCopier: one process per input partition. Each also aborts transactions at random."""
 
 import functools
 import itertools
@@ -66,8 +66,8 @@ class Copier(Application):
     def fence_killed(self):
         """Completes the transactions of killed copiers.
 
-        A copier fetches its offsets before it fences its predecessor, so a pending offset commit would block it until
-        the transaction times out.
+        A copier fetches its offsets before it fences its predecessor, so the predecessor's pending offset commit would
+        block the new copier until the transaction times out.
         """
         for transaction in self.runner.transactions():
             if transaction.id not in self.processes:

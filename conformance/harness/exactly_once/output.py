@@ -1,4 +1,4 @@
-"""The records that an application must write, and the check of what a consumer has read.
+"""Defines the records that an application must write, and checks the records that a consumer has read.
 
 The input consists of numbered streams. Stream S holds the values "S 0", "S 1" and so on, with the key "S". Each input
 record must yield exactly one output record, whose value starts with the input value.

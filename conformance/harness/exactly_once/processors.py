@@ -31,7 +31,7 @@ class Flink(Application):
 
     def start(self):
         directory = self.dir / "checkpoints"
-        # Flink writes `_metadata` when a checkpoint is complete, and commits its transactions only after that.
+        # Flink writes `_metadata` when a checkpoint is complete, and only then commits the transactions.
         complete = [path.parent for path in directory.glob("*/chk-*/_metadata")]
         complete.sort(key=lambda path: int(path.name.removeprefix("chk-")))
         command = brokers.jvm_command("FlinkJob", classpath=self.classpath)

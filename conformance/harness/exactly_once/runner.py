@@ -71,7 +71,7 @@ class Runner(Driver):
         self.recover(f"kill the application and {node}, the coordinator of transaction {transaction.id}")
 
     def check_failed_over(self, killed):
-        """Returns None if no broker lists `killed` any more. Until then, listing transactions would wait for it."""
+        """Returns None once no broker lists the node `killed`. Until then, listing transactions would block."""
         for node in self.cluster.brokers:
             if node is not killed and killed.number in topics.metadata(node.host, node.port)[0]:
                 return f"{node} still lists it"

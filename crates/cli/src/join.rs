@@ -23,8 +23,8 @@ const NO_NODE_ADVICE: &str = "Check --join; a node responds once a majority of i
 /// Queries the `--join` nodes and returns the configuration for a member of their cluster.
 ///
 /// # Errors
-/// Fails if this node cannot join the cluster. Also fails if the `--join` nodes cannot describe the cluster, unless
-/// this node is restarting and can use the controllers that it knows from its previous run.
+/// Fails if this node cannot join the cluster. Also fails if the `--join` nodes cannot describe the cluster. In that
+/// case, a restarting node falls back to the controllers known from its previous run, if there are any.
 pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> anyhow::Result<NodeConfig> {
     if let Some(own) = node.quorum.bootstrap.iter().find(|named| is_own_address(&named.host, named.port, node)) {
         bail!(
@@ -144,8 +144,8 @@ fn apply_cluster_settings(
     Ok(())
 }
 
-/// Returns the configured node id. Without one, returns the id stored in the log directory, or else the lowest unused
-/// id.
+/// Returns the configured node id. If no id is configured, returns the id stored in the log directory. If no id is
+/// stored either, returns the lowest unused id.
 fn node_id(
     cluster: &Cluster,
     owner: Option<&LogDirOwner>,
@@ -167,8 +167,8 @@ fn node_id(
     (1..).find(|id| !taken.contains(id)).ok_or_else(|| anyhow!("every node id is taken"))
 }
 
-/// Returns whether the listener has an advertised address or binds a non-loopback one, so that other machines may be
-/// able to reach it.
+/// Returns whether other machines may be able to reach the listener: it has an advertised address, or it binds a
+/// non-loopback address.
 fn is_reachable(listener: &Listener) -> bool {
     let ip: Option<std::net::IpAddr> = listener.host.parse().ok();
     listener.advertised.is_some() || (listener.host != "localhost" && !ip.is_some_and(|ip| ip.is_loopback()))

@@ -27,7 +27,7 @@ pub(crate) fn raise_open_file_limit() {
     }
 }
 
-/// Returns whether the process ignores a signal, as it does `SIGHUP` under `nohup`.
+/// Returns whether the process ignores a signal, for example `SIGHUP` under `nohup`.
 #[allow(unsafe_code, reason = "neither rustix nor tokio can query a signal's disposition")]
 pub(crate) fn is_signal_ignored(kind: SignalKind) -> bool {
     let mut action = MaybeUninit::<libc::sigaction>::zeroed();

@@ -130,8 +130,8 @@ pub(crate) fn cluster_configs(
     (0..count).map(node).collect()
 }
 
-/// Rejects a node count that differs from the cluster on disk. Every node is a voter, so new, empty nodes could outvote
-/// the nodes that have the metadata.
+/// Rejects a node count that differs from the cluster on disk. Every node is a voter. With a higher count, the added
+/// nodes would have no metadata but could outvote the existing nodes.
 fn check_size(first: &NodeConfig, count: u16) -> Result<(), Vec<String>> {
     let Some(dir) = first.log_dirs.first().map(Path::new) else { return Ok(()) };
     let has_node_dir = |id: &u16| dir.join(format!("node{id}")).exists();
@@ -146,7 +146,8 @@ fn check_size(first: &NodeConfig, count: u16) -> Result<(), Vec<String>> {
     )])
 }
 
-/// Returns the cluster id stored on disk. Without one, returns the configured id, or else a new id.
+/// Returns the cluster id stored on disk. If no id is stored, returns the configured id. If no id is configured either,
+/// generates a new id.
 fn cluster_id(first: &NodeConfig) -> anyhow::Result<String> {
     let mut first_node = first.clone();
     first_node.log_dirs = first.log_dirs.iter().map(|dir| format!("{dir}/node1")).collect();

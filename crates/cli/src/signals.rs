@@ -65,7 +65,7 @@ impl Signals {
     }
 
     /// Waits for a second Ctrl-C at a terminal. If neither standard input nor standard error is a terminal, this never
-    /// returns, because supervisors repeat signals without meaning to force an exit.
+    /// returns. A process supervisor may send a signal repeatedly, and that must not force an exit.
     pub(crate) async fn second_interrupt(&mut self) {
         if !io::stdin().is_terminal() && !io::stderr().is_terminal() {
             return std::future::pending().await;

@@ -89,7 +89,7 @@ impl Metadata {
         self.is_stale || self.brokers.is_empty() || self.topics.values().any(|topic| topic.status.is_none())
     }
 
-    /// Returns the topic's status in the latest response, or `None` before the first one.
+    /// Returns the topic's status in the latest response, or `None` if no response has included the topic yet.
     pub(crate) fn status(&self, name: &str) -> Option<Result<(), ErrorCode>> {
         self.topics.get(name)?.status
     }
@@ -182,8 +182,8 @@ impl Topic {
         if self.status.insert(check(update.error_code)).is_err() {
             return;
         }
-        // A re-created topic restarts its leader epochs at 0. Without topic ids, a re-created topic cannot be told from
-        // a stale response, so the cached epochs are always discarded.
+        // A re-created topic restarts its leader epochs at 0. Without topic ids, the client cannot distinguish a
+        // re-created topic from a stale response, so in that case it always discards the cached epochs.
         if update.topic_id != self.id || update.topic_id.is_zero() {
             self.id = update.topic_id;
             self.partitions.clear();

@@ -17,7 +17,7 @@ use crate::outcome::abbreviate;
 use crate::output::{Cell, Report, Table};
 use crate::watch::Watch;
 
-/// `info` must not hang if the quorum has no leader.
+/// How long `info` waits for the controller. The limit keeps `info` from hanging if the quorum has no leader.
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Args)]

@@ -100,8 +100,8 @@ fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<(
     result
 }
 
-// The shared flags are added to each command rather than to the program, whose other commands give some of these names
-// another meaning, as in `ottla start --config`.
+// The shared flags are added to each client command rather than to the whole program. Other commands use some of the
+// same flag names with another meaning, such as `ottla start --config`.
 impl Subcommand for Command {
     fn augment_subcommands(program: clap::Command) -> clap::Command {
         Kind::augment_subcommands(program).mut_subcommands(|command| {
@@ -119,7 +119,7 @@ impl Subcommand for Command {
 }
 
 /// Adds the flags to the innermost commands. If clap accepted them on several levels, it would silently drop an `-X`
-/// before the verb in favour of one after it.
+/// before the verb if another `-X` followed the verb.
 fn add_shared_flags(command: clap::Command) -> clap::Command {
     if command.has_subcommands() {
         command.mut_subcommands(add_shared_flags)

@@ -19,7 +19,7 @@ pub(crate) struct CompletionArgs {
 }
 
 pub(crate) fn run(args: &CompletionArgs, mut program: clap::Command) -> Result<()> {
-    // The generator panics if a write fails, so it must not write to a pipe itself.
+    // The generator panics if a write fails, for example to a closed pipe. Let it write to a buffer instead.
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut program, "ottla", &mut script);
     output::write_bytes(&script)

@@ -88,7 +88,7 @@ impl ConnectionArgs {
         Ok(connection)
     }
 
-    /// Completes the flags with the environment or the current profile.
+    /// Returns the properties from the flags, merged with those from the environment or the current profile.
     ///
     /// The current profile applies only if nothing else names a cluster, so that its settings are never used with
     /// another cluster.
@@ -121,8 +121,8 @@ impl Connection {
         self.properties
     }
 
-    /// Returns the properties that `client` supports. Those derived from `timeout` come first, so that the user's
-    /// properties override them.
+    /// Returns the properties that `client` supports. The properties derived from `timeout` come first, so that the
+    /// user's properties override them.
     pub(crate) fn properties_for(&self, client: ClientKind, timeout: Duration) -> Properties {
         let timeouts = match client {
             ClientKind::Admin => vec![("default.api.timeout.ms", timeout), ("request.timeout.ms", timeout)],
@@ -161,15 +161,15 @@ pub(crate) fn read_properties(path: &Path) -> Result<Properties> {
     Ok(properties.into_iter().map(|property| (property.key, property.value)).collect())
 }
 
-/// Drops the ids that only one client may use at a time. A file may be that of a running application, which the
-/// command would fence.
+/// Drops the ids that only one client may use at a time. The properties may belong to a running application, and using
+/// its ids would fence that application.
 fn without_identity(mut properties: Properties) -> Properties {
     properties.retain(|(key, _)| !matches!(key.as_str(), "transactional.id" | "group.instance.id"));
     properties
 }
 
-/// Accepts a property that any of the clients has, because one file serves all commands. An unknown property is an
-/// error rather than a warning, since it may be one that asks for encryption.
+/// Validates a property. It is accepted if any kind of client supports it, because all commands can share one file. An
+/// unknown property is an error rather than a warning, because ignoring it could silently disable encryption.
 fn check(key: &str, value: &str) -> Result<()> {
     if let Some(client) = ClientKind::ALL.into_iter().find(|client| client.knows(key)) {
         return Ok(client.check(key, value).map_err(ottla_client::Error::Config)?);
@@ -199,7 +199,7 @@ fn parse_bootstrap(text: &str) -> Result<String, String> {
             Some((host, port)) => (host, port.parse().ok()?),
             None => (address, DEFAULT_PORT),
         };
-        // A number alone is a port that lacks its host, although resolvers would read it as an IPv4 address.
+        // Reject a bare number. It is probably a port without a host, but a resolver would read it as an IPv4 address.
         let is_host = !host.contains('/') && !host.bytes().all(|byte| byte.is_ascii_digit());
         is_host.then(|| format!("{host}:{port}"))
     };

@@ -1,4 +1,4 @@
-//! What every command has: the shared flags, a way to the cluster, and the terminal.
+//! The context that every command receives: the shared flags, the connection to the cluster, and terminal output.
 
 use std::cell::OnceCell;
 use std::io::{self, IsTerminal as _, stderr};
@@ -109,9 +109,9 @@ impl Context {
         })
     }
 
-    /// Returns the error for a topic that does not exist, with the most similar name of one that does.
+    /// Returns the error for a topic that does not exist, and suggests the most similar existing name.
     pub(crate) async fn topic_not_found(&self, name: &str) -> Error {
-        // Without the list, the error only lacks its suggestion.
+        // Ignore a failure to list the topics, because the list is needed only for the suggestion.
         let metadata = async { self.admin().await.ok()?.metadata().await.ok() }.await;
         let names = metadata.iter().flat_map(|metadata| &metadata.topics).map(|topic| &topic.name);
         Error::not_found("topic", name, names).kafka(ErrorCode::UnknownTopicOrPartition)
@@ -127,7 +127,7 @@ impl Context {
         self.print_to_reader(report).or_else(|error| if error.is_closed_pipe() { Ok(()) } else { Err(error) })
     }
 
-    /// Like `print`, but fails on a closed pipe. For commands that would otherwise never end.
+    /// Like `print`, but fails on a closed pipe. Use it in commands that would otherwise never end.
     pub(crate) fn print_to_reader(&self, report: &Report) -> Result<()> {
         let text = report.render(self.format());
         self.progress.suspend(|| output::write(&text))?;

@@ -14,7 +14,8 @@ const TOPIC: &str = "orders";
 const PARTITIONS: i32 = 3;
 const USERS: u64 = 50;
 
-/// The log stays at a few megabytes, however long the demo runs. Retention deletes only closed segments.
+/// These configs keep the log at a few megabytes, however long the demo runs. `segment.ms` is short because retention
+/// deletes only closed segments.
 const RETENTION: [(&str, &str); 2] = [("retention.ms", "600000"), ("segment.ms", "120000")];
 
 /// How long a client waits after an error, for example while the user has stopped most of the brokers.

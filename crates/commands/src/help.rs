@@ -6,7 +6,8 @@ use clap::builder::{StyledStr, Styles};
 
 /// Formats shell commands for `after_help`.
 ///
-/// The test in `crates/cli/tests/client/examples.rs` runs every list, and describes the cluster that it may assume.
+/// The test in `crates/cli/tests/client/examples.rs` runs every example. That file also describes the cluster state
+/// that an example may assume.
 pub(crate) fn examples(commands: &[&str]) -> StyledStr {
     let heading = *Styles::default().get_header();
     let mut text = StyledStr::new();

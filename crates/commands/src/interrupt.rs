@@ -12,8 +12,8 @@ use tokio::time::Instant;
 
 use crate::error::Result;
 
-/// A signal within this interval after the first one is a duplicate: a terminal and `timeout` signal the whole process
-/// group, in which a parent may forward the signal again.
+/// A signal within this interval after the first signal is ignored as a duplicate. Terminals and the `timeout` command
+/// send a signal to the whole process group, and a parent process may then forward the same signal.
 const DUPLICATE_INTERVAL: Duration = Duration::from_millis(300);
 
 /// A signal that asks the command to stop.
@@ -45,7 +45,7 @@ impl Signal {
     }
 }
 
-/// Catches the first signal for as long as it exists.
+/// While an `Interrupt` exists, the first signal is caught instead of ending the process.
 #[derive(Debug, Clone)]
 pub(crate) struct Interrupt(watch::Receiver<Option<Signal>>);
 

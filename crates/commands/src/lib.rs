@@ -1,8 +1,8 @@
 //! The commands of `ottla` that connect to a cluster as a client. They work with any Kafka cluster.
 //!
-//! Each command is a module with its arguments and a `run` function, listed in `command`. It receives a
-//! `context::Context`, which holds the flags that all commands share, and returns an `error::Error`, which determines
-//! the exit code. Standard output carries only data. Progress, notes and errors go to standard error.
+//! Each command is a module with its arguments and a `run` function, listed in `command`. The function receives a
+//! `context::Context`, which holds the flags that all commands share. On failure it returns an `error::Error`, which
+//! determines the exit code. Standard output carries only data. Progress, notes and errors go to standard error.
 
 mod command;
 mod confirm;

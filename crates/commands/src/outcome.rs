@@ -11,8 +11,8 @@ use crate::units::plural;
 /// How many items a message names.
 const NAMED_ITEMS_MAX: usize = 5;
 
-/// Succeeds if every item did. Otherwise fails with the first error if no item succeeded, and as partly done if some
-/// did. `action` completes "cannot ...", and `noun` is what an item is.
+/// Succeeds if every item succeeded. Otherwise returns the first error, whose exit code becomes `Exit::Partial` if some
+/// items succeeded. `action` is the verb in "cannot ...", and `noun` names the kind of item.
 pub(crate) fn all_succeeded<T, E: Into<Error>>(
     action: &str,
     noun: &str,
@@ -32,7 +32,7 @@ pub(crate) fn all_succeeded<T, E: Into<Error>>(
     Err(first.clone().context(message).with_exit(Exit::Partial))
 }
 
-/// Turns the failures with `code` into successes, for a code that means that the goal has already been reached.
+/// Turns the failures with `code` into successes. Use it if `code` means that nothing was left to do.
 pub(crate) fn accepting<K>(code: ErrorCode, mut results: Results<K, ()>) -> Results<K, ()> {
     let accepted = results.values_mut().filter(|result| result.as_ref().is_err_and(|error| error.code() == Some(code)));
     accepted.for_each(|result| *result = Ok(()));

@@ -37,8 +37,8 @@ impl Pace {
 
     /// Waits until the next record is due, and returns the time from which to measure its latency.
     ///
-    /// That is the scheduled time even if the sender is late, because measuring from the actual send would hide a stall
-    /// (coordinated omission). Only the lateness of the timer itself is excluded.
+    /// The returned time is the scheduled time even if the sender is late, because measuring from the actual send would
+    /// hide a stall (coordinated omission). Only the lateness of the timer itself is excluded.
     pub(crate) async fn next(&mut self) -> Instant {
         let due_at = self.due_at();
         if due_at > Instant::now() {

@@ -191,7 +191,7 @@ async fn find(cx: &Context, id: &str) -> Result<Transaction> {
             Err(Error::from(error).context(format!("cannot describe \"{id}\"")))
         }
         Ok(None) | Err(_) => {
-            // Without the list, the error only lacks its suggestion.
+            // Ignore a failure to list the ids, because the list is needed only for the suggestion.
             let listed = admin.list_transactions().await.unwrap_or_default().into_values().flatten().flatten();
             let error = Error::not_found("transactional id", id, listed.map(|it| it.transactional_id));
             Err(error.kafka(ErrorCode::TransactionalIdNotFound))

@@ -26,8 +26,8 @@ pub(crate) struct Watch {
 impl Watch {
     /// Prints the result of `query`, once or repeatedly.
     ///
-    /// Only an error of the first query ends the command. Later errors are shown in place of the report, because users
-    /// watch a cluster precisely when it is failing.
+    /// The command ends with an error only if the first query fails. Later errors are shown in place of the report,
+    /// because users watch a cluster precisely when it is failing.
     pub(crate) async fn run(self, cx: &Context, mut query: impl AsyncFnMut() -> Result<Report>) -> Result<()> {
         let mut result: Result<Report> = Ok(query().await?);
         let Some(interval) = self.watch else { return cx.print(&result?) };

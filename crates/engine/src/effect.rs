@@ -20,7 +20,8 @@ pub enum Response {
     Body(Box<ResponseBody>),
     /// Send nothing (Produce with `acks=0`).
     Silent,
-    /// Close the connection, because the protocol has no error code for this case. The driver logs the reason once.
+    /// Close the connection instead of responding. Used when the protocol has no suitable error code. The driver logs
+    /// the reason once.
     Close(String),
 }
 

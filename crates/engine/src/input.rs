@@ -63,7 +63,8 @@ pub enum Input {
     /// The result of [`Effect::Disk`](crate::Effect::Disk). Results for one log arrive in the order of their jobs.
     Disk(DiskReport),
     /// The result of [`Effect::Call`](crate::Effect::Call). `None` if the peer is unreachable, the connection broke,
-    /// the request timed out or the peer does not support it. The peer may still have executed the request.
+    /// the request timed out or the peer does not support the request. Even with `None`, the peer may have executed the
+    /// request.
     PeerResponse(CallId, Option<Box<ResponseBody>>),
     /// The result of [`Effect::Call`](crate::Effect::Call) if the connection was refused. The request was not sent.
     ConnectionRefused(CallId),

@@ -43,7 +43,7 @@ pub(crate) struct LeaderCalls<T> {
     unrouted: Vec<T>,
     /// Items that wait for the timer.
     delayed: Vec<T>,
-    /// Items that wait for their broker's call to complete. No queue is empty.
+    /// Items that wait for their broker's call to complete. Empty queues are removed from the map.
     queued: BTreeMap<NodeId, VecDeque<T>>,
     in_flight: BTreeMap<u64, (NodeId, Vec<T>)>,
     /// The remote brokers with a call in flight.

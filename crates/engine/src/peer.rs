@@ -61,7 +61,7 @@ pub enum Link {
     Verification,
 }
 
-/// Identifies a request to another node, so that its response can be matched to it. Unique until this node restarts.
+/// Identifies a request to another node, and matches the response to that request. Unique until this node restarts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId {
     /// The link that carries the request.
@@ -72,8 +72,8 @@ pub struct CallId {
 
 /// A request to another node.
 ///
-/// The driver sends it at the highest version that both nodes support. Calls to one node on one link are sent and
-/// completed in order.
+/// The driver sends the request at the highest version that both nodes support. Calls to the same node on the same link
+/// are sent and completed in order.
 #[derive(Debug, Clone)]
 pub struct Call {
     /// The id that the driver reports with the result.

@@ -37,8 +37,8 @@ pub(crate) enum ClientProtocol {
 }
 
 impl ClientProtocol {
-    /// `first_implicit_version` is the API's first version for `transaction.version` 2. The version before it added
-    /// TRANSACTION_ABORTABLE.
+    /// `first_implicit_version` is the API's first version for `transaction.version` 2. TRANSACTION_ABORTABLE was
+    /// introduced one version earlier.
     pub(crate) const fn of(version: i16, first_implicit_version: i16) -> Self {
         match first_implicit_version - version {
             ..=0 => Self::ImplicitAdd,
@@ -76,7 +76,7 @@ pub(crate) struct Verification {
 pub(crate) enum VerificationError {
     /// The write is not part of the transaction. The producer gets this code.
     Rejected(ErrorCode),
-    /// The coordinator could not decide, for this reason. The producer must get an error on which it retries.
+    /// The coordinator could not decide, and the code gives the reason. The producer must get a retriable error.
     Unavailable(ErrorCode),
 }
 
@@ -100,7 +100,7 @@ impl Verifier {
         }
     }
 
-    /// Sends the queued verifications, and returns one that has finished.
+    /// Returns the next finished verification, if any. If none has finished, sends the queued verifications first.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Option<(Requester, Verdicts)> {
         if self.finished.is_empty() {
             for verification in self.calls.send(cx) {
@@ -120,8 +120,8 @@ impl Verifier {
         };
         for verification in self.calls.complete(call) {
             let verdicts = verification.verdicts(results.get(verification.transactional_id.as_str()).copied());
-            // An Apache Kafka coordinator rejects a producer's next transaction until the markers of the previous one
-            // are written.
+            // An Apache Kafka coordinator rejects a producer's next transaction until the markers of the previous
+            // transaction are written.
             let is_early = verdicts.contains(&Err(VerificationError::Unavailable(ErrorCode::ConcurrentTransactions)));
             let may_wait = cx.now.mono < verification.started_at.plus_ms(cx.config.transactions.concurrent_wait_ms);
             if is_early && may_wait && verification.protocol == ClientProtocol::ImplicitAdd {

@@ -83,7 +83,7 @@ pub struct BlockingTransaction {
     pub producer_id: ProducerId,
     /// The offset of the transaction's first record in the partition.
     pub first_offset: Offset,
-    /// What the transaction coordinators know about it.
+    /// What the transaction coordinators know about the transaction.
     pub status: TransactionStatus,
 }
 

@@ -43,8 +43,8 @@ pub(super) struct PartitionHistory {
     samples: VecDeque<u64>,
     next_sample_ms: i64,
     committed: Option<Offset>,
-    /// When the group last made progress in ms, and its rebalance count at that time. The group makes progress when its
-    /// committed offset changes, or when it has no lag.
+    /// The time of the group's last progress, in ms, and the group's rebalance count at that time. The group makes
+    /// progress when its committed offset changes, or when it has no lag.
     progress: Option<(i64, u32)>,
 }
 

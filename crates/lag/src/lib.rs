@@ -53,8 +53,8 @@ pub struct PartitionLag {
     pub partition: TopicPartition,
     /// The committed offset, if there is one.
     pub committed: Option<Offset>,
-    /// The committed offset, advanced past deleted records and past the markers and aborted records that are known to
-    /// follow it. `None` if `committed` or `bounds` is `None`.
+    /// The committed offset, advanced past deleted records and then past any known markers and aborted records. `None`
+    /// if `committed` or `bounds` is `None`.
     pub next_offset: Option<Offset>,
     /// The leader's offsets; `None` if the partition is offline, or if its leader or the group's coordinator did not
     /// respond.

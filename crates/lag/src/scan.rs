@@ -68,8 +68,8 @@ mod tests {
     use super::*;
 
     /// Scans a log that has one batch per character: `a` and `b` are records of producers 0 and 1, and `A` and `B` are
-    /// their markers. `aborted` has producer ids and first offsets. Returns the offset and the timestamp, which is 100
-    /// more than the batch's offset.
+    /// their markers. `aborted` has producer ids and first offsets. Returns the offset at which the scan stops, and the
+    /// timestamp found there. Each batch's timestamp is its offset plus 100.
     fn scan(log: &str, aborted: &[(i64, i64)]) -> (i64, Option<i64>) {
         let mut bytes = Vec::new();
         for (offset, kind) in (0..).zip(log.chars()) {

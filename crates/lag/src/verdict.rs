@@ -6,8 +6,8 @@
 //! - `partition_offline`: the partition has no available leader.
 //! - `offset_beyond_end`: the committed offset is beyond the high watermark, for example because the log was truncated
 //!   or a client committed too large an offset.
-//! - `caught_up`: only transaction markers and aborted records, if anything, follow the committed offset. Without a
-//!   commit, the whole log counts.
+//! - `caught_up`: only transaction markers and aborted records, if anything, follow the committed offset. If the group
+//!   has no commit, the log start offset is used instead.
 //! - `no_members`: the group is empty.
 //! - `rebalancing`: the group is rebalancing.
 //! - `no_owner`: the group has members, but the partition is not assigned.

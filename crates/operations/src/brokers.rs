@@ -50,7 +50,8 @@ pub async fn list(admin: &Admin, metadata: &Metadata) -> Listing<BrokerSummary> 
     survey(admin, metadata, None).await
 }
 
-/// Like [`list`], with the sizes of only these partitions, since measuring all of them takes long on a large cluster.
+/// Like [`list`], but measures the sizes of only the given partitions. Measuring every partition is slow on a large
+/// cluster.
 pub(crate) async fn survey(
     admin: &Admin,
     metadata: &Metadata,
@@ -63,7 +64,8 @@ pub(crate) async fn survey(
     let warnings = log_dirs.iter().filter_map(|(broker, dirs)| {
         Some(format!("cannot read the log directories of broker {broker}: {}", dirs.as_ref().err()?))
     });
-    // An older cluster does not list fenced brokers, but the replica lists still name those that matter.
+    // An older cluster does not list fenced brokers, but the replica lists still name every fenced broker that has
+    // replicas.
     Listing { items: summarize(metadata, &fenced.unwrap_or_default(), &log_dirs), warnings: warnings.collect() }
 }
 
@@ -100,7 +102,7 @@ fn summarize(
             // A broker that rejects the request has responded.
             Some(Err(ottla_client::Error::Broker { .. })) => BrokerState::Up,
             Some(Err(_)) => BrokerState::Unreachable,
-            // It has left the cluster since the metadata was read.
+            // The broker has left the cluster since the metadata was read.
             None => BrokerState::Down,
         };
     }

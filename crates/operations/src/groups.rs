@@ -22,7 +22,8 @@ pub struct GroupSummary {
 }
 
 impl GroupSummary {
-    /// Returns whether this is a classic or a consumer group of consumers, whose lag can be measured.
+    /// Returns whether the group's lag can be measured. The group type must be `classic` or `consumer`, and any members
+    /// must be consumers.
     #[must_use]
     pub fn has_consumer_lag(&self) -> bool {
         matches!(&*self.group_type, "classic" | "consumer") && matches!(&*self.protocol_type, "consumer" | "")

@@ -1,9 +1,9 @@
 //! Operations on any Kafka cluster that take more than one admin call: measuring and explaining consumer lag, resetting
 //! offsets, planning reassignments and checking health.
 //!
-//! The command line uses this crate, but it knows nothing about terminals. Results implement `Serialize`, and a value
-//! that could not be measured is `None`, never 0. An operation that changes the cluster has two steps: a plan, which a
-//! pure function computes and the user can review, and its execution.
+//! The command line uses this crate, but the crate itself has no terminal code. Results implement `Serialize`, and a
+//! value that could not be measured is `None`, never 0. An operation that changes the cluster has two steps: a plan,
+//! which a pure function computes and the user can review, and its execution.
 #![warn(missing_docs)]
 
 pub mod brokers;
@@ -25,7 +25,7 @@ use std::time::{Duration, SystemTime};
 use ottla_client::admin::{Metadata, Results};
 use ottla_client::{Error, ErrorCode, NodeId, Result, Timestamp, TopicPartition};
 
-/// How long a report waits for a detail that it can do without, so that one failed broker does not stall it.
+/// How long a report waits for optional details, so that one failed broker does not stall the report.
 const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Items that were collected from several brokers.

@@ -25,14 +25,14 @@ pub enum Position {
 pub struct Located {
     /// The offsets of the partition's leader.
     pub bounds: LogBounds,
-    /// The position. A time has been replaced by an offset, unless no record is that late; it then stands for the end
-    /// of the log.
+    /// The position. A timestamp is replaced by the offset of the first matching record. If no record matches, the
+    /// position stays `Position::Time`, which stands for the end of the log.
     position: Position,
 }
 
 impl Located {
-    /// Returns the offset of the position, which may be outside the log. A shift is relative to `base`, and has no
-    /// offset without one.
+    /// Returns the offset of the position, which may be outside the log. A shift is relative to `base`, so it yields
+    /// `None` if `base` is `None`.
     #[must_use]
     pub fn offset(&self, base: Option<Offset>) -> Option<Offset> {
         match self.position {

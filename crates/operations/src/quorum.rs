@@ -17,7 +17,8 @@ pub struct QuorumStatus {
     pub replicas: Vec<ReplicaStatus>,
 }
 
-/// A replica of the metadata log. The optional fields are `None` if it has not fetched from the current leader.
+/// A replica of the metadata log. The optional fields are `None` if the replica has not fetched from the current
+/// leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ReplicaStatus {
     /// The node id.

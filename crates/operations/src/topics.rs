@@ -11,14 +11,14 @@ use serde::Serialize;
 use crate::offsets::online_bounds;
 use crate::{DETAIL_TIMEOUT, ids};
 
-/// What the metadata alone tells about a topic.
+/// A summary of a topic, computed from its metadata alone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct TopicSummary {
     /// The topic name.
     pub name: Arc<str>,
     /// The topic id, if the cluster has topic ids.
     pub id: Option<String>,
-    /// Whether the brokers use the topic themselves.
+    /// Whether this is an internal topic, such as `__consumer_offsets`.
     pub is_internal: bool,
     /// The number of partitions.
     pub partition_count: usize,
@@ -89,7 +89,8 @@ impl From<&TopicDescription> for TopicSummary {
     }
 }
 
-/// Adds the offsets, sizes and configs to a topic's metadata. Whatever cannot be read is unknown, with a warning.
+/// Adds the offsets, sizes and configs to a topic's metadata. A value that cannot be read is `None`, and a warning
+/// explains why.
 pub async fn describe(admin: &Admin, topic: TopicDescription) -> TopicDetails {
     let (admin, partitions) = (admin.limited_to(DETAIL_TIMEOUT), Vec::from_iter(topic.topic_partitions()));
     let (summary, resource) = (TopicSummary::from(&topic), ConfigResource::Topic(topic.name.to_string()));

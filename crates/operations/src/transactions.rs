@@ -27,7 +27,7 @@ pub struct Transaction {
     pub producer_epoch: i16,
     /// The producer's `transaction.timeout.ms`.
     pub timeout_ms: i32,
-    /// How long the transaction has been open; `None` if it is not.
+    /// How long the transaction has been open; `None` if it is not open.
     pub open_ms: Option<u64>,
     /// The partitions that still need a marker, by topic.
     pub partitions: BTreeMap<Arc<str>, Vec<i32>>,
@@ -82,7 +82,7 @@ pub async fn list(admin: &Admin) -> Result<Listing<Transaction>> {
     for (id, description) in admin.describe_transactions(ids).await {
         match description {
             Ok(description) => items.push(Transaction::new(id, description)),
-            // It has just expired.
+            // The transactional id has expired since it was listed.
             Err(error) if error.code() == Some(ErrorCode::TransactionalIdNotFound) => {}
             Err(error) => warnings.push(format!("cannot describe {id}: {error}")),
         }
@@ -92,9 +92,10 @@ pub async fn list(admin: &Admin) -> Result<Listing<Transaction>> {
 
 /// Finds the transactions that are open in these partitions, and checks each with the coordinators (KIP-664).
 ///
-/// A transaction hangs if no coordinator has it, and it is still open in its partition after the coordinators have
-/// responded. A live transaction can look the same, because a coordinator omits the ids that the client may not
-/// describe and those that are just moving to it. Confirm the age of a hanging transaction before aborting it.
+/// A transaction counts as hanging if no coordinator lists it and it is still open in its partition after the
+/// coordinators have responded. A live transaction can be misclassified, because a coordinator omits two kinds of
+/// transactional ids: ids that the client is not authorized to describe, and ids that are just moving to that
+/// coordinator. Check the age of a hanging transaction before aborting it.
 ///
 /// # Errors
 /// Fails if a transaction is open and no broker lists its transactional ids.

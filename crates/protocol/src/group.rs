@@ -37,8 +37,8 @@ trait WriteVersion: Message {
     fn version(&self) -> i16;
 }
 
-/// Writes version 4, unless the commit has an explicit expiry timestamp. Only old clients request one, and only version
-/// 1 can hold it.
+/// Writes version 4, unless the commit has an explicit expiry timestamp. Such a commit comes from an old client, and is
+/// written in version 1, the only version with that field.
 impl WriteVersion for OffsetCommitValue {
     fn version(&self) -> i16 {
         if self.expire_timestamp == -1 { 4 } else { 1 }

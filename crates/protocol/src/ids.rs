@@ -90,7 +90,7 @@ number! {
     Timestamp(i64)
 }
 
-/// One incarnation of a producer. A higher epoch of the same id fences it.
+/// One incarnation of a producer. It is fenced by any incarnation with the same id and a higher epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProducerIdAndEpoch {
     /// The producer id.

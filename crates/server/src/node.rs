@@ -296,8 +296,8 @@ impl RunningNode {
 }
 
 /// Returns the id of the existing cluster to join, or an empty string if this node should create a cluster. Only a
-/// controller creates one. Fails on a controller whose static quorum has several voters, because their cluster id must
-/// be configured.
+/// controller creates one. Fails on a controller whose static quorum has several voters, because such a quorum needs a
+/// configured cluster id.
 async fn cluster_to_join(config: &NodeConfig) -> Result<String, NodeError> {
     if config.is_controller && config.quorum.voters.len() > 1 {
         return Err(NodeError::NoClusterId(proposed_id(config)));

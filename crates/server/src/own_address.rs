@@ -9,8 +9,8 @@ use ottla_engine::peer::Endpoint;
 /// A reserved documentation address (RFC 5737). It is never assigned, so the route to it is the default route.
 const DEFAULT_ROUTE_PROBE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), 9);
 
-/// Returns the source address used to reach the first of `peers` that is reachable other than through loopback. If
-/// there is no such peer, returns the source address of the default route, or `None` without a default route.
+/// Finds the first of `peers` that has a non-loopback route, and returns the source address of that route. If there is
+/// no such peer, uses the default route instead. Returns `None` if there is no default route either.
 ///
 /// # Errors
 /// No address was found, and the name of a peer did not resolve. A later attempt may succeed.

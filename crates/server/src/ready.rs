@@ -25,7 +25,7 @@ pub struct BoundListener {
 /// A node's addresses and identity.
 #[derive(Debug, Clone)]
 pub struct Addresses {
-    /// The bound listeners. A node that is only a controller has none for Kafka clients.
+    /// The bound listeners. A node that is only a controller has no listener for Kafka clients.
     pub listeners: Vec<BoundListener>,
     /// The HTTP endpoint; empty if there is none.
     pub http: Vec<SocketAddr>,

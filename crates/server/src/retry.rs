@@ -10,8 +10,8 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The state of one retry loop.
 ///
-/// There is no deadline: peers and DNS records may appear in any order and after any delay, and exiting would only
-/// leave the retry to a supervisor that may not exist. The repeated warning makes a mistyped address visible.
+/// There is no deadline, because peers and DNS records may appear in any order and after any delay. If the node exited
+/// instead, there might be no supervisor to restart it. The repeated warning makes a mistyped address visible.
 #[derive(Debug, Default)]
 pub(crate) struct Retry {
     warned_at: Option<Instant>,

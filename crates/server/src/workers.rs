@@ -2,8 +2,8 @@
 //!
 //! These threads also run cheap disk jobs inline, and block if the disk stalls. One tokio worker polls the sockets on
 //! behalf of all workers while the others sleep, and it stops polling while it runs a task. A single stalled write
-//! could therefore freeze every connection. If a worker stays busy and no other worker wakes up, the watchdog wakes one
-//! to take over polling.
+//! could therefore freeze every connection. If a worker stays busy and no other worker wakes up, the watchdog wakes a
+//! sleeping worker to take over polling.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};

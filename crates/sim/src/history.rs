@@ -210,7 +210,7 @@ pub enum OpKind {
         /// The returned offset; -1 if nothing is committed.
         offset: Option<i64>,
     },
-    /// Continue reading at another offset. Only clients that record no `Own` operations record this.
+    /// Continue reading at another offset. Only copiers record this operation, because they record no `Own` operations.
     Seek {
         /// The partition.
         tp: Tp,

@@ -46,8 +46,8 @@ impl BackgroundBuild {
 
 impl Drop for BackgroundBuild {
     fn drop(&mut self) {
-        // Kill the whole group: a compiler that outlives its cargo would corrupt the files of the next build.
-        // `kill` fails only if the build has already finished.
+        // Kill the whole process group: a compiler that outlives its parent `cargo` process would corrupt the files of
+        // the next build. `kill` fails only if the build has already finished.
         let kill = format!("kill -s KILL -- -{}", self.0.id());
         let _ = Command::new("sh").args(["-c", &kill]).stderr(Stdio::null()).status();
         let _ = self.0.wait();

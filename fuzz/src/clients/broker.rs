@@ -16,7 +16,7 @@ const MEMBER: &str = "m";
 /// Version 0 of a classic group's assignment, with both partitions.
 const ASSIGNMENT: &[u8] = b"\0\0\0\0\0\x01\0\x01t\0\0\0\x02\0\0\0\0\0\0\0\x01\xff\xff\xff\xff";
 
-/// Builds a struct whose other fields have their defaults.
+/// Builds a struct from the given fields, with default values for the rest.
 macro_rules! new {
     ($($name:ident)::+ { $($field:ident $(: $value:expr)?),* $(,)? }) => {
         $($name)::+ { $($field $(: $value)?,)* ..Default::default() }

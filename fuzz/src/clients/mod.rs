@@ -31,9 +31,10 @@ enum Fault<'a> {
     Disconnect,
     /// No response.
     Drop,
-    /// Overwrites the frame from a position on. Encoded as the position, the length modulo 16, and the bytes.
+    /// Overwrites part of the frame. The input gives the position, the length (modulo 16) and the new bytes.
     Frame(Patch<'a>),
-    /// The same for the record batch in a Fetch response, before its checksum is computed.
+    /// Like `Frame`, but overwrites part of the record batch in a Fetch response. The batch's checksum is then
+    /// recomputed.
     Batch(Patch<'a>),
     /// Replaces everything after the correlation id. Encoded as the length and the bytes.
     Body(&'a [u8]),
@@ -140,11 +141,12 @@ fn take_number(input: &mut &[u8]) -> usize {
 mod tests {
     use super::*;
 
-    /// Otherwise the fuzzer would never reach the code that handles the later responses.
+    /// If a workload got stuck without faults, the fuzzer would never reach the code that handles its later responses.
     #[test]
     fn every_workload_makes_progress_without_faults() {
         let with_new_broker = (0..WORKLOAD_COUNT).map(|workload| [workload, 0]);
-        // The last workload uses the consumer group protocol, which needs topic ids.
+        // Do not run the last workload against the old broker. That workload uses the consumer group protocol, which
+        // needs topic ids.
         for input in with_new_broker.chain((0..WORKLOAD_COUNT - 1).map(|workload| [workload, 1])) {
             assert!(count_successes(&input) > 2, "{input:?}");
         }

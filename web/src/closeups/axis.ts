@@ -28,8 +28,8 @@ interface AxisSpace {
 }
 
 /**
- * Lays out a log whose end offset is `end`. `marks` lists the offsets to keep visible. If they do not all fit, earlier
- * entries take priority.
+ * Lays out a log whose end offset is `end`. `marks` lists the offsets to keep visible. If they do not all fit, the
+ * entries listed first take priority.
  */
 export function layoutAxis({ x, pitch, slots }: AxisSpace, end: number, marks: number[]): Axis {
   const offsets = chooseOffsets(slots, end, marks);

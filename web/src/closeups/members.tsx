@@ -17,9 +17,9 @@ interface MembersProps extends CloseUpProps {
   hide?: ("controlRoles" | "progress")[];
 }
 
-/** Rows shrink so that all groups fit in this height, down to the minimum that their text needs. */
+/** Rows shrink so that all groups fit in this height. A row never gets smaller than its text. */
 const TARGET_HEIGHT = 380;
-/** A full-length lag bar represents the largest lag of any partition, but at least this many records. */
+/** A full-length lag bar represents this many records, or the largest partition lag if that is greater. */
 const FULL_LAG = 20;
 /** Columns narrower than this show only the partition number. */
 const NARROW_COLUMN = 34;
@@ -156,8 +156,8 @@ function GroupBoard(board: Board) {
 type LastOwners = Map<number, { owner: string; y: number }>;
 
 /**
- * Remembers each partition's last owner, whose row is where the handover animation starts. The state cannot provide
- * this: a partition has no owner during a rebalance, and the previous owner may have left the group.
+ * Remembers each partition's last owner and that owner's row, where the handover animation starts. The state cannot
+ * provide the row, because the previous owner may have left the group.
  */
 function useLastOwners({ group, t_us, passed, rowY }: Board): LastOwners {
   const lastOwners = useRef<LastOwners>(new Map()).current;

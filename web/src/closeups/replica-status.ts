@@ -28,8 +28,8 @@ export function behindFor(partition: Partition, replica: Replica, t_us: number):
 export const isLost = ({ lost }: Partition, cell: Cell) => lost.some(({ rec }) => rec === cell.rec);
 
 /**
- * Returns the records at the end of a replica's log that are lost or exist on no other replica. Returns none for a
- * running leader, because its followers can still fetch them.
+ * Returns the records at the end of a replica's log that are lost or exist on no other replica. Returns an empty list
+ * for a running leader, because followers can still fetch its records.
  */
 export function unreplicatedTail(partition: Partition, replica: Replica, broker?: Broker): Cell[] {
   if (partition.leader === replica.id && broker?.is_running) return [];

@@ -9,8 +9,8 @@ import { columnOf, readPath, writePath, type GroupLayout, type ProducerLayout } 
 import { lagCaption, memberCaption, memberId, producerCaption } from "./entities";
 
 /**
- * At this rate (records per second) and above, not every record can be animated, so the line is thicker and the rate is
- * shown.
+ * At this rate (records per second) and above, there are too many records to animate them all. The drawing then shows a
+ * thicker line and the rate.
  */
 const BUSY_RATE = 20;
 

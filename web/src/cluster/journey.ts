@@ -18,7 +18,7 @@ export const JOURNEY_KINDS = [
   "consumer.polled",
 ] as const;
 
-/** The record value by which the narration recognizes the records that the user sent manually. */
+/** The value of a record that the user sends manually. The narration recognizes such records by this value. */
 export const MANUAL_SEND_VALUE = "sent by hand";
 
 export type Journey = ReturnType<typeof journeyOf>;
@@ -43,7 +43,7 @@ export function journeyOf(rec: Rec, events: Event[]) {
   };
 }
 
-/** Narrates a record, given its events so far. Returns `null` while it is only buffered in the producer. */
+/** Narrates a record, given its events so far. Returns `null` while the record is still in the producer's buffer. */
 export function narrateRecord(tracked: Event[], state: State): NarrationText | null {
   const [rec, last] = [tracked[0]?.recs[0], lastOf(tracked, ...JOURNEY_KINDS)];
   if (rec === undefined || !last) return null;

@@ -12,8 +12,7 @@ import { brokerProblem, partitionsOf } from "./entities";
 /** In each interval of this length, the narration tracks the first record that `trackedProducer` sends. */
 export const ROUND_US = 8 * SECOND;
 /**
- * How long each kind of narration is shown, in simulated time. A fault is narrated for long enough for a session to
- * expire.
+ * How long each kind of narration is shown, in simulated time. A fault's narration lasts longer than a session timeout.
  */
 const DISPLAY_US = { record: SECOND / 2, incident: 4 * SECOND, fault: 11 * SECOND };
 const LISTED: Filter[] = [{ level: "notice" }, { kinds: [...JOURNEY_KINDS] }];

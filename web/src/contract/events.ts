@@ -96,13 +96,13 @@ export interface Details {
   /** With acks=0, `base_offset` is `null` and the write is not confirmed. */
   "producer.acked": OfBatch & { from: number; base_offset: number | null; latency_us: number };
   "producer.retry": OfBatch & { code: string };
-  /** A metadata refresh returned a different leader than the one the producer last sent to. */
+  /** The producer sent a batch to a different broker than in its previous request for this partition. */
   "producer.redirected": { prod: string; part: Part; from: number; to: number };
   "producer.failed": { prod: string; batch: number | null; code: string };
   /** The leader recognized a duplicate batch by its sequence number and did not append it. */
   "log.deduplicated": OfReplica & { base: number };
 
-  /** The leader appended records, of which `twice` were already in its log. */
+  /** The leader appended records. `twice` counts the records that were already in its log. */
   "log.appended": OfReplica & { base: number; leo: number; epoch: number; twice: number };
   /** A follower replicated records. `gaps` lists the offsets that compaction has removed. */
   "log.copied": OfReplica & { from: number; base: number; leo: number; epoch: number; gaps: number[] };
@@ -139,7 +139,7 @@ export interface Details {
     offset: number;
     why: "committed" | "earliest" | "latest" | "out_of_range" | "seek";
   };
-  /** A poll returned the offsets from `offset` to `next` (exclusive), of which `again` were redeliveries. */
+  /** A poll returned the offsets from `offset` to `next` (exclusive). `again` counts the redelivered records. */
   "consumer.polled": OfMember & { part: Part; from: number; offset: number; next: number; again: number };
   "consumer.processed": OfMember & {
     part: Part;
@@ -150,7 +150,10 @@ export interface Details {
   };
   "commit.requested": OfMember & { part: Part; offset: number };
   "commit.failed": OfMember & { code: string };
-  /** `log_offset` is the commit's offset in `__consumer_offsets`, or `null` if the coordinator has changed since. */
+  /**
+   * `log_offset` is the commit's offset in `__consumer_offsets`, or `null` if the coordinator has changed since the
+   * commit.
+   */
   "commit.stored": { group: string; part: Part; offset: number; log_offset: number | null };
   /** The coordinator's log cleaner removed these entries of the group's `commits`. */
   "offsets.compacted": { group: string; offsets: number[] };

@@ -27,8 +27,8 @@ export interface Operations {
   /** Returns an event and its chain of main causes, back to a root cause. */
   why: [{ seq: number }, { chain: Event[] }];
   /**
-   * Returns the latest matching events (at most 2,000), oldest first. With `before`, returns only events before that
-   * one.
+   * Returns the latest matching events (at most 2,000), oldest first. With `before`, returns only the events with a
+   * lower sequence number.
    */
   events: [{ list: Filter[]; limit: number; before?: number }, { events: Event[] }];
 }

@@ -167,7 +167,10 @@ export interface Batch {
 export interface Group {
   id: string;
   topic: string;
-  /** Kafka's group state, such as Stable or Reconciling. Unknown if a live group's coordinator does not respond. */
+  /**
+   * Kafka's group state, such as Stable or Reconciling. The value is `Unknown` if a live group's coordinator does not
+   * respond.
+   */
   state: string;
   /** The generation or group epoch. -1 for a live classic group, because no API exposes its generation. */
   gen: number;
@@ -253,7 +256,7 @@ export interface GroupOffset {
   delivered_to: number;
   /**
    * The log end offset minus the committed offset, or minus the group's starting offset if nothing is committed. For
-   * the live cluster, the lag reported by `api/v1/groups`, or `null` if unknown.
+   * the live cluster, this is the lag reported by `api/v1/groups`, or `null` if unknown.
    */
   lag: number | null;
   /** The open transaction that blocks the group's next record. Only the live cluster reports it. */
@@ -263,9 +266,9 @@ export interface GroupOffset {
 /** An open transaction that `read_committed` consumers cannot read past. */
 export interface BlockingTransaction {
   producer_id: number;
-  /** `null` if no coordinator named it. */
+  /** `null` if no transaction coordinator reported the id. */
   transactional_id: string | null;
-  /** Whether no coordinator is going to end the transaction. */
+  /** Whether the transaction is hanging, which means that no coordinator will commit or abort it. */
   is_hanging: boolean;
 }
 

@@ -9,8 +9,8 @@ export interface Action {
   /** The reason why the action is currently unavailable. */
   disabled?: string;
   /**
-   * If this throws, or returns a promise of a string as the `Player` methods do, the message is shown as an error next
-   * to the control.
+   * Runs the action. To report an error, throw it or return a promise of the message, as the `Player` methods do. The
+   * error is shown next to the control.
    */
   run(): unknown;
 }

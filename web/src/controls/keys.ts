@@ -10,7 +10,7 @@ addEventListener("keydown", ({ key }) => void (isFocusByPointer &&= key !== "Tab
 
 /**
  * Registers page-wide shortcuts, keyed by `KeyboardEvent.key` with letters in lowercase. Keys pressed in fields, menus
- * and dialogs are ignored, as is Space on a button focused by keyboard.
+ * and dialogs are ignored. Space is also ignored on a button that was focused with the keyboard.
  */
 export function useKeys(keys: Record<string, () => unknown>) {
   const latest = useRef(keys);

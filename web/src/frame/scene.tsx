@@ -24,7 +24,10 @@ import { PlaybackControls } from "./playback-controls";
 
 type Slot<T = ComponentChildren> = (view: View) => T;
 
-/** The props of a scene's drawing, the default export of `pages/<scene>/stage.tsx`. Scenarios reuse these drawings. */
+/**
+ * The props of a scene's drawing. Each drawing is the default export of `pages/<scene>/stage.tsx`, and scenarios reuse
+ * it.
+ */
 export interface StageProps {
   view: View;
   /** The subject of the narration: an entity id, or a record such as `rec:17`. */

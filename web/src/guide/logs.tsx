@@ -195,8 +195,8 @@ function Segments({ partition: { replicas, leo }, x, y, pitch }: Place & { parti
 }
 
 /**
- * Draws a group's committed offset. `reach` is the length of the line up to the log; it is 0 for every row after the
- * first, because a line from a later row would cross the labels above it.
+ * Draws a group's committed offset. `reach` is the length of the line up to the log. Only the first row has a line,
+ * because a line from a lower row would cross the labels above that row.
  */
 function Reader({
   group,

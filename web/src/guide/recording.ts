@@ -18,8 +18,8 @@ export interface RecordedStep {
 const MAX_WAIT_US = 90 * SECOND;
 
 /**
- * The recorded result of running a script in a simulation. The simulation runs ahead of playback and is closed after
- * the last step, because a node allows only a few simulations at once and the page stays open for minutes.
+ * The recorded result of running a script in a simulation. A node allows only a few simulations at once, and the page
+ * stays open for minutes. So the simulation runs ahead of playback and is closed after the last step.
  */
 export class Recording {
   readonly steps = signal<RecordedStep[]>([]);
@@ -39,7 +39,7 @@ export class Recording {
 
   private constructor(private readonly script: Script) {}
 
-  /** Starts recording. Later calls do nothing unless the previous attempt failed. */
+  /** Starts recording. A later call retries if the previous attempt failed, and otherwise does nothing. */
   async begin() {
     if (this.hasStarted) return;
     this.hasStarted = true;

@@ -23,8 +23,8 @@ export const bind = (player: Player, options: CommandOption[]): Action[] =>
   options.map(({ cmd, ...words }) => ({ ...words, run: () => player.command(cmd) }));
 
 /**
- * Returns the panel's buttons for an entity: its regular actions, then the first two options from `faultsOf`, which
- * start with a heal action if the entity has an active fault.
+ * Returns the panel's buttons for an entity: its regular actions, then the first two options from `faultsOf`. If the
+ * entity has an active fault, the first of those options heals it.
  */
 export function actionsFor(id: Id, state: State, player: Player): Action[] {
   return bind(player, [...changes(id, state), ...sendsTo(id, state), ...faultsOf(id, state).slice(0, 2)]);
@@ -129,7 +129,10 @@ function withHealAction(target: Id, faults: ActiveFault[], options: CommandOptio
   ];
 }
 
-/** If `id` is a follower replica, offers to produce to it, to demonstrate that a follower rejects writes. */
+/**
+ * If `id` is a follower replica, returns an action that produces to that replica. The action shows that a follower
+ * rejects writes.
+ */
 function sendsTo(id: Id, state: State): CommandOption[] {
   const { log, broker } = lookUp(state, id);
   const producer = state.producers.find(({ topic }) => topic === log?.topic.id);

@@ -13,8 +13,8 @@ const SHOWN = 20;
 const SEARCHED = 2000;
 
 /**
- * An event's chain of causes, and the events that were listed when the user requested it. Both are kept while the user
- * navigates the chain.
+ * An event's chain of causes, and the event log's contents at the time the user opened the chain. Both are kept while
+ * the user navigates the chain.
  */
 interface CauseChain {
   chain: Event[];

@@ -17,8 +17,8 @@ export type ActionResult = Promise<string | null>;
 
 const TICK_MS = 50;
 /**
- * A late tick makes up for at most this much real time, so that a busy machine plays the run more slowly instead of
- * skipping parts of it.
+ * The maximum real time that one tick accounts for, even if the tick fires late. A busy machine therefore plays the run
+ * more slowly instead of skipping parts of it.
  */
 const MAX_TICK_MS = 400;
 const MAX_TICK_US = 20 * SECOND;
@@ -27,8 +27,8 @@ const HOLD_MS = 2400;
 const STEP_US = 60 * SECOND;
 
 /**
- * Controls the playback of one simulation. Methods may be called at any time and never throw. Those that send requests
- * to the simulation are queued and run in order.
+ * Controls the playback of one simulation. Methods may be called at any time and never throw. Methods that send
+ * requests to the simulation are queued and run in order.
  */
 export class Player {
   /** `null` until the simulation has started. */

@@ -73,7 +73,8 @@ export class Simulation {
   }
 
   /**
-   * Builds a view from the latest frame, adding the history and the tracked record that the playback config specifies.
+   * Builds a view from the latest frame, adding the past events and the tracked record. The playback config selects
+   * both.
    */
   async view(frame: Frame, isJump: boolean): Promise<View> {
     const view = { ...frame, pastEvents: await this.loadHistory(frame), rec: this.watched.rec, isJump };

@@ -24,9 +24,9 @@ export function usePlayer(playback?: PlaybackConfig): Player {
 }
 
 /**
- * Creates a scene's player and opens `run` (at `run.t_us`, if set) with the URL's overrides applied. Then, unless the
- * URL specifies a time, calls `begin`, which by default starts playback. If the URL has no overrides, `snapshot` is
- * shown instead of `run`.
+ * Creates a scene's player and opens `run` (at `run.t_us`, if set) with the URL's overrides applied. If the URL
+ * specifies no time, it then calls `begin`. By default, `begin` starts playback. If the URL has no overrides,
+ * `snapshot` is shown instead of `run`.
  */
 export function useScenePlayer(
   run: Run,

@@ -64,7 +64,7 @@ export class ComparisonRunner {
       await this.sim.begin(otherVariant.run);
     const other = await goTo(this.sim.sendRequest, { t_us });
     if (other.t_us < t_us) throw new Error("The other run has reached its limit.");
-    // `now` may lie between two events with the same timestamp, so peek at the frame after the last of them.
+    // `now` may lie between two events with the same timestamp, so peek at the frame after the last event at that time.
     const [own, soon] = await Promise.all([peek(first, now, t_us), peek(this.sim, other, t_us + LOOKAHEAD_US)]);
     return { otherVariant, own, other, otherShortlyAfter: soon.state };
   }

@@ -1,7 +1,8 @@
 //! The controller addresses that a broker last discovered through `--join`.
 //!
-//! They let the broker restart while its `--join` nodes are down. The metadata log is not enough, because it lists the
-//! voters only if the quorum is dynamic (KIP-853). The file is a cache: without it the broker waits for a `--join`
+//! These addresses let the broker restart while its `--join` nodes are down. The metadata log is not enough, because it
+//! lists the voters only if the quorum is dynamic (KIP-853). The file is a cache: without it the broker waits for a
+//! `--join`
 //! node.
 
 use std::path::{Path, PathBuf};
@@ -17,8 +18,9 @@ pub(super) fn read(node: &NodeConfig) -> Option<String> {
 
 /// Saves a broker's `controller.quorum.bootstrap.servers`. Its log directories must already exist and be locked.
 ///
-/// A controller removes the file instead. If the node is later restarted without its controller role by mistake, it
-/// then has to contact a `--join` node, and the join is rejected because its id belongs to a controller.
+/// A controller removes the file instead. This guards against accidentally restarting the node without its controller
+/// role. Without the file, the node must contact a `--join` node. The join then fails, because the node's id belongs to
+/// a controller.
 pub(crate) fn write(node: &NodeConfig) {
     let path = path(node);
     let servers = node.quorum.bootstrap.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");

@@ -1,8 +1,9 @@
 //! A bounded queue between the threads that log and the one thread that writes the log.
 //!
 //! Events are logged while the engine's lock is held, so a direct write to a full pipe would stop the whole node.
-//! `tracing-appender` is unsuitable: it bounds lines rather than bytes, drops the newest lines (the ones that explain
-//! an exit), and prints to a standard stream when its final flush times out, which blocks on the same pipe.
+//! `tracing-appender` is unsuitable: it limits the number of lines rather than their size. It drops the newest lines,
+//! which are the lines that explain an exit. When its final flush times out, it prints to a standard stream and blocks
+//! on the same full pipe.
 
 use std::collections::VecDeque;
 use std::io::{self, Write};

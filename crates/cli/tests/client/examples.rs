@@ -1,7 +1,8 @@
 //! Runs the examples in `--help` and in the documentation, with `sh` in an empty directory.
 //!
-//! An example must exit with 0, with two exceptions. One that ends with a comment such as `# exits with 10 if ...` may
-//! exit with that code. One that has `--watch` or the comment `# until Ctrl-C` is interrupted after its first line.
+//! An example must exit with 0, with two exceptions. An example that ends with a comment such as
+//! `# exits with 10 if ...` may exit with that code. An example with `--watch` or the comment `# until Ctrl-C` is
+//! interrupted after its first line of output.
 //!
 //! The examples use fixed names and `ottla start`, so they always run on their own nodes.
 
@@ -63,7 +64,8 @@ fn command_line_guide_examples_run() {
     run_document("docs/cli.md");
 }
 
-/// Runs the lines of `sh` blocks that call `ottla`, starting with one empty node. `ottla start` replaces the cluster.
+/// Runs every line in the document's `sh` blocks that calls `ottla`. The cluster is initially one empty node. An
+/// `ottla start` line replaces it with a new cluster.
 fn run_document(path: &str) {
     let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)).unwrap();
     let lines = text.split("```sh\n").skip(1).flat_map(|block| block.lines().take_while(|line| *line != "```"));

@@ -1,4 +1,4 @@
-//! Failures that all commands report alike.
+//! Failures that all commands report in the same way.
 
 use std::io::Write as _;
 use std::net::TcpListener;

@@ -109,7 +109,7 @@ impl Cluster {
         &self.bootstrap
     }
 
-    /// Stops one of several nodes without a controlled shutdown.
+    /// Stops a node without a controlled shutdown. The cluster must have several nodes.
     pub(crate) fn kill(&self, node_id: i32) {
         self.control(&format!("kill {node_id}"), &format!("Node {node_id} was killed"));
     }
@@ -253,7 +253,7 @@ impl Running {
         self.wait_with_open_input()
     }
 
-    /// Waits for the command to exit for another reason than the end of its input.
+    /// Waits for the command to exit, and keeps its input open meanwhile.
     pub(crate) fn wait_with_open_input(mut self) -> Outcome {
         let _input = self.process.0.stdin.take();
         let mut stdout = Vec::new();
@@ -272,7 +272,7 @@ impl Running {
 /// What a command did.
 #[derive(Debug)]
 pub(crate) struct Outcome {
-    /// As a shell reports it: 128 plus the number of the signal, if one ended the command.
+    /// The exit code, as a shell reports it. If a signal ended the command, this is 128 plus the signal's number.
     pub(crate) code: i32,
     /// The output that `Running::read_line` has not consumed.
     pub(crate) stdout: Vec<u8>,
@@ -306,7 +306,7 @@ impl Outcome {
     }
 }
 
-/// Returns a name for a topic or group that no other test and no earlier run has used.
+/// Returns a topic or group name that is unique across tests and test runs.
 pub(crate) fn unique(prefix: &str) -> String {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();

@@ -11,7 +11,7 @@ use ottla_client::{
 
 use crate::harness::{Cluster, unique};
 
-/// So long that only a full batch, a full buffer or a flush causes a request.
+/// A linger time so long that only a full batch, a full buffer or a flush causes a request.
 const NEVER: Duration = Duration::from_secs(100);
 
 async fn create(cluster: &Cluster, configure: impl FnOnce(NewTopic) -> NewTopic) -> String {
@@ -167,7 +167,8 @@ async fn only_committed_transactions_are_visible() {
     assert!(error.is_abortable() && error.code() == Some(ErrorCode::MessageTooLarge), "{error:?}");
     producer.abort_transaction().await.unwrap();
 
-    // A commit that was cancelled continues, and repeating it reports the outcome even after it has completed.
+    // A commit continues after its future is dropped. Calling `commit_transaction` again reports the outcome, even if
+    // the commit has already completed.
     producer.begin_transaction().unwrap();
     producer.send(record("first")).await.unwrap();
     tokio::select! {

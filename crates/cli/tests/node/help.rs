@@ -10,7 +10,7 @@ pub(crate) struct HelpPage {
 }
 
 impl HelpPage {
-    /// Returns the page of `ottla` and those of its subcommands, depth first.
+    /// Returns the help pages of `ottla` and all its subcommands, depth first.
     pub(crate) fn all() -> Vec<Self> {
         Self::tree("ottla".to_owned())
     }

@@ -18,8 +18,8 @@ pub(crate) fn free_port() -> u32 {
     // Concurrent test runs start at different blocks.
     let first_block = std::process::id() % BLOCKS * 1_009;
     let next_block = || (first_block + ALLOCATED.fetch_add(1, Ordering::Relaxed)) % BLOCKS;
-    // Test each port by connecting to it instead of binding it. A bound socket could be inherited by a child process
-    // that another thread is starting, which would keep the port in use.
+    // Test each port by connecting to it instead of binding it. Another thread may be starting a child process. That
+    // child could inherit a bound socket and keep the port in use.
     (0..BLOCKS)
         .map(|_| FIRST_PORT + next_block() * BLOCK_SIZE)
         .find(|first| (*first..first + BLOCK_SIZE).all(|port| TcpStream::connect(format!("127.0.0.1:{port}")).is_err()))

@@ -14,14 +14,16 @@ use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, Transactio
 use super::client::{Client, error_codes, produce_request};
 use super::process::TEST_TIMEOUT;
 
-/// The version of all requests to the transaction coordinator. It predates KIP-890 in each of those APIs.
+/// The version of all requests to the transaction coordinator. In each of the coordinator's APIs, this version predates
+/// KIP-890.
 const VERSION: i16 = 3;
 /// The last Produce version with which a broker does not add the partition to the transaction.
 const PRODUCE_VERSION: i16 = 11;
 /// The `key_type` of FindCoordinator for a transactional id.
 const TRANSACTION_KEY: i8 = 1;
 
-/// One instance of a transactional id. The `client` passed to its methods must be connected to the coordinator.
+/// A producer instance with a transactional id. The `client` passed to its methods must be connected to the
+/// coordinator.
 #[derive(Debug, Clone)]
 pub(crate) struct Producer {
     transactional_id: String,
@@ -34,7 +36,7 @@ impl Producer {
     /// A transaction timeout that no test reaches.
     pub(crate) const LONG_TIMEOUT_MS: i32 = 600_000;
 
-    /// Initializes a transactional id, which fences its earlier instances.
+    /// Initializes a transactional id, which fences earlier producers with the same id.
     pub(crate) fn init(client: &mut Client, transactional_id: &str, transaction_timeout_ms: i32) -> Self {
         let transactional_id = transactional_id.to_owned();
         // The first lookup creates the coordinator's topic.

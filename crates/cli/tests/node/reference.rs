@@ -160,7 +160,8 @@ Every node serves these metrics at `/metrics` on its HTTP port, in the Prometheu
 #[test]
 fn metrics_reference_is_current() {
     let node = Node::start(&["--ephemeral", "--set", "ottla.group.lag.interval.ms=1000"]);
-    // The page takes each metric's labels from a sample. Create a group with lag, so that the group metrics have one.
+    // The page takes each metric's labels from a sample. Create a group with lag, so that the group metrics have
+    // samples.
     let mut client = Client::connect(node.kafka);
     client.create_topic("target", &[]);
     client.produce("target", batch(&["a", "b"])).unwrap().unwrap();

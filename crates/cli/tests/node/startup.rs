@@ -19,8 +19,8 @@ fn broker_restarts_using_voters_added_after_it_joined_while_its_join_node_is_dow
     while voters(&mut client) < 3 {
         std::thread::sleep(Duration::from_millis(10));
     }
-    // Once the broker accepts a write to this topic, its metadata log contains the topic, and therefore also the
-    // earlier voter changes.
+    // Once the broker accepts a write to this topic, its metadata log contains the topic. The voter changes came before
+    // the topic, so the log contains them too.
     create_topic(&mut Client::connect(broker.kafka), "orders", &[4]);
     while Client::connect(broker.kafka).produce("orders", batch(&["a"])).unwrap().is_err() {}
     let address = first.kafka.to_string();

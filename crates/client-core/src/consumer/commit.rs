@@ -1,6 +1,6 @@
 //! Offset commits. They are sent one at a time and in order, so that a retry never overwrites a later commit. The
-//! commits that wait behind the current one are merged, so that the queue stays short however often the application
-//! commits.
+//! commits that are queued behind the current commit are merged, which keeps the queue short even if the application
+//! commits often.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

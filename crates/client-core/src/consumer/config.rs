@@ -52,8 +52,8 @@ settings! {
         "fetch.max.bytes" fetch_max_bytes: u32 = 52_428_800;
         /// Maximum bytes per partition in a fetch response. The first batch may exceed the limit.
         "max.partition.fetch.bytes" max_partition_fetch_bytes: u32 = 1_048_576;
-        /// How many responses the consumer fetches ahead from each broker while the application works through an
-        /// earlier one. It buffers at most `(1 + depth) × fetch.max.bytes` per broker, not counting paused partitions.
+        /// How many responses the consumer fetches ahead from each broker while the application processes an earlier
+        /// response. It buffers at most `(1 + depth) × fetch.max.bytes` per broker, not counting paused partitions.
         /// With 0 it fetches from a broker only after the application has consumed all records buffered from that
         /// broker, like the Java consumer. Not a Kafka setting.
         "fetch.prefetch.depth" prefetch_depth: u32 = 1;

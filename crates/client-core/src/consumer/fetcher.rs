@@ -41,7 +41,7 @@ struct Demand {
     buffered: BTreeMap<Peer, BTreeSet<u64>>,
     /// Whether a partition needs a request that must wait until its buffer is empty.
     awaits_drain: bool,
-    /// The partitions that need a position and have no group to get it from.
+    /// The partitions that need an initial position from `auto.offset.reset`, because the consumer has no group.
     unpositioned: Vec<Slot>,
 }
 
@@ -148,7 +148,8 @@ impl Consumer {
             ApiKey::Fetch => network.send(call.by_name_if(lacks_id), request, |version| {
                 let uses_session = config.enable_fetch_sessions && version >= FIRST_VERSION_WITH_SESSIONS;
                 let mut plan = plan_fetch(&requested, uses_session.then(|| sessions.entry(call.peer).or_default()));
-                // The broker fills the response in request order, so the least recently served go first (KIP-74).
+                // The broker fills the response in request order, so list the least recently served partitions first
+                // (KIP-74).
                 plan.listed.sort_by_cached_key(|it| partitions.get(&it.name).map(|it| it.served_by));
                 queries::fetch(&plan, config)
             }),
@@ -169,8 +170,8 @@ fn plan_fetch(requested: &[(&TopicPartition, &Partition)], session: Option<&mut 
         Some(FetchEntry { name: (*name).clone(), topic_id: it.topic_id, offset, leader_epoch: it.leader_epoch() })
     });
     let Some(session) = session else { return FetchPlan::sessionless(entries.collect()) };
-    // Within a session, a broker does not repeat an unchanged end offset, so start a new session if a partition lacks
-    // one. This also covers a re-created topic, whose partitions start over without an end offset.
+    // Within a session, a broker does not repeat an unchanged end offset, so start a new session if a partition's end
+    // offset is unknown. This also covers a re-created topic, whose partitions start over without an end offset.
     if requested.iter().any(|(_, it)| it.end_offset.is_none()) {
         session.restart();
     }

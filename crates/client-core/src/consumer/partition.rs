@@ -155,8 +155,8 @@ impl Partition {
         }
     }
 
-    /// Passes up to `max_records` records of one batch to `sink`, and advances the position past them. Returns their
-    /// number. A corrupt batch discards the buffer.
+    /// Passes up to `max_records` records of one batch to `sink`, and advances the position past them. Returns the
+    /// number of records. A corrupt batch discards the buffer.
     pub(super) fn drain_oldest_fetch(
         &mut self,
         name: &TopicPartition,

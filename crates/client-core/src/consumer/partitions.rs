@@ -95,8 +95,8 @@ impl Partitions {
         self.ready.peek().map(|Reverse((fetch, _))| *fetch)
     }
 
-    /// Passes up to `max_records` records to `sink` and advances the positions past them. Returns their number, and the
-    /// partitions whose buffers were discarded at a corrupt batch.
+    /// Passes up to `max_records` records to `sink` and advances the positions past them. Returns the number of
+    /// records, and the partitions whose buffers were discarded because of a corrupt batch.
     pub(super) fn drain(&mut self, max_records: usize, mut sink: impl FnMut(ConsumerRecord)) -> (usize, Vec<Slot>) {
         let (mut count, mut corrupt) = (0, Vec::new());
         while count < max_records

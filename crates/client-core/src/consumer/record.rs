@@ -43,7 +43,7 @@ pub struct ConsumerRecord {
 }
 
 impl ConsumerRecord {
-    /// Returns the offset to commit once this record is processed, which is the one after it.
+    /// Returns the offset to commit once this record is processed, which is the record's offset plus one.
     #[must_use]
     pub fn next_offset(&self) -> PartitionOffset {
         let partition = self.partition.clone();
@@ -80,7 +80,7 @@ pub(super) struct CompletedFetch {
     broker: NodeId,
     /// The remaining records of the batch that was decoded last.
     records: IntoIter<ConsumerRecord>,
-    /// The batches after that one, except those that are hidden from the application.
+    /// The batches that are not decoded yet, excluding batches that are hidden from the application.
     batches: VecDeque<Bytes>,
 }
 

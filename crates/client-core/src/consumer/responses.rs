@@ -165,7 +165,8 @@ impl Consumer {
                 (partition.is_validated, partition.failures, partition.end_offset) = (true, 0, end_offset);
             }
             (PartitionResponse::Unchanged, ..) => partition.failures = 0,
-            // Unreachable in practice: every state transition invalidates the in-flight request.
+            // Unreachable in practice. A response always matches the partition's state, because every state transition
+            // invalidates the in-flight request.
             (PartitionResponse::Listed(_) | PartitionResponse::Records { .. }, ..) => {}
         }
         Ok(())

@@ -67,7 +67,7 @@ impl Consumer {
         })
     }
 
-    /// Returns whether the partition has no position and gets none until the application seeks.
+    /// Returns whether the partition is waiting for the application to set its position with a seek.
     #[must_use]
     pub fn awaits_seek(&self, partition: &TopicPartition) -> bool {
         self.partitions.get(partition).is_some_and(|it| it.state == FetchState::AwaitingSeek)

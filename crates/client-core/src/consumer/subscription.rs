@@ -92,7 +92,7 @@ impl Consumer {
             return;
         }
         let known = &self.member.partition_counts;
-        // Counts never shrink, so that a transient topic error does not discard the positions.
+        // Never lower a partition count, so that a transient topic error does not discard the positions.
         let count = |topic| self.network.metadata.partition_count(topic).max(known.get(topic).copied().unwrap_or(0));
         let counts = self.subscription.iter().map(|topic| (Arc::clone(topic), count(&**topic)));
         let counts = counts.filter(|(_, count)| *count > 0).collect();
@@ -167,7 +167,8 @@ impl Consumer {
     }
 
     fn select(&mut self, selection: Selection) {
-        // A pattern must not re-create a matching topic that was deleted.
+        // Disable auto-creation for a pattern subscription. Otherwise a metadata refresh would re-create a matching
+        // topic that was deleted.
         let may_create = self.config.client.allow_auto_create_topics && !matches!(selection, Selection::Pattern(_));
         self.network.config.allow_auto_create_topics = may_create;
         self.selection = selection;

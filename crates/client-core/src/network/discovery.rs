@@ -19,7 +19,7 @@ pub(super) struct Refresh {
     /// When the cached metadata was requested.
     requested_us: u64,
     not_before_us: u64,
-    /// The number of consecutive responses that left stale metadata unchanged.
+    /// The number of consecutive responses that changed nothing although the cached metadata was stale.
     unchanged: u32,
 }
 

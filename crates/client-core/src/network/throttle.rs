@@ -4,7 +4,7 @@ use ottla_protocol::messages::ResponseBody;
 
 macro_rules! throttled_apis {
     ($($api:ident)*) => {
-        /// Returns how long the client must not send on the connection, because it has exceeded a quota.
+        /// Returns how long the client must pause the connection after exceeding a quota.
         #[allow(clippy::wildcard_enum_match_arm, reason = "the other responses have no throttle time")]
         pub(super) fn throttle_time_ms(response: &ResponseBody) -> u32 {
             match response {

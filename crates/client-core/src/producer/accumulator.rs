@@ -69,8 +69,9 @@ impl Producer {
         if is_exhausted && !self.is_exhausted {
             self.network.clock.request_step(0);
         }
-        // Only an accepted record clears the flag. Otherwise a caller that waits for metadata would clear it, and one
-        // that waits for memory would set it again and request another step, without end.
+        // Only an accepted record clears the flag. Otherwise two blocked callers could make the producer spin. A caller
+        // that waits for metadata would clear the flag. A caller that waits for memory would then set it again and
+        // request another step.
         self.is_exhausted = is_exhausted || (self.is_exhausted && result.is_err());
         if let Err(AppendError::Failed(error)) = result {
             self.give_up(error);
@@ -128,8 +129,8 @@ impl Producer {
         self.queues.add_topic(topic).used_us = Some(self.network.clock.now_us());
     }
 
-    /// See [`Self::forget_idle_topics`]. This needs no deadline: an idle topic matters only to the next metadata
-    /// refresh, and every step calls this before it refreshes.
+    /// Implements [`Self::forget_idle_topics`]. No timer is needed, because an idle topic affects only the next
+    /// metadata refresh. Every step calls this method before it refreshes the metadata.
     pub(super) fn untrack_idle_topics(&mut self) {
         let Some(max_idle_ms) = self.max_idle_ms else { return };
         let now_us = self.network.clock.now_us();
@@ -143,7 +144,7 @@ impl Producer {
         }
     }
 
-    /// Requests the metadata of a topic for which a record has found no partition.
+    /// Requests a topic's metadata. Called when a record's topic or partition is missing from the cache.
     pub(super) fn await_metadata(&mut self, topic: &str) -> AppendError {
         // Request a step only if no update is pending yet. A blocked caller tries again after every step, so requesting
         // one each time would spin.

@@ -50,7 +50,7 @@ pub(super) struct Batch {
     /// The last attempt was sent while an earlier batch was still incomplete.
     pub(super) is_pipelined: bool,
     /// Whether a failed attempt may have appended the batch. Only `NOT_ENOUGH_REPLICAS`, `OUT_OF_ORDER_SEQUENCE_NUMBER`
-    /// and `UNKNOWN_PRODUCER_ID` are taken as proof that it did not.
+    /// and `UNKNOWN_PRODUCER_ID` are taken as proof that an attempt appended nothing.
     pub(super) may_be_stored: bool,
     pub(super) retry_us: u64,
     pub(super) record_count: u32,

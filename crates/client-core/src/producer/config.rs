@@ -28,8 +28,9 @@ settings! {
         /// How long a transaction may stay open before the coordinator aborts it. It must not exceed the brokers'
         /// `transaction.max.timeout.ms`.
         "transaction.timeout.ms" transaction_timeout_ms: u32 = 60_000, at least 1;
-        /// Whether the producer uses the protocol of KIP-890 if the cluster has `transaction.version=2`. If not, it
-        /// uses the original protocol. Kafka's clients have no such setting.
+        /// Whether the producer uses the protocol of KIP-890 if the cluster has `transaction.version=2`. If this
+        /// setting is false or the cluster lacks that version, the producer uses the original protocol. Kafka's clients
+        /// have no such setting.
         "enable.transaction.v2" enable_transaction_v2: bool = true;
         /// How long a batch waits for more records before it is sent.
         "linger.ms" linger_ms: u32 = 5;

@@ -2,10 +2,10 @@
 //!
 //! A batch that fails permanently may leave a sequence gap, so the producer then obtains a new id. Batches already sent
 //! under the old id keep it, because the broker may have stored them. Such a batch gets the new id and new sequence
-//! numbers only if the broker returns `OUT_OF_ORDER_SEQUENCE_NUMBER` or `UNKNOWN_PRODUCER_ID` for an attempt that was
-//! sent while no earlier batch of the partition was outstanding.
+//! numbers only if the broker rejects it with `OUT_OF_ORDER_SEQUENCE_NUMBER` or `UNKNOWN_PRODUCER_ID`. In addition, the
+//! batch must have been the partition's oldest outstanding batch when the rejected attempt was sent.
 //!
-//! That rejection does not prove that an earlier attempt of the same batch was not stored. The earlier attempt may
+//! Despite that rejection, an earlier attempt of the same batch may still end up in the log. The earlier attempt may
 //! still be in transit, or the broker may have stored it and lost track of it in a restart. If the outcome of an
 //! earlier attempt is unknown, the producer therefore fails the batch, because sending it under the new id could store
 //! it twice.

@@ -125,8 +125,9 @@ impl Producer {
         })
     }
 
-    /// Lets a batch whose `linger.ms` has elapsed take along all other batches for its broker, as in the Java producer.
-    /// With many partitions, this results in one request per `linger.ms` instead of one per batch.
+    /// Enables the Java producer's behavior: when one batch's `linger.ms` has elapsed, all other lingering batches for
+    /// the same broker are sent with it. With many partitions, the producer then sends one request per `linger.ms`
+    /// instead of one request per batch.
     pub const fn combine_lingering_batches(&mut self) {
         self.combines_batches = true;
     }

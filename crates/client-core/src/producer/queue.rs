@@ -12,8 +12,8 @@ use super::event::{BatchId, SendReason};
 use super::idempotence::{ProducerIdAndEpoch, Sequences};
 use crate::topic::TopicPartition;
 
-/// The queues of all partitions that the producer has written to. They are grouped by topic, so that finding one
-/// compares few strings. A queue is never removed, because it holds the partition's sequence numbers.
+/// The queues of all partitions that the producer has written to. They are grouped by topic, so that a lookup needs few
+/// string comparisons. A queue is never removed, because it holds the partition's sequence numbers.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Queues(BTreeMap<Arc<str>, TopicQueues>);
 

@@ -129,8 +129,8 @@ impl Producer {
             let batch = ReadyBatch { id, partition: partition.clone(), topic_id, index, size_bytes, reason };
             list.entry(leader.node).or_default().push(batch);
         }
-        // Only a batch whose `linger.ms` has elapsed takes the lingering batches along. If full batches did too, then
-        // at high throughput most batches would be sent just before they fill.
+        // Add the lingering batches only if some batch's `linger.ms` has elapsed. If a full batch also triggered this,
+        // then at high throughput most batches would be sent just before they fill.
         for (leader, batches) in &mut ready {
             if batches.iter().any(|batch| batch.reason == SendReason::Linger) {
                 batches.extend(lingering.remove(leader).unwrap_or_default());

@@ -35,7 +35,8 @@ pub struct Quorum {
     pub observers: Vec<QuorumReplica>,
 }
 
-/// A replica of the metadata log. The optional fields are `None` if it has not fetched from the current leader.
+/// A replica of the metadata log. The optional fields are `None` if the replica has not fetched from the current
+/// leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QuorumReplica {
     /// The `node.id`.
@@ -57,7 +58,7 @@ pub struct LogDir {
     pub path: String,
     /// False if the directory has failed.
     pub is_online: bool,
-    /// The size of its volume; `None` before Kafka 3.3 (KIP-827).
+    /// The size of the volume that holds the directory; `None` before Kafka 3.3 (KIP-827).
     pub total_bytes: Option<u64>,
     /// The free space of its volume; `None` before Kafka 3.3.
     pub usable_bytes: Option<u64>,

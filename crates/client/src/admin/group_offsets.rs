@@ -55,7 +55,7 @@ impl Admin {
             let response = operation.call_with(target, LAST_VERSION_WITH_NAMES, move |_| request.clone()).await?;
             let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
             let results: Results<_, _> = flatten(topics, |it| (it.partition_index, Error::check(it.error_code, None)));
-            // The response has no field for the coordinator's own errors, so it repeats them for each partition.
+            // The response has no top-level error code, so a coordinator error appears on every partition.
             let transient = results.values().find_map(|it| it.clone().err().filter(is_transient));
             transient.map_or(Ok(results), Err)
         };

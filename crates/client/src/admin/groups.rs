@@ -64,7 +64,7 @@ pub struct MemberDescription {
 
 impl Admin {
     /// Lists the groups that each broker coordinates. A group whose `__consumer_offsets` partition is offline has no
-    /// coordinator, and is missing.
+    /// coordinator, so the result omits it.
     ///
     /// # Errors
     /// Fails if the brokers of the cluster cannot be determined.
@@ -156,7 +156,7 @@ impl Operation<'_> {
     }
 }
 
-/// Removes the differences between the two APIs and between their versions.
+/// Normalizes a group description from any version of DescribeGroups or ConsumerGroupDescribe.
 fn finish(mut group: GroupDescription, coordinator: Target) -> Result<GroupDescription> {
     // Before KIP-1043, a group that does not exist is described as dead.
     if group.state == "Dead" {

@@ -53,7 +53,7 @@ pub struct TopicDescription {
     pub name: Arc<str>,
     /// The topic id; `None` before Kafka 2.8 (KIP-516).
     pub id: Option<TopicId>,
-    /// Whether the brokers use the topic themselves, as they do `__consumer_offsets`.
+    /// Whether this is an internal topic, such as `__consumer_offsets`.
     pub is_internal: bool,
     /// The partitions, sorted by index.
     pub partitions: Vec<PartitionDescription>,
@@ -68,7 +68,8 @@ pub struct PartitionDescription {
     pub leader: Option<NodeId>,
     /// The leader epoch; `None` before Kafka 2.1 (KIP-320).
     pub leader_epoch: Option<LeaderEpoch>,
-    /// The replicas, with the preferred leader first. During a reassignment, both the old and the new ones.
+    /// The replicas, with the preferred leader first. During a reassignment, the list has both the old and the new
+    /// replicas.
     pub replicas: Vec<NodeId>,
     /// The in-sync replicas.
     pub isr: Vec<NodeId>,
@@ -153,8 +154,8 @@ impl Operation<'_> {
         Ok(topics)
     }
 
-    /// Waits briefly until `is_applied` accepts every broker's view of a topic, which is `None` if it does not exist.
-    /// The caller's next request then sees the change, whichever broker it goes to.
+    /// Waits briefly until `is_applied` accepts every broker's view of a topic. The view is `None` if the broker does
+    /// not know the topic. The caller's next request then sees the change, whichever broker it goes to.
     pub(super) async fn await_propagation(self, name: &str, is_applied: impl Fn(Option<&TopicDescription>) -> bool) {
         let (operation, is_applied) = (self.limited_to(PROPAGATION_LIMIT), &is_applied);
         // The change is committed, so an error here must not fail the call.
@@ -211,7 +212,7 @@ fn metadata(response: MetadataResponse) -> Result<Metadata> {
         port: it.port,
         rack: it.rack,
     });
-    // A topic may be deleted while the broker lists them.
+    // A topic may be deleted while the broker builds the response.
     let topics = response.topics.into_iter().filter(|it| it.error_code != ErrorCode::UnknownTopicOrPartition.code());
     let mut metadata = Metadata {
         cluster_id: response.cluster_id,

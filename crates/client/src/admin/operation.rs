@@ -202,7 +202,8 @@ pub(super) fn complete<K: Ord, V>(items: Vec<K>, mut response: Result<Results<K,
     results.collect()
 }
 
-/// Replaces a result, unless the deadline cut the new attempt short. The earlier error then names the cause.
+/// Replaces a result with that of a new attempt. If the new attempt ran into the deadline, keeps the earlier error,
+/// because it explains the failure better than a timeout does.
 fn update<T>(result: &mut Result<T>, new: Result<T>) {
     if !matches!(new, Err(Error::TimedOut { connection: None, .. })) {
         *result = new;

@@ -36,8 +36,8 @@ pub enum Election {
 }
 
 impl Admin {
-    /// Starts moving each partition to the given replicas, or cancels its reassignment if they are `None`. The moves
-    /// continue in the cluster after the call returns.
+    /// Starts moving each partition to the given replicas, or cancels its reassignment if the replica list is `None`.
+    /// The moves continue in the cluster after the call returns.
     pub async fn alter_partition_reassignments(
         &self,
         targets: impl IntoIterator<Item = (TopicPartition, Option<Vec<NodeId>>)>,
@@ -80,8 +80,8 @@ impl Admin {
         operation.on_controller(send).await
     }
 
-    /// Elects a leader for each partition. One that already has the leader that the election would give it fails with
-    /// ELECTION_NOT_NEEDED.
+    /// Elects a leader for each partition. A partition fails with ELECTION_NOT_NEEDED if the election would not change
+    /// its leader.
     pub async fn elect_leaders(
         &self,
         election: Election,

@@ -104,8 +104,9 @@ impl Operation<'_> {
         self.retry(|failures| async move { send(self.controller(failures).await?).await }).await
     }
 
-    /// Like [`Self::on_controller`], for a change that fails with `repeated` if it has already been made. That error
-    /// counts as success after an attempt that the controller may have executed.
+    /// Like [`Self::on_controller`], for a change that fails with the error `repeated` if it has already been made. If
+    /// an earlier attempt timed out or lost its connection, the controller may have executed that attempt. `repeated`
+    /// then counts as success.
     pub(super) async fn change_once<S: Future<Output = Result<()>>>(
         self,
         repeated: ErrorCode,
@@ -139,8 +140,8 @@ impl Operation<'_> {
         self.route(partitions, ITEMS_PER_REQUEST, locate, send).await
     }
 
-    /// Sends a request to every live broker. If one fails with a transient error, the retry goes to all of them again,
-    /// because the others may have taken over its groups and transactions.
+    /// Sends a request to every live broker. If a broker fails with a transient error, the request is sent to all
+    /// brokers again, because the others may have taken over that broker's groups and transactions.
     pub(super) async fn on_all_brokers<V, S: Future<Output = Result<V>>>(
         self,
         send: impl Fn(Target) -> S,

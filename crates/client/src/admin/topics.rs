@@ -14,7 +14,8 @@ use crate::{Error, Result};
 /// The first DeleteTopics version that can identify a topic by its id (KIP-516).
 const FIRST_DELETE_VERSION_WITH_IDS: i16 = 6;
 
-/// A topic to create. Whatever is not set comes from the cluster's defaults, which needs Kafka 2.4 (KIP-464).
+/// A topic to create. The partition count and the replication factor default to the cluster's settings. Relying on
+/// these defaults requires Kafka 2.4 or later (KIP-464).
 #[derive(Debug, Clone, PartialEq)]
 #[must_use]
 pub struct NewTopic(CreatableTopic);
@@ -60,11 +61,10 @@ impl NewTopic {
 }
 
 impl Admin {
-    /// Creates a topic, and waits up to 2 s for all brokers to know it.
+    /// Creates a topic, and waits up to 2 s for all brokers to apply the creation.
     ///
-    /// # Errors
-    /// TOPIC_ALREADY_EXISTS, which can also follow an attempt whose response was lost. Otherwise the controller's
-    /// reason, such as INVALID_REPLICATION_FACTOR or INVALID_CONFIG.
+    /// # Errors TOPIC_ALREADY_EXISTS if the topic exists, even if this call created it in an attempt whose response was
+    /// lost. The controller can also return other errors, such as INVALID_REPLICATION_FACTOR or INVALID_CONFIG.
     pub async fn create_topic(&self, topic: NewTopic) -> Result<CreatedTopic> {
         let operation = self.operation("creating the topic");
         let created = operation.create_topic(&topic, false).await?;
@@ -81,11 +81,10 @@ impl Admin {
         Ok(CreatedTopic { id: None, ..validated })
     }
 
-    /// Deletes a topic with its records, and waits up to 2 s for all brokers to know that.
+    /// Deletes a topic with its records, and waits up to 2 s for all brokers to apply the deletion.
     ///
-    /// # Errors
-    /// UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist, unless an attempt whose response was lost may have
-    /// deleted it.
+    /// # Errors UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. If an earlier attempt got no response, that
+    /// attempt may have deleted the topic, so the call succeeds instead.
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
         let operation = self.operation("deleting the topic");
         let send = |target| async move {
@@ -107,12 +106,11 @@ impl Admin {
         Ok(())
     }
 
-    /// Adds partitions until a topic has `total`, and waits up to 2 s for all brokers to know them. This changes the
-    /// partition of most keys.
+    /// Increases a topic's partition count to `total`, and waits up to 2 s for all brokers to apply the change. Most
+    /// keys map to a different partition afterwards.
     ///
-    /// # Errors
-    /// INVALID_PARTITIONS if the topic already has `total` partitions or more, unless an attempt whose response was
-    /// lost may have added them.
+    /// # Errors INVALID_PARTITIONS if the topic already has `total` partitions or more. If an earlier attempt got no
+    /// response, that attempt may have added the partitions, so the call succeeds instead.
     pub async fn create_partitions(&self, name: &str, total: i32) -> Result<()> {
         let operation = self.operation("adding partitions");
         let send = |target| async move {

@@ -33,11 +33,11 @@ pub struct TransactionListing {
 pub struct TransactionDescription {
     /// The state, such as `Ongoing` or `CompleteCommit`.
     pub state: String,
-    /// The current incarnation of the producer.
+    /// The current producer id and epoch.
     pub producer: ProducerIdAndEpoch,
     /// The producer's `transaction.timeout.ms`.
     pub timeout_ms: i32,
-    /// When the transaction began, if one has.
+    /// When the transaction began; `None` if no transaction has begun.
     pub start_time: Option<Timestamp>,
     /// The partitions that still need a marker, in sorted order.
     pub partitions: Vec<TopicPartition>,
@@ -46,11 +46,11 @@ pub struct TransactionDescription {
 /// What a partition's leader knows about an idempotent or transactional producer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProducerState {
-    /// The last incarnation that wrote to the partition.
+    /// The producer id, and the latest epoch with which the producer wrote to the partition.
     pub producer: ProducerIdAndEpoch,
     /// The timestamp of its last batch.
     pub last_timestamp: Option<Timestamp>,
-    /// The epoch of the coordinator that wrote its last marker, if any has.
+    /// The epoch of the coordinator that wrote the producer's last marker; `None` if there is no marker yet.
     pub coordinator_epoch: Option<i32>,
     /// The first offset of its open transaction, if it has one.
     pub transaction_start: Option<Offset>,
@@ -76,7 +76,7 @@ impl Admin {
         operation.on_all_brokers(send).await
     }
 
-    /// Describes transactional ids. One that does not exist fails with TRANSACTIONAL_ID_NOT_FOUND.
+    /// Describes transactional ids. An id that does not exist fails with TRANSACTIONAL_ID_NOT_FOUND.
     pub async fn describe_transactions(
         &self,
         ids: impl IntoIterator<Item = String>,

@@ -51,8 +51,9 @@ impl Consumer {
         })
     }
 
-    /// Commits the given offsets. Use it if records are processed in other tasks, so that the positions are ahead of
-    /// the finished work, and turn [`auto_commit`](super::ConsumerBuilder::auto_commit) off.
+    /// Commits the given offsets. Use this method if records are processed in other tasks, because the positions are
+    /// then ahead of the finished work. In that case, also turn [`auto_commit`](super::ConsumerBuilder::auto_commit)
+    /// off.
     ///
     /// The commit fails if an offset is negative or its partition is not assigned.
     ///

@@ -15,7 +15,8 @@ pub enum ConsumerEvent {
     /// The assignment of a subscribed consumer changes.
     Rebalance(Rebalance),
     /// The position was no longer in the log, so the consumer has moved it and skips or repeats records. Either
-    /// retention has overtaken it and `auto.offset.reset` applied, or an unclean election has truncated the log.
+    /// retention has deleted the records at the position and `auto.offset.reset` applied, or an unclean election has
+    /// truncated the log.
     PositionReset {
         /// The partition.
         partition: TopicPartition,
@@ -40,8 +41,8 @@ pub enum Rebalance {
     /// The consumer has gained these partitions, and has returned none of their records yet. This is the time to seek.
     /// The list is empty if a rebalance has added nothing.
     Assigned(Vec<TopicPartition>),
-    /// The consumer gives up these partitions when the application next receives. This is the time to finish their
-    /// records and to commit: the group waits for commits that have started.
+    /// The consumer gives up these partitions in the application's next receive call. Finish processing their records
+    /// and commit now. The revocation waits for commits that have started.
     Revoking(Vec<TopicPartition>),
     /// The group has removed the consumer, and other members may already be reading these partitions. Their offsets can
     /// no longer be committed. The consumer rejoins by itself.
@@ -64,7 +65,7 @@ pub enum ConsumeError {
     /// Another process has joined with the same `group.instance.id`. This consumer is closed.
     #[error("another consumer has joined the group with the same group.instance.id (FENCED_INSTANCE_ID)")]
     Fenced,
-    /// A topic cannot be read, for example for lack of authorization. That a topic does not exist yet is not an error.
+    /// A topic cannot be read, for example for lack of authorization. A missing topic does not cause this error.
     #[error("cannot read topic {topic}: {}", code.name())]
     Topic {
         /// The topic's name.

@@ -139,11 +139,12 @@ impl Consumer {
         self.driver.with(|state, _| state.core.group_metadata())
     }
 
-    /// Returns the failure to reach a broker, if one occurred in the last few reconnect backoffs. The consumer retries
-    /// without limit, so this is the way to tell an outage from a quiet topic.
+    /// Returns the latest connection failure, if it occurred within three times `reconnect.backoff.max.ms`. The
+    /// consumer retries forever, so use this method to distinguish an outage from an idle topic.
     #[must_use]
     pub fn connection_error(&self) -> Option<ConnectionError> {
-        // An address that the consumer no longer needs is never tried again, so its failure has to expire.
+        // Ignore old failures. The consumer never retries an address that it no longer needs, so no response would ever
+        // clear that address's failure.
         let max_age = 3 * Duration::from_millis(self.config.client.reconnect_backoff_max_ms.into());
         let failed_at = self.driver.with(|state, _| state.last_failure.1)?;
         self.driver.connection_error().filter(|_| failed_at.elapsed() <= max_age)

@@ -11,8 +11,8 @@ use super::event::ConsumeError;
 use crate::error::Result;
 
 impl Consumer {
-    /// Moves a partition's position, and discards its buffered records. A time or an end of the log is looked up in the
-    /// background, and [`Self::position`] waits for the result.
+    /// Moves a partition's position, and discards its buffered records. For a timestamp, the earliest offset or the
+    /// latest offset, the consumer looks up the target in the background. [`Self::position`] waits for the result.
     ///
     /// # Errors
     /// Fails if the partition is not assigned or the offset is negative. A subscribed consumer gets its partitions
@@ -75,7 +75,7 @@ impl Consumer {
     }
 
     /// Returns the position of each assigned partition that has one. A position is past every record that the
-    /// application has received, and before every other record. Pass them to a producer to commit them in a
+    /// application has received, and before every other record. Pass the positions to a producer to commit them in a
     /// transaction.
     #[must_use]
     pub fn positions(&self) -> Vec<PartitionOffset> {

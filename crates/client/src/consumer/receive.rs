@@ -16,7 +16,7 @@ use super::event::{ConsumerEvent, Rebalance};
 use crate::error::{Error, Result};
 
 impl Consumer {
-    /// Returns the next record. It waits for as long as there is none, also while no broker is reachable.
+    /// Returns the next record. Waits indefinitely for a record, even while no broker is reachable.
     ///
     /// Cancel-safe: if the future is dropped, no record is lost or committed.
     ///
@@ -28,8 +28,8 @@ impl Consumer {
     }
 
     /// Waits like [`Self::recv`], then appends the buffered records to `records`, at most `limit` and at most
-    /// `max.poll.records`. Returns their number, which is 0 only if `limit` is. No rebalance and no automatic commit
-    /// happens between these records.
+    /// `max.poll.records`. Returns the number of appended records, which is 0 only if `limit` is 0. No rebalance and no
+    /// automatic commit happens between these records.
     ///
     /// # Errors
     /// See [`Self::recv`]. A call that fails appends nothing.

@@ -20,8 +20,8 @@ pub(super) type Notice = Result<ConsumerEvent, ConsumeError>;
 
 pub(super) struct State {
     pub(super) core: client_core::Consumer,
-    /// The application gets all notices before any further record. Repetitions are merged, so their number is bounded
-    /// by the size of the assignment.
+    /// The application gets all notices before any further record. Duplicate notices are merged, so the length of the
+    /// queue is bounded by the size of the assignment.
     pub(super) notices: VecDeque<Notice>,
     /// The partitions that were reported as assigned, and not yet as revoking or lost.
     reported: BTreeSet<TopicPartition>,

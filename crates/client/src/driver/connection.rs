@@ -32,8 +32,9 @@ pub(super) struct Connection {
     unwritten_bytes: usize,
     /// The size of `unwritten` up to the end of its last Produce request.
     unwritten_produce_bytes: usize,
-    /// Limits the time without progress in writing, because a request that gets no response has no other timeout. Once
-    /// the client has closed the connection, it limits the time for all remaining frames.
+    /// How long a write may make no progress. A Produce request with `acks=0` gets no response, so this is its only
+    /// timeout. Once the client has closed the connection, this is the total time allowed for writing the remaining
+    /// frames.
     write_timeout: Duration,
     write_timer: Option<Pin<Box<Sleep>>>,
     is_closing: bool,

@@ -5,8 +5,8 @@ use bytes::{Buf as _, Bytes, BytesMut};
 const PREFIX_BYTES: usize = 4;
 /// The buffer space for a read when the size of the next frame is unknown.
 const READ_BYTES: usize = 16 * 1024;
-/// The limit for the first response, which is to ApiVersions. Read as a length, the first bytes of an HTTP response, a
-/// TLS alert or any text exceed it.
+/// The size limit for the first response, which is the ApiVersions response. It detects other protocols: the first four
+/// bytes of an HTTP response, a TLS alert or any text exceed this limit when read as a length prefix.
 const FIRST_FRAME_BYTES_MAX: usize = 1024 * 1024;
 /// The most memory that a length prefix can reserve before the frame's bytes have arrived. It covers the default
 /// `fetch.max.bytes`.

@@ -145,7 +145,8 @@ impl<M: Machine> Driver<M> {
             None if state.is_stopped => Poll::Ready(Err(Error::Closed)),
             None => Poll::Pending,
         };
-        // Register before settling, because the events of this very call may satisfy the condition.
+        // Register the waker before calling `settle`, because the events that `settle` dispatches may satisfy the
+        // condition.
         if poll.is_pending() && !state.waiters.iter().any(|it| it.will_wake(cx.waker())) {
             state.waiters.push(cx.waker().clone());
         }

@@ -1,4 +1,4 @@
-//! What the driver knows about a client's connections, and the sans-IO client does not: why they failed.
+//! Records why a client's connections failed. Only the driver has this information; the sans-IO client does not.
 
 use ottla_client_core::Address;
 
@@ -53,7 +53,7 @@ impl Status {
         self.failures.iter().find(|(number, error)| *number >= since && error.address == *address).map(|it| &it.1)
     }
 
-    /// Returns the failure of the first bootstrap address, if all of them and all `brokers` have failed.
+    /// Returns the failure of the first bootstrap address, if all bootstrap addresses and all `brokers` have failed.
     pub(crate) fn failure_of_all<'a>(
         &'a self,
         brokers: impl Iterator<Item = &'a Address>,

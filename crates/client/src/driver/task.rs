@@ -19,7 +19,7 @@ use crate::transport::{ConnectionError, ConnectionFailure};
 /// A deadline this close is treated as reached, because tokio's timer would delay it by up to a millisecond.
 const DEADLINE_SLACK_US: u64 = 10;
 
-/// Something that the sockets have reported, and the shared state has yet to learn.
+/// A socket event that has not been applied to the shared state yet.
 enum Report {
     Input(Input),
     Responded(Address),

@@ -15,7 +15,8 @@ use crate::promise::Waiter;
 pub struct RecordMetadata {
     /// The partition.
     pub partition: PartitionId,
-    /// The offset. It is unknown with `acks=0`, and if the broker recognized a retry but no longer had its offset.
+    /// The offset. It is `None` with `acks=0`. It is also `None` if the broker recognized the batch as a duplicate but
+    /// no longer knew the original's offset.
     pub offset: Option<Offset>,
     /// The record's timestamp. If the topic uses `LogAppendTime`, this is the broker's time.
     pub timestamp: Timestamp,
@@ -33,7 +34,8 @@ pub(super) struct Acknowledgement {
 /// The record is sent whether or not the future is polled or kept. The records of a batch share their outcome, so a
 /// `Delivery` costs no allocation.
 ///
-/// With `acks=0`, it completes once its request is queued for a connection. Only a flush tells whether it was written.
+/// With `acks=0`, the future completes once the record's request is queued for a connection. Only a flush reports
+/// whether the request was written to the socket.
 #[derive(Debug)]
 pub struct Delivery {
     pub(super) batch: Waiter<Result<Acknowledgement>>,

@@ -22,7 +22,8 @@ impl Failures {
         self.reported
     }
 
-    /// Returns the latest failure, unless it is among the first `seen`.
+    /// Returns the latest failure, unless the caller has already seen it. `seen` is the failure count at the caller's
+    /// last flush.
     pub(super) fn report(&mut self, seen: u64) -> Option<Error> {
         self.reported = self.count;
         self.latest.as_ref().filter(|_| self.count > seen).cloned()

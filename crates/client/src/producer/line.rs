@@ -4,7 +4,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::{Mutex, MutexGuard};
 
-/// A first-in, first-out line. Without it, small records could take all freed memory and starve a large one.
+/// A first-in, first-out queue of waiting calls. Without it, small records could take all freed memory and starve a
+/// large one.
 #[derive(Debug, Default)]
 pub(super) struct Line {
     length: AtomicUsize,

@@ -89,20 +89,21 @@ impl Producer {
     /// Copies a record into the buffer, and returns a future for its acknowledgement.
     ///
     /// The call waits only if the topic's metadata is missing or `buffer.memory` is exhausted. It is cancel-safe: if
-    /// its future is dropped, the record was not accepted. Calls that wait for memory get it in turn. To keep records
-    /// in order, await each call before making the next.
+    /// its future is dropped, the record was not accepted. Calls that wait for memory are served in arrival order. To
+    /// keep records in order, await each call before making the next.
     ///
     /// # Errors
     /// Fails if the record is too large, the topic is invalid or forbidden, the producer is closed, or `max.block.ms`
     /// elapses. In a transaction, all of these errors except a closed producer are abortable.
     pub async fn send(&self, record: Record<'_>) -> Result<Delivery> {
-        // A loop of calls that never wait must still let the background task run.
+        // Yield occasionally. Otherwise a loop of `send` calls that never block would starve the background task.
         consume_budget().await;
         let blocked_by = (!self.line.is_empty()).then_some(ProduceError::BufferExhausted);
         self.retry(blocked_by, |state, now| state.append(now, &record), |state, cause| state.core.give_up(cause)).await
     }
 
-    /// Returns the number of partitions of a topic. Calling it early saves the first record the wait for metadata.
+    /// Returns the number of partitions of a topic. Call it early to prefetch the topic's metadata, so that the first
+    /// record does not have to wait.
     ///
     /// # Errors
     /// Fails if the topic is invalid or forbidden, or does not exist after `max.block.ms`.
@@ -114,10 +115,10 @@ impl Producer {
     /// takes at most `delivery.timeout.ms`. With `acks=0`, it also waits until the records are written to their
     /// connections, and gives up on a broker that reads nothing for `request.timeout.ms`.
     ///
-    /// # Errors
-    /// Returns the latest failure of an accepted record since the previous flush of this handle, even if its
+    /// # Errors Returns the latest failure of an accepted record since the previous flush of this handle, even if its
     /// [`Delivery`] has reported it too. Every clone reports the failure, whichever of them sent the record, so give
-    /// each task that flushes its own clone. A transactional producer fails only if its current transaction has.
+    /// each task that flushes its own clone. For a transactional producer, the flush fails only if the current
+    /// transaction has failed.
     pub async fn flush(&self) -> Result<()> {
         let seen = self.seen_failures.load(Ordering::Relaxed);
         let record_count = self.driver.with(|state, now| {

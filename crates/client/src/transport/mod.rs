@@ -19,7 +19,7 @@ use tokio::time::timeout;
 
 pub use self::error::{ConnectionError, ConnectionFailure};
 
-/// How long an IP address may stay silent before the next one is tried as well (RFC 8305).
+/// How long to wait for a connection attempt before also trying the host's next IP address (RFC 8305).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
 /// Resolves the host name, and connects to the first of its IP addresses that accepts. The caller sets the timeout.

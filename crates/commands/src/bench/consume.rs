@@ -11,20 +11,20 @@ use super::measurement::Measurement;
 use crate::connection::ClientKind;
 use crate::error::{Error, Exit, Result};
 
-/// Reading the clock for every record would cost as much as receiving it.
+/// Progress is not updated for every record, because reading the clock costs as much as receiving a record.
 const RECORDS_PER_PROGRESS_UPDATE: u64 = 1024;
 
-/// Returns a consumer without a group that is assigned the whole topic.
+/// Returns a consumer that is assigned every partition of the topic, and those partitions. The consumer has no group.
 pub(super) async fn connect(bench: &Bench<'_>, start: AutoOffsetReset) -> Result<(Consumer, Vec<TopicPartition>)> {
     let topic = bench.cx.admin().await?.describe_topic(bench.topic).await?;
     let partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
-    // A fetch from empty partitions returns only after `fetch.max.wait.ms`. Keep that short, because it is part of the
-    // measured time.
+    // A fetch from empty partitions returns only after `fetch.max.wait.ms`. Keep that wait short, because it is part of
+    // the measured time.
     let builder = Consumer::builder("")
         .fetch_max_wait(Duration::from_millis(20))
         .set_all(bench.cx.properties(ClientKind::Consumer)?);
     let builder = builder.auto_offset_reset(start).partition_end_events(true);
-    // With the group of a profile, the benchmark would commit that group's offsets.
+    // Clear any `group.id` from a profile. Otherwise the benchmark would commit that group's offsets.
     let mut consumer = bench.cx.connect(builder.group_id("").connect()).await?;
     consumer.assign(partitions.iter().cloned())?;
     Ok((consumer, partitions))
@@ -39,7 +39,7 @@ pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measureme
     let receive_all = async {
         while measurement.records < records && !unfinished.is_empty() {
             let stalled = |_| Error::new(Exit::TimedOut, "no record arrived in time").hint("ottla cluster health");
-            // A timer for every record would cost as much as the record.
+            // Start a timer only if no event is ready, because a timer costs as much as receiving a record.
             let event = match consumer.recv_event().now_or_never() {
                 Some(event) => event?,
                 None => tokio::time::timeout(bench.cx.timeout(), consumer.recv_event()).await.map_err(stalled)??,
@@ -52,7 +52,7 @@ pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measureme
                         [record.key, record.value].iter().flatten().map(|it| it.len() as u64).sum::<u64>();
                     if measurement.records.is_multiple_of(RECORDS_PER_PROGRESS_UPDATE) {
                         progress.update(|| measurement.progress(started_at.elapsed()));
-                        // Let Ctrl-C be noticed even if a record is always ready.
+                        // Yield, so that Ctrl-C is handled even if a record is always ready.
                         tokio::task::yield_now().await;
                     }
                 }

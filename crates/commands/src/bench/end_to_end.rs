@@ -15,7 +15,7 @@ use crate::units::{format_count, now_ms};
 
 const STAMP_BYTES: usize = 16;
 
-/// Tells this run's records from others in the topic, and dates them.
+/// Writes and reads the prefix of each value: the id of this run, and the time at which the record was due.
 #[derive(Debug)]
 struct Stamps {
     run_id: [u8; 8],
@@ -38,7 +38,7 @@ impl Stamps {
 pub(super) async fn measure(bench: &Bench<'_>, load: &Load, records: u64, rate: NonZeroU64) -> Result<Measurement> {
     let too_small = || Error::usage(format!("--size must be at least {STAMP_BYTES} bytes, to hold a timestamp"));
     let values = Values::new(load.size.checked_sub(STAMP_BYTES).ok_or_else(too_small)?);
-    // Lingering would be most of the latency.
+    // Disable lingering, which would otherwise account for most of the latency.
     let producer = load.connect(bench, &[("linger.ms", "0")]).await?;
     let (mut consumer, partitions) = consume::connect(bench, AutoOffsetReset::Latest).await?;
     for partition in &partitions {

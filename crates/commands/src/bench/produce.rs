@@ -46,7 +46,7 @@ impl Load {
     }
 }
 
-/// Random values, cut from one buffer.
+/// Random record values, which are slices of one buffer.
 #[derive(Debug)]
 pub(super) struct Values {
     pool: Vec<u8>,

@@ -49,7 +49,7 @@ struct Options {
     dry_run: DryRun,
 }
 
-/// The values are `None` if they are not set for the resource itself, or are sensitive.
+/// A change to one config. A value is `None` if it is sensitive, or is not set on the resource itself.
 #[derive(Debug, Serialize)]
 struct Change<'a> {
     key: &'a str,
@@ -104,7 +104,7 @@ fn change<'a>(
     resource: &ConfigResource,
 ) -> Change<'a> {
     let entry = entries.iter().find(|it| it.name == key);
-    // Brokers treat a config that they do not know as sensitive too.
+    // Treat an unknown config as sensitive, as brokers do.
     let is_sensitive = entry.is_none_or(|it| it.is_sensitive);
     let old_value = entry.filter(|it| it.source == resource.source()).and_then(|it| it.value.as_deref());
     Change { key, old_value, new_value: value.filter(|_| !is_sensitive), is_sensitive }

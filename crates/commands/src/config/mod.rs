@@ -165,7 +165,8 @@ async fn describe(cx: &Context, resource: &ConfigResource) -> Result<Vec<ConfigE
                 let error = Error::new(Exit::NotFound, format!("broker {id} does not exist or is not running"));
                 return Err(error.hint("`ottla broker list` shows the brokers"));
             }
-            // Describing the cluster returns only the configs that are set, so take the others from a broker.
+            // Describing the cluster returns only the configs that are set, so take the remaining configs from a
+            // broker.
             ConfigResource::Cluster => resources.extend(brokers.first().copied().map(ConfigResource::Broker)),
             ConfigResource::Broker(_) | ConfigResource::Topic(_) | ConfigResource::Group(_) => {}
         }

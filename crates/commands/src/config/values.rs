@@ -7,8 +7,8 @@ use crate::units::{format_bytes, format_duration, parse_bytes, parse_duration, p
 
 const LINE_WIDTH: usize = 100;
 
-/// Parses `KEY=VALUE`, and converts a value with a unit if the key names a time or a size. Any other value is left for
-/// the broker to judge.
+/// Parses `KEY=VALUE`, and converts a value with a unit if the key names a time or a size. Any other value is left
+/// unchanged, for the broker to validate.
 pub(crate) fn parse_setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = parse_key_value(text)?;
     let converted = match key.rsplit('.').next().filter(|_| value.ends_with(char::is_alphabetic)) {

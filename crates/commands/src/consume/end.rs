@@ -64,7 +64,7 @@ impl Ends {
         }
     }
 
-    /// Locates a record. `log_end` returns the current end of its log.
+    /// Returns where a record lies relative to the bounds. `log_end` returns the current end of the record's log.
     pub(super) fn place(&mut self, record: &ConsumerRecord, log_end: impl FnOnce() -> Option<Offset>) -> Place {
         let progress = self.bounds.is_bounded().then(|| self.partitions.get_mut(&record.partition));
         let Some(progress) = progress.flatten() else { return Place::Inside };
@@ -83,7 +83,7 @@ impl Ends {
         place
     }
 
-    /// Records that a partition has no records at `offset` yet. Returns whether that finishes it.
+    /// Records that a partition has no records at `offset` yet. Returns whether the partition is now finished.
     pub(super) fn catch_up(&mut self, partition: &TopicPartition, offset: Offset, now_ms: i64) -> bool {
         let Some(progress) = self.partitions.get_mut(partition) else { return false };
         progress.is_caught_up = true;
@@ -93,7 +93,7 @@ impl Ends {
         progress.is_finished
     }
 
-    /// Once the time bound has passed, finishes the partitions that caught up before it. They may have grown since they
+    /// If the time bound has passed, marks every caught-up partition as finished. A partition may have grown since it
     /// caught up, so call this only after the consumer has waited for records and received none.
     pub(super) fn expire(&mut self, now_ms: i64) {
         if self.bounds.has_passed(now_ms) {

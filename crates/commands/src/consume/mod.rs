@@ -24,7 +24,8 @@ use crate::output::Format;
 use crate::topic;
 use crate::units::{Position, parse_count};
 
-/// Shorter than the default, because a partition is known to be empty only when a fetch returns.
+/// Shorter than the default `fetch.max.wait.ms`, because the command learns that a partition is empty only when a fetch
+/// returns.
 const FETCH_MAX_WAIT: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Args)]
@@ -97,7 +98,8 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
     let mut from = args.from.filter(|_| args.group.is_none());
     if let Some(pattern) = pattern {
         if !check_pattern(cx, &pattern, bounds).await? {
-            // No topic matches yet, so every record of a later match is new. Starting at the end would skip some.
+            // No topic matches yet, so every record in a topic that matches later is new. Starting at the end of that
+            // topic would skip some of its records.
             from = from.filter(|from| !matches!(from, Position::Latest | Position::Shift(..0)));
         }
         consumer.subscribe_pattern(pattern)?;
@@ -144,10 +146,10 @@ impl ConsumeArgs {
         let mut builder = Consumer::builder("")
             .auto_offset_reset(AutoOffsetReset::Earliest)
             .fetch_max_wait(FETCH_MAX_WAIT)
-            // A person is waiting for new topics and partitions to show up.
+            // Refresh metadata often, so that the user sees new topics and partitions promptly.
             .set("metadata.max.age.ms", "5000")
             .set_all(cx.properties(ClientKind::Consumer)?)
-            // Only the flag selects a group, so that a shared properties file cannot move an application's offsets.
+            // Only `--group` selects a group, so that a shared properties file cannot move an application's offsets.
             .group_id(self.group.as_deref().unwrap_or_default())
             .auto_commit(false)
             .partition_end_events(true);
@@ -181,7 +183,8 @@ impl ConsumeArgs {
     }
 }
 
-/// Returns whether a topic matches. Fails if the command would wait for the end of topics that do not exist.
+/// Returns whether a topic matches. Fails if no topic matches and the read is bounded, because the command would then
+/// wait indefinitely.
 async fn check_pattern(cx: &Context, pattern: &TopicPattern, bounds: Bounds) -> Result<bool> {
     let topics = cx.admin().await?.metadata().await?.topics;
     if topics.iter().any(|topic| !topic.is_internal && pattern.matches(&topic.name)) {

@@ -9,7 +9,7 @@ use super::template::Template;
 use crate::error::{Error, Result};
 use crate::{output, record_json};
 
-/// The size at which the buffer is written although more records are available.
+/// The buffer is flushed when it reaches this size, even if more records are available.
 const BUFFER_BYTES: usize = 64 * 1024;
 
 #[derive(Debug)]
@@ -22,7 +22,7 @@ pub(super) enum RecordFormat {
 pub(super) struct Printer {
     format: RecordFormat,
     buffer: Vec<u8>,
-    /// The first write error. Records are missing from the output after it, so every later flush fails too.
+    /// The first write error. After such an error, the output lacks records, so every later flush fails too.
     failure: Option<Error>,
 }
 
@@ -49,7 +49,7 @@ impl Printer {
         self.failure.clone().map_or(Ok(()), Err)
     }
 
-    /// Fails if the reader of a pipe has exited. On a quiet topic, no write would ever reveal that.
+    /// Fails if the reader of a pipe has exited. On an idle topic, there is no write that would detect the closed pipe.
     pub(super) fn check_reader(&mut self) -> Result<()> {
         let stdout = io::stdout();
         let mut fds = [PollFd::new(&stdout, PollFlags::OUT)];

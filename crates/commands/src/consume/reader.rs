@@ -19,7 +19,7 @@ use crate::error::{Error, Exit, Result};
 use crate::interrupt::Interrupt;
 use crate::units::{Position, format_duration, now_ms, plural};
 
-/// How often to check, while no records arrive, for a closed pipe, a due commit and a time bound.
+/// While no records arrive, the loop checks at this interval for a closed pipe, a due commit and a passed time bound.
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
 /// The number of partitions that a note lists by name.
 const LISTED_PARTITIONS_MAX: usize = 8;
@@ -34,7 +34,7 @@ pub(super) struct Reader<'a> {
     limit: u64,
     count: u64,
     committed_at: Instant,
-    /// The commit that was started last, unless its outcome has been reported.
+    /// The most recent commit. It is `None` once its outcome has been reported.
     last_commit: Option<Commit>,
     /// The time since the last event.
     idle_time: Duration,
@@ -87,7 +87,8 @@ impl<'a> Reader<'a> {
         if committed.is_ok() && (read.is_ok() || interrupt.received().is_some()) {
             self.cx.note(format!("Consumed {}.", plural(self.count, "record")));
         }
-        // After a signal, a failed commit matters more. After an error, it is usually a consequence.
+        // After a signal, report a failed commit first. After a read error, report that error first, because it usually
+        // caused the commit to fail.
         if interrupt.received().is_some() { committed.and(read) } else { read.and(committed) }
     }
 
@@ -117,7 +118,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Flushes before it waits. Returns `None` if nothing happens for a while.
+    /// Returns the next event, or `None` after `IDLE_INTERVAL` without an event. Flushes the printer before waiting.
     async fn next_event(&mut self) -> Result<Option<ConsumerEvent>> {
         if let Some(event) = unconstrained(self.consumer.recv_event()).now_or_never() {
             return Ok(Some(event?));
@@ -209,8 +210,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Starts a commit if one is due, without waiting for the outcome. The next commit repeats the offsets of a failed
-    /// one.
+    /// Starts a commit if one is due, without waiting for the outcome. If the commit fails, the next commit covers its
+    /// offsets.
     fn commit_if_due(&mut self) -> Result<()> {
         let config = self.consumer.config();
         let interval = Duration::from_millis(config.auto_commit_interval_ms.into());

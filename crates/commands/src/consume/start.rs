@@ -23,7 +23,7 @@ async fn seek_within(
     partitions: &[TopicPartition],
     choose: impl Fn(i64, i64) -> i64,
 ) -> Result<()> {
-    // Fetching from the ends of the logs would only delay the lookups.
+    // Pause the partitions, because fetches from the temporary positions would delay the lookups.
     consumer.pause(partitions)?;
     let starts = look_up(consumer, partitions, SeekTo::Earliest).await?;
     let ends = look_up(consumer, partitions, SeekTo::Latest).await?;

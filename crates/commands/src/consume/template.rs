@@ -1,4 +1,4 @@
-//! The format strings of `consume --format`. The placeholders are those of rpk.
+//! The format strings of `consume --format`. The placeholders follow Redpanda's `rpk` tool.
 
 use std::fmt::Display;
 use std::io::Write as _;
@@ -34,14 +34,14 @@ enum Part {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Encoding {
     Raw,
-    /// Text without control characters, which could otherwise take over the terminal.
+    /// Text with its control characters escaped, so that a record cannot send commands to the terminal.
     Printable,
     Hex,
     Base64,
 }
 
 impl Template {
-    /// Returns the template for one line per record: the value, after the key if there is a separator.
+    /// Returns a template that prints each value on its own line. With a separator, the key precedes the value.
     pub(super) fn lines(key_separator: Option<&str>) -> Self {
         let key = key_separator.into_iter().flat_map(|it| [Part::Key(Encoding::Raw), Part::Literal(it.into())]);
         Self(key.chain([Part::Value(Encoding::Raw), Part::Literal(vec![b'\n'])]).collect())

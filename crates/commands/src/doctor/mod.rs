@@ -1,7 +1,7 @@
 //! `ottla doctor`: takes the steps that every client takes to reach a cluster, and names the one that fails.
 //!
 //! A client uses the bootstrap address only to fetch metadata. Everything else goes to the addresses that the brokers
-//! advertise in it, so a cluster can list its topics and still be unusable.
+//! advertise in the metadata. A client may therefore be able to list the topics, but not to use them.
 
 mod probe;
 
@@ -91,7 +91,7 @@ async fn check_broker(
     first: &Reached,
     timeout: Duration,
 ) -> Hop {
-    // No connection to port 0 succeeds, so an invalid port is reported like any other wrong one.
+    // Replace an out-of-range port with 0. Connecting to port 0 always fails, so the TCP step reports the problem.
     let address = Address { host: broker.host.clone(), port: broker.port.try_into().unwrap_or(0) };
     let check = async {
         let reached = probe::reach(config, &address, timeout).await?;

@@ -1,4 +1,4 @@
-//! The steps from an address to a broker that serves requests.
+//! Checks, step by step, that an address leads to a broker that serves requests.
 
 use std::fmt::Display;
 use std::time::{Duration, Instant};
@@ -57,7 +57,8 @@ pub(super) struct Reached {
 
 /// Takes the steps up to [`Step::Metadata`], each within `timeout`.
 pub(super) async fn reach(config: &AdminConfig, address: &Address, timeout: Duration) -> Result<Reached, Failure> {
-    // The client reports the same timeout for a silent network and a silent server, so try the connection alone first.
+    // Open a plain TCP connection first, because the admin client reports the same timeout for an unreachable host and
+    // for an unresponsive server.
     let connect = async {
         match transport::connect(address).await {
             Err(error) if error.failure == ConnectionFailure::Resolve => Ok(Err(Step::Dns.failed(error))),

@@ -41,7 +41,7 @@ impl From<ErrorCode> for Error {
     }
 }
 
-/// Gives a sentence the form of our messages, without changing a leading acronym or error code.
+/// Removes a sentence's full stop and lowercases its first letter, unless it starts with an acronym or an error code.
 fn as_message(sentence: &str) -> String {
     let mut message = sentence.trim_end_matches('.').to_owned();
     let first_word = message.split(' ').next().unwrap_or_default();

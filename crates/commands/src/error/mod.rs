@@ -28,14 +28,14 @@ pub(crate) enum Exit {
     /// Some of the work was done.
     Partial = 9,
     CheckFailed = 10,
-    /// The command needs confirmation.
+    /// The command was not confirmed, or was rejected as unsafe.
     Unsafe = 11,
     /// The cluster lacks a feature.
     Unsupported = 12,
 }
 
 impl Exit {
-    /// The `code` of a JSON error that has no more specific one.
+    /// The default `code` of a JSON error. It applies if the error has no more specific code.
     const fn name(self) -> &'static str {
         match self {
             Self::Failure => "FAILURE",
@@ -144,7 +144,8 @@ impl Error {
         self
     }
 
-    /// Says what the failed operation was for. The previous message becomes the start of the cause.
+    /// Replaces the message with a description of the failed operation. The previous message becomes the start of the
+    /// cause.
     pub(crate) fn context(mut self, message: impl Into<String>) -> Self {
         let cause = std::mem::replace(&mut self.0.message, message.into());
         let why = self.0.why.take().map_or_else(|| cause.clone(), |why| format!("{cause}: {why}"));
@@ -216,7 +217,7 @@ impl From<Signal> for Error {
     }
 }
 
-/// Returns the candidate that needs the fewest edits to become `name`, if at most one in three characters differs.
+/// Returns the candidate with the smallest edit distance to `name`, if at most a third of the characters differ.
 fn most_similar(name: &str, candidates: impl IntoIterator<Item: AsRef<str>>) -> Option<String> {
     let lowercase = name.to_lowercase();
     let scored = candidates.into_iter().filter(|candidate| candidate.as_ref() != name).map(|candidate| {

@@ -77,7 +77,8 @@ pub(super) async fn measure(cx: &Context, monitor: &mut LagMonitor, id: &str) ->
     Ok(groups.pop().expect("a named group is measured or fails the call"))
 }
 
-/// Measures the named groups, or else all that can be measured, with a warning for each of the others.
+/// Measures the named groups. If `named` is empty, measures all groups, and returns a warning for each group that
+/// cannot be measured.
 async fn measure_groups(
     cx: &Context,
     monitor: &mut LagMonitor,
@@ -94,7 +95,7 @@ async fn measure_groups(
         match lag {
             Ok(lag) => groups.push(lag),
             Err(error) if !named.is_empty() => return Err(explain_error(cx, &id, error).await),
-            // It has just been deleted.
+            // The group was deleted after it was listed.
             Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
             Err(error) => warnings.push(format!("cannot measure group {id}: {error}")),
         }
@@ -102,7 +103,7 @@ async fn measure_groups(
     Ok((groups, warnings))
 }
 
-/// Returns one row per topic, and one for a group without topics.
+/// Returns one row per topic, or a single row if the group has no topics.
 fn topic_rows(group: &GroupLag) -> Vec<[Cell; 8]> {
     let row = |topic: &GroupLag| {
         let slowest = topic.slowest();

@@ -130,7 +130,7 @@ pub(crate) async fn explain_error(cx: &Context, id: &str, error: ottla_client::E
     if error.code() != Some(ErrorCode::GroupIdNotFound) {
         return Error::from(error).context(format!("cannot describe group \"{id}\""));
     }
-    // Without the list, the error only lacks its suggestion.
+    // Ignore a failure to list the groups, because the list only makes the error more helpful.
     let groups =
         async { groups::list(&cx.admin().await.ok()?).await.ok() }.await.map(|it| it.items).unwrap_or_default();
     match groups.iter().find(|it| it.group == id && !it.has_consumer_lag()) {

@@ -56,7 +56,7 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
         Err(error) if args.create && error.code() == Some(ErrorCode::GroupIdNotFound) => GroupDescription::default(),
         Err(error) => return Err(explain_error(cx, id, error).await),
     };
-    // A preview is useful before the consumers are stopped.
+    // Allow a dry run on an active group, so that users can preview the seek before they stop the consumers.
     let active = require_empty(id, &group).err();
     if let Some(error) = active.clone().filter(|_| !args.confirm.dry_run.is_set()) {
         return Err(error);

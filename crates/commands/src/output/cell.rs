@@ -10,7 +10,7 @@ use anstyle::Style;
 use super::{BAD, GOOD, WARNING, printable};
 use crate::units::{format_bytes, format_count, format_duration};
 
-/// A value, as people read it and as scripts do.
+/// A value in two forms: formatted for people, and raw for scripts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Cell {
     pub(super) text: String,
@@ -53,7 +53,7 @@ impl Cell {
         topics.collect::<Vec<_>>().join(" ").into()
     }
 
-    /// Adds a remark in parentheses, which only people see.
+    /// Adds a remark in parentheses to the formatted text. The raw value is unchanged.
     pub(crate) fn annotated(self, remark: &str) -> Self {
         Self { text: format!("{} ({remark})", self.text), ..self }
     }

@@ -63,7 +63,7 @@ impl Report {
         warnings.into_iter().fold(self, Self::warning)
     }
 
-    /// Sets a note that explains why nothing is printed if there are no items.
+    /// Sets a note to show if the report has no items.
     pub(crate) fn if_empty(mut self, note: impl Into<String>) -> Self {
         self.if_empty = self.items.is_empty().then(|| note.into());
         self

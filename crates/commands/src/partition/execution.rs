@@ -115,7 +115,7 @@ async fn poll(cx: &Context, admin: &Admin, moves: &[Move]) -> ottla_client::Resu
         } else if progress.stopped == 0 || last_running.elapsed() > PROPAGATION_LIMIT {
             return Ok(progress);
         }
-        // Each partition also counts as one byte, so that the bar advances for empty ones.
+        // Each partition adds one byte to the total, so that the bar also advances for empty partitions.
         bar.set_total(progress.total_bytes.saturating_add(moves.len() as u64));
         bar.set_position(progress.copied_bytes.saturating_add(progress.completed as u64));
         let [copied, total] = [progress.copied_bytes, progress.total_bytes].map(format_bytes);

@@ -71,7 +71,7 @@ impl Deliveries {
         Ok(())
     }
 
-    /// Waits until a record has failed, which may be never. Cancel safe.
+    /// Waits until a record has failed. Never returns if no record fails. Cancel safe.
     pub(super) async fn failure(&mut self) -> Error {
         loop {
             match &self.first_error {
@@ -117,7 +117,7 @@ fn explain(error: ottla_client::Error, location: &Location, bytes: u64) -> Error
         (_, Some(ErrorCode::MessageTooLarge)) => Some("raise the topic's max.message.bytes, or add --compression zstd"),
         _ => None,
     };
-    // After a timeout, the broker may have stored the record without the acknowledgement arriving.
+    // After a timeout, the broker may have stored the record although no acknowledgement arrived.
     let outcome = if error.is_retriable() { "was not acknowledged" } else { "was not delivered" };
     let error = Error::from(error).context(format!("{location} ({}) {outcome}", format_bytes(bytes)));
     hint.into_iter().fold(error, Error::hint)

@@ -1,5 +1,5 @@
-//! Reads the input of `produce` on its own thread, so that a silent standard input blocks neither Ctrl-C nor the
-//! report of a failed record.
+//! Reads the input of `produce` on its own thread, so that the command can handle Ctrl-C and report a failed record
+//! while it waits for input.
 
 use std::fmt;
 use std::fs::File;
@@ -13,7 +13,8 @@ use crate::error::{Error, Exit, Result};
 
 const BUFFER_BYTES: usize = 64 * 1024;
 const QUEUED_CHUNKS_MAX: usize = 4;
-/// Far more than brokers accept. It keeps endless input without a delimiter from filling the memory.
+/// The maximum size of an entry, far more than brokers accept. The limit keeps endless input without a delimiter from
+/// filling the memory.
 const ENTRY_BYTES_MAX: u64 = 256 << 20;
 
 /// Where in the input a record came from.
@@ -140,7 +141,7 @@ fn split(
         chunk.bytes.pop_if(|last| *last == delimiter);
         number += 1;
         chunk.entries.push((Location::Line(Arc::clone(name), number), chunk.bytes.len()));
-        // The next read may block, and must not hold back the lines before it.
+        // The next read may block, so first pass on the lines that have already been read.
         if !reader.buffer().contains(&delimiter) {
             emit(std::mem::take(&mut chunk))?;
         }

@@ -47,7 +47,7 @@ pub(super) enum Parsed<'a> {
 }
 
 impl Layout {
-    /// Returns `None` for a blank line between JSON records. In other input, that is a record with an empty value.
+    /// Returns `None` for a blank line between JSON records. In text input, a blank line counts as a record.
     pub(super) fn parse<'a>(&'a self, entry: &'a [u8]) -> Result<Option<Parsed<'a>>> {
         if self.json {
             let record = (!entry.trim_ascii().is_empty()).then(|| record_json::parse(entry)).transpose();
@@ -63,7 +63,8 @@ impl Layout {
     }
 
     /// # Errors
-    /// The topic has no such partition. The producer would instead wait for it to be added.
+    /// The record's partition does not exist. Without this check, the producer would wait for the partition to be
+    /// added.
     pub(super) fn record<'a>(
         &'a self,
         topic: &'a str,

@@ -103,13 +103,13 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
 
     let progress = cx.progress("Waiting for acknowledgements", None);
     let (flushed, totals) = deliveries.finish(&producer).await;
-    // Ctrl-C also ends the program that writes the input, so the end of the input does not prove that it is complete.
+    // Ctrl-C also ends the program that writes the input, so the input may have ended before it was complete.
     let sent = sent.and(interrupt.check());
     let mut result = if is_transactional {
         // Prefer the error in `sent`: it is the first one, and makes the transaction's other records fail too.
         end_transaction(&producer, sent.and(flushed), started_at, cx).await
     } else {
-        // A lost record matters more than whatever else ended the input.
+        // Prefer the error in `flushed`, because a lost record matters more than the reason why sending stopped.
         flushed.and(sent)
     };
     result = result.and(producer.close().await.map_err(Error::from));

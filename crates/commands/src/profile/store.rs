@@ -86,7 +86,7 @@ impl Profiles {
     }
 
     /// Replaces a file atomically, so that a concurrent command never mistakes an empty file for "no settings". Only
-    /// the user can read it, because properties can be credentials.
+    /// the user can read the file, because properties can contain credentials.
     fn replace(&self, path: &Path, text: &str) -> Result<()> {
         let temporary = self.dir.join(format!("{}.tmp", std::process::id()));
         let write = || {

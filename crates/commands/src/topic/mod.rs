@@ -60,7 +60,7 @@ pub(crate) async fn find(cx: &Context, name: &str) -> Result<TopicDescription> {
     }
 }
 
-/// Like [`find`], for a change that would lose the state of groups or transactions if the topic were internal.
+/// Like [`find`], but rejects an internal topic, because changing it could lose the state of groups or transactions.
 async fn find_external(cx: &Context, name: &str) -> Result<TopicDescription> {
     let topic = find(cx, name).await?;
     if topic.is_internal {
@@ -80,7 +80,7 @@ pub(crate) fn select(topic: &TopicDescription, indexes: &[i32]) -> Result<Vec<To
     Ok(topic.topic_partitions().filter(|it| indexes.is_empty() || indexes.contains(&it.partition.get())).collect())
 }
 
-/// Looks up a position in each partition. Fails if one does not respond, because a plan must not skip it silently.
+/// Looks up a position in each partition. Fails if any lookup fails, because a plan must not silently skip a partition.
 pub(crate) async fn locate(
     cx: &Context,
     partitions: &[TopicPartition],

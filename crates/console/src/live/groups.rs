@@ -29,8 +29,8 @@ pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
             rows_left -= rows;
             shown.extend(topics.into_iter().map(|topic| group(lag, topic, snapshot)));
         } else {
-            // A group without rows consumes either nothing or only omitted topics. Count it only if topics were
-            // omitted.
+            // The group has too many rows or no rows. A group without rows consumes either nothing or only omitted
+            // topics, so it counts as omitted only if some topics were omitted.
             omitted += usize::from(rows > 0 || snapshot.metadata.omitted_topics > 0);
         }
     }

@@ -35,7 +35,7 @@ pub(crate) struct Live {
     cache: Mutex<Cache>,
 }
 
-/// The latest response, and the baseline used to compute rates and metric changes for the next one.
+/// The latest response and the data behind it. The next response computes its rates and metric changes from this data.
 #[derive(Debug, Default)]
 struct Cache {
     json: Bytes,

@@ -88,8 +88,8 @@ async fn query_broker(broker: NodeId, endpoint: Endpoint, metadata: Arc<Metadata
     (broker, status)
 }
 
-/// Sends DescribeQuorum. A broker forwards it to the active controller but a standby controller does not, so a
-/// controller-only node queries all controllers.
+/// Sends DescribeQuorum. A broker forwards the request to the active controller, but a standby controller does not. A
+/// controller-only node therefore queries all controllers.
 async fn query_quorum(node: &NodeView) -> Option<Quorum> {
     let others = node.config.quorum.endpoints().filter(|_| !node.config.is_broker).cloned();
     let mut queries: JoinSet<_> = node.endpoints.own().into_iter().chain(others).map(describe_quorum).collect();

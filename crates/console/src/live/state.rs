@@ -129,7 +129,7 @@ fn partition(id: PartitionId, metadata: &image::Partition, offsets: Option<&Offs
     }
 }
 
-/// Computes the gauges from all partitions. [`State::gauges`] would count only those that are shown.
+/// Computes the gauges from all partitions. [`State::gauges`] would count only the partitions that are shown.
 fn metrics(snapshot: &ClusterSnapshot, t_us: u64, previous: &[Metric]) -> Vec<Metric> {
     let health = &snapshot.metadata.health;
     let gauges = [

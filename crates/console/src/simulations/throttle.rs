@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// Unused budget accumulates for up to this long, so that one expensive request, such as a jump far ahead in simulated
-/// time, is not throttled.
+/// Unused budget accumulates for up to this long. This lets a single expensive request, such as a jump far ahead in
+/// simulated time, run without throttling.
 const BURST: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]

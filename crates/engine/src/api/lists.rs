@@ -42,7 +42,7 @@ pub(super) fn by_partition<A: Clone, T: Clone, P>(
     by_partition_keeping_pairs(message, topics, partitions, |_, _| false)
 }
 
-/// Like [`by_partition`], but two adjacent partitions for which `is_pair` returns `true` stay in one part.
+/// Like [`by_partition`], but never separates two adjacent partitions if `is_pair` returns `true` for them.
 pub(super) fn by_partition_keeping_pairs<A: Clone, T: Clone, P>(
     mut message: A,
     topics: List<A, T>,
@@ -81,7 +81,7 @@ pub(super) fn by_partition_keeping_pairs<A: Clone, T: Clone, P>(
     parts
 }
 
-/// Appends the topics in one part's response to those of the earlier parts. The inverse of [`by_partition`].
+/// Appends the topics from one part's response to the merged response. The inverse of [`by_partition`].
 pub(super) fn append_topics<T, P>(whole: &mut Vec<T>, part: Vec<T>, continues: Continues, partitions: List<T, P>) {
     let mut part = part.into_iter();
     if continues == Continues::Topic

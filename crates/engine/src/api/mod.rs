@@ -1,8 +1,8 @@
 //! One descriptor for each supported Kafka API.
 //!
-//! A descriptor is a row in [`table`], which gives the API's listeners and its route, and an [`Api`] implementation in
-//! [`descriptors`], which gives its cost, how to split it and its error response. The table generates one enum per
-//! route, and the route's handler matches on that enum exhaustively. A row without an implementation or without a
+//! A descriptor has two halves. A row in [`table`] gives the API's listeners and its route. An [`Api`] implementation
+//! in [`descriptors`] defines a request's cost, how it is split, and its error response. The table generates one enum
+//! per route, and the route's handler matches on that enum exhaustively. A row without an implementation or without a
 //! handler therefore fails to compile.
 
 mod descriptors;
@@ -62,7 +62,8 @@ pub(crate) trait Api: Request {
 /// The *cost* of a request is a number of entries. An entry is an item that the request lists, such as a topic,
 /// partition, group or config. Expensive items count as several entries.
 pub(crate) enum Size<A> {
-    /// The request is always served in one step: it has no lists, its handler bounds them, or only nodes send it.
+    /// The request is always served in one step. Use this if the request has no lists, if its handler limits their
+    /// length, or if only other nodes send it.
     Small,
     /// The request must take effect as a whole. Above the step limit, it is rejected with POLICY_VIOLATION.
     Atomic { cost: fn(&A) -> usize },

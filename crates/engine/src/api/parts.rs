@@ -54,7 +54,7 @@ pub(super) trait Budget<A: Api>: Debug + Send + 'static {
         None
     }
 
-    /// Returns whether the response is complete without `next` and the parts after it.
+    /// Returns whether the response is already complete. If so, `next` and all later parts are skipped.
     fn ends_before(&self, _next: &A, _response: &mut A::Response) -> bool {
         false
     }
@@ -95,7 +95,7 @@ pub(crate) trait Parts: Debug + Send {
     /// Merges the response to the most recent part.
     fn add_response(&mut self, body: ResponseBody);
 
-    /// Returns the merged response, or `None` if no part had one.
+    /// Returns the merged response, or `None` if no part produced a response.
     fn into_response(self: Box<Self>) -> Option<ResponseBody>;
 }
 

@@ -2,9 +2,9 @@
 //!
 //! The engine handles one input per step, so a long step delays all other requests. A single request can list millions
 //! of topics or partitions. The driver therefore passes each request to [`split_request`] first. A large request
-//! becomes [`RequestParts`]: smaller requests of the same API that are served one per step, and whose responses are
-//! merged. Other requests run in between, so a split request does not see a consistent snapshot. Kafka does not
-//! guarantee one across topics either.
+//! becomes [`RequestParts`]: smaller requests of the same API. Each step serves one part, and the responses are merged.
+//! Other requests run in between, so a split request does not see a consistent snapshot. Kafka does not guarantee a
+//! consistent snapshot across topics either.
 //!
 //! CreateTopics is split too, because topics are created independently. Other metadata changes are not split, because
 //! each is one batch of records. A change that exceeds one batch is rejected, as is a request for more new topics than
@@ -45,7 +45,7 @@ pub struct RequestParts {
     /// The request, without its body.
     head: Request,
     parts: Box<dyn Parts>,
-    /// The reason why a part closed the connection, which ends the request.
+    /// Why a part closed the connection. Once this is set, no further parts are served.
     close_reason: Option<String>,
 }
 

@@ -16,8 +16,8 @@ use crate::metadata::{self, Change, HostedPartition};
 use crate::replica::Replica;
 
 impl Broker {
-    /// Applies one metadata change. Changes are ignored until the broker is registered, at which point it reads the
-    /// whole image.
+    /// Applies one metadata change. Changes are ignored until the broker is registered, because the broker then reads
+    /// the whole image.
     pub(crate) fn apply(&mut self, change: Change, cx: &mut Context<'_>) {
         if matches!(self.state, BrokerState::New | BrokerState::Starting | BrokerState::Registering) {
             return;
@@ -130,7 +130,7 @@ impl Broker {
         self.finish_opening(log, cx);
     }
 
-    /// Handles a completed deletion: opens the log of a re-created topic that was waiting for the same directory name.
+    /// Handles a completed deletion. If a re-created topic was waiting for the same directory name, opens its log.
     pub(super) fn on_log_deleted(&mut self, log: LogId, cx: &mut Context<'_>) {
         let next = self.deletions.end(log).and_then(|next| self.replicas.get(next));
         if let Some(replica) = next.filter(|replica| replica.is_opening()) {

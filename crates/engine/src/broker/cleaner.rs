@@ -32,7 +32,7 @@ pub(crate) struct Cleaner {
 }
 
 impl Cleaner {
-    /// Schedules a log for cleaning at `at`, unless it is already scheduled earlier or is uncleanable.
+    /// Schedules a log for cleaning at `at`. Does nothing if the log is uncleanable or already has an earlier deadline.
     pub(crate) fn schedule(&mut self, log: LogId, at: Mono, timers: &mut Timers) {
         if self.uncleanable.contains(&log) || self.scheduled.get(&log).is_some_and(|earlier| *earlier <= at) {
             return;

@@ -1,8 +1,8 @@
 //! Orders the deletion of a log before the creation of another log with the same name.
 //!
-//! A log's directory is named after its topic and partition, not the topic id, and disk jobs of different logs run in
-//! any order. If a re-created topic opened its log too early, it would reuse the old directory and then be deleted with
-//! it.
+//! A log's directory is named after its topic name and partition, not the topic id. Disk jobs of different logs run in
+//! any order. If a re-created topic opened its log too early, the new log would reuse the old directory, and the
+//! pending deletion would then remove the new log.
 
 use alloc::collections::BTreeMap;
 
@@ -18,16 +18,16 @@ pub(super) struct Deletions {
 }
 
 impl Deletions {
-    /// Returns whether `log` must wait for a deletion under the same name. If so, [`end`](Self::end) returns it when
-    /// the deletion completes.
+    /// Returns whether `log` must wait for the deletion of a log with the same name. If so, [`end`](Self::end) returns
+    /// `log` when that deletion completes.
     pub(super) fn must_wait(&mut self, name: &PartitionName, log: LogId) -> bool {
         let Some((_, next)) = self.by_name.get_mut(name) else { return false };
         *next = Some(log);
         true
     }
 
-    /// Registers a deletion. Returns `false` if `log` was itself still waiting to be opened, so that there is nothing
-    /// to delete on disk.
+    /// Registers a deletion. Returns `false` if `log` was still waiting to be opened. In that case there is nothing to
+    /// delete on disk.
     pub(super) fn begin(&mut self, name: &PartitionName, log: LogId) -> bool {
         if let Some((_, next)) = self.by_name.get_mut(name) {
             *next = None;

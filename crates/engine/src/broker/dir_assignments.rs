@@ -66,8 +66,8 @@ impl Broker {
 
     /// Returns the directory id to report for a replica, or `None` if there is nothing to report. A replica that was
     /// withdrawn from its partition, because of a full disk or a corrupt log, is reported as `LOST_DIRECTORY`. An
-    /// online replica is reported if the metadata has a different directory, or if it is being restored after a
-    /// withdrawal.
+    /// online replica is reported if the metadata has a different directory, or if the replica is being restored after
+    /// a withdrawal.
     fn directory_to_report(&self, log: LogId, cx: &Context<'_>) -> Option<Uuid> {
         if self.withdrawals.is_withdrawn(log) {
             return Some(LOST_DIRECTORY);

@@ -12,8 +12,8 @@ use crate::event::{Cause, EventKind};
 use crate::replica::DiskFull;
 
 /// The full log directories, each with the size in bytes of its largest failed write since the last retention check.
-/// Only a successful append of at least that size marks the directory as writable again, because a smaller one can fit
-/// even if no space was freed.
+/// Only a successful append of at least that size marks the directory as writable again. A smaller append can fit even
+/// if no space was freed.
 #[derive(Debug, Default)]
 pub(super) struct FullLogDirs(BTreeMap<Uuid, u64>);
 

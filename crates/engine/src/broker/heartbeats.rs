@@ -42,8 +42,8 @@ impl Broker {
         self.heartbeats.has_local_controller
     }
 
-    /// Sends a heartbeat if one is due or there is a change to report, unless one is in flight or a backoff is in
-    /// effect.
+    /// Sends a heartbeat if it is due or if there is a change to report. Does nothing during a backoff or while another
+    /// heartbeat is in flight.
     pub(super) fn maybe_send_heartbeat(&mut self, cx: &mut Context<'_>) {
         let Some(registered) = cx.image.brokers.get(&self.node).filter(|b| Some(b.epoch) == self.epoch) else { return };
         let is_ready =

@@ -54,7 +54,8 @@ impl Broker {
         let led: Vec<LogId> = self.replicas.iter().filter(|it| it.has_followers()).map(|it| it.log).collect();
         for log in led {
             self.schedule_isr_check(log, cx);
-            // Stop holding the high watermark back for a follower that was about to rejoin the ISR but has stalled.
+            // A follower that is about to rejoin the ISR holds back the high watermark. Stop waiting for it if it has
+            // stalled.
             self.with_replica(log, cx, |replica, done, cx| {
                 (replica.maybe_advance_high_watermark(cx.now, done, cx.effects, &mut cx.events), None)
             });
@@ -93,8 +94,9 @@ impl Broker {
 
     /// Handles the controller's response.
     ///
-    /// A proposal whose outcome is unknown stays in effect and is sent again. The controller may have committed it, so
-    /// dropping it could let the high watermark advance past a replica that the controller may elect.
+    /// A proposal whose outcome is unknown stays in effect and is sent again. The controller may have committed the
+    /// proposal, and may then elect any replica in the proposed ISR. If the leader dropped the proposal, the high
+    /// watermark could advance past such a replica.
     pub(super) fn on_alter_partition_response(&mut self, response: &AlterPartitionResponse, cx: &mut Context<'_>) {
         let mut unresolved = core::mem::take(&mut self.isr_proposals.sent);
         for topic in response.topics.iter().filter(|_| response.error_code == ErrorCode::None.code()) {

@@ -100,8 +100,8 @@ impl Broker {
                     self.unfence_if_recovered(cx);
                 }
             }
-            // The id was picked automatically and is new, so the conflict cannot be with an earlier incarnation of this
-            // node.
+            // The node id is new and was picked automatically. So the conflict is with another node, not with an
+            // earlier incarnation of this node.
             Some(ErrorCode::DuplicateBrokerRegistration) if cx.config.is_id_provisional => {
                 cx.effects.push(Effect::IdTaken);
             }
@@ -194,8 +194,9 @@ impl Broker {
     }
 
     /// Handles a log that is missing or too short. After a clean shutdown the replica may still be in the ELR. If it
-    /// were elected, the intact replicas would truncate their logs. To prevent that, a recovering broker whose replica
-    /// is in the ELR registers again before it is unfenced, this time as if its shutdown had been unclean.
+    /// were elected, the intact replicas would truncate their logs. To prevent that, a recovering broker registers
+    /// again if the replica is in the ELR. The second registration reports an unclean shutdown, and is sent before the
+    /// broker is unfenced.
     pub(super) fn retract_clean_shutdown(&mut self, log: LogId, cx: &Context<'_>) {
         let partition = cx.image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
         let is_eligible =
@@ -261,7 +262,7 @@ impl Broker {
     }
 
     /// Abandons the controlled shutdown at its deadline, or after a whole session timeout without a heartbeat response.
-    /// By then the controller has fenced this broker or is down itself.
+    /// After such a timeout, the controller has either fenced this broker or is down itself.
     pub(super) fn check_controlled_shutdown_timeout(&mut self, cx: &mut Context<'_>) {
         if self.state != BrokerState::ControlledShutdown {
             return;

@@ -117,8 +117,8 @@ pub(crate) struct Broker {
     warning_limiter: WarningLimiter,
     /// Logs being opened.
     opening: BTreeSet<LogId>,
-    /// Logs whose log directory is no longer configured. Each is re-created empty once another broker leads its
-    /// partition.
+    /// Logs whose log directory is no longer configured. Each log is re-created as an empty log once another broker
+    /// leads its partition.
     missing_log_dir: BTreeSet<LogId>,
     deletions: Deletions,
     /// Fetches the partitions that this broker follows.

@@ -34,8 +34,8 @@ impl Broker {
     pub(crate) fn on_disk_report(&mut self, report: DiskReport, cx: &mut Context<'_>) {
         let mut errors = Vec::new();
         match report {
-            // These jobs preceded the log's deletion. If a reassignment has added the replica again since, their
-            // results must not reach the new replica.
+            // These jobs were issued before the log's deletion. A reassignment has since added the replica again, and
+            // the results must not reach the new replica.
             DiskReport::Opened(log, _)
             | DiskReport::Appended(log, _)
             | DiskReport::Flushed(log, _)
@@ -202,8 +202,8 @@ impl Broker {
             }
             Err(error) => (Advance::default(), Some(error)),
         });
-        // Record the failure only after `with_replica`, which would otherwise retry the save immediately and spin on a
-        // full disk.
+        // Record the failure only after `with_replica`. Otherwise `with_replica` would retry the save immediately,
+        // which would cause a busy loop on a full disk.
         if let Some(replica) = self.replicas.get_mut(log).filter(|_| outcome.is_err()) {
             replica.on_log_start_save_failed();
         }

@@ -190,7 +190,7 @@ fn truncation_is_retried_after_disk_full() {
     assert!(matches!(f.call().body, RequestBody::Fetch(_)));
 }
 
-/// The leader cannot track the follower's progress until the follower fetches with the new epoch, so the fetch with the
+/// The leader cannot track the follower's progress until the follower fetches with the new epoch. So the fetch with the
 /// old epoch must fail immediately instead of being parked.
 #[test]
 fn fetch_is_fenced_if_leader_epoch_changes_during_its_disk_read() {
@@ -226,8 +226,8 @@ fn fetch_is_fenced_if_leader_epoch_changes_during_its_disk_read() {
     assert_eq!(response.responses[0].partitions[0].error_code, ErrorCode::FencedLeaderEpoch.code());
 }
 
-/// The replica becomes leader while a log start offset change that it started as a follower is still in flight. That
-/// change must not complete a DeleteRecords request for a higher offset.
+/// As a follower, the replica starts to advance its log start offset. It becomes leader before that disk job completes.
+/// The job's result must not complete a DeleteRecords request for a higher offset.
 #[test]
 fn delete_records_waits_for_the_requested_log_start_offset() {
     let mut f = Fixture::new(&[2, 1]);

@@ -1,8 +1,8 @@
 //! Withdraws a replica from its partition while its disk is full or its log is corrupt, and restores it afterwards.
 //!
 //! A leader cannot remove itself from the ISR with AlterPartition. Instead the broker assigns the replica to the `LOST`
-//! directory (AssignReplicasToDirs, KIP-858). The controller then removes it from the ISR, elects another leader, and
-//! does not elect the replica, not even as preferred leader, until the broker reports its real directory again.
+//! directory (AssignReplicasToDirs, KIP-858). The controller then removes the replica from the ISR and elects another
+//! leader. Until the broker reports the real directory again, the replica cannot be elected, even as preferred leader.
 //!
 //! | state | event | next |
 //! |---|---|---|
@@ -76,14 +76,14 @@ impl Withdrawals {
         self.states.get(&log).is_some_and(|state| *state != State::Restoring)
     }
 
-    /// Returns whether the replica's real directory must be reported regardless of the local metadata, which is stale
-    /// if the metadata log shares the full disk.
+    /// Returns whether the replica's real directory must be reported regardless of the local metadata. The local
+    /// metadata is stale if the metadata log is on the same full disk.
     pub(super) fn is_restoring(&self, log: LogId) -> bool {
         self.states.get(&log) == Some(&State::Restoring)
     }
 
-    /// A replica that awaits space does not fetch: it could rejoin the ISR of an idle partition and then stall the next
-    /// write.
+    /// Returns whether the replica is waiting for disk space. Such a replica does not fetch. Otherwise it could rejoin
+    /// the ISR of an idle partition and then stall the next write.
     pub(super) fn is_awaiting_space(&self, log: LogId) -> bool {
         matches!(self.states.get(&log), Some(State::AwaitingSpace { .. }))
     }
@@ -103,8 +103,8 @@ impl Withdrawals {
 }
 
 impl Broker {
-    /// Handles a write of `needed_bytes` that failed on a full disk. A leader hands over if the other replicas can
-    /// accept `acks=all` writes without it.
+    /// Handles a write of `needed_bytes` that failed on a full disk. A leader gives up its leadership if the other
+    /// replicas can accept `acks=all` writes without it.
     pub(super) fn hand_over_full_replica(&mut self, log: LogId, needed_bytes: u64, cx: &mut Context<'_>) {
         if !self.withdrawals.states.contains_key(&log) && self.replicas.get(log).is_some_and(Replica::is_dispensable) {
             self.enter(log, State::HandingOver { needed_bytes }, cx);
@@ -114,7 +114,7 @@ impl Broker {
 
     /// Handles a storage error that has taken a replica offline.
     pub(super) fn on_replica_failed(&mut self, log: LogId, error: &StorageError, cx: &mut Context<'_>) {
-        // If the replacement is corrupt too, further attempts would only fill the disk with strays.
+        // If the replacement log is corrupt too, further attempts would only fill the disk with stray logs.
         let is_replacement = self.withdrawals.states.remove(&log) == Some(State::Refetching);
         if error.kind == StorageErrorKind::Corrupt && !is_replacement {
             self.enter(log, State::Corrupt { is_accepted: false }, cx);
@@ -213,7 +213,7 @@ impl Broker {
         }
     }
 
-    /// If `result` is the empty log that replaces a corrupt one, creates a new replica for it in the `Opening` state.
+    /// If `result` is the empty log that replaces a corrupt log, creates a new replica in the `Opening` state.
     pub(super) fn adopt_replacement(
         &mut self,
         log: LogId,
@@ -242,8 +242,8 @@ impl Broker {
 
     /// Restores a replacement replica once it has reached the leader's high watermark.
     ///
-    /// It stays withdrawn until then because the leader may still be tracking the corrupt log's end offset, and could
-    /// use that offset to add the replica to the ISR.
+    /// The replica stays withdrawn until then, because the leader may still be tracking the corrupt log's end offset.
+    /// The leader could use that offset to add the replica to the ISR.
     pub(super) fn restore_if_caught_up(&mut self, log: LogId, high_watermark: Offset, cx: &mut Context<'_>) {
         if self.withdrawals.states.get(&log) == Some(&State::Refetching)
             && self.replicas.get(log).is_some_and(|replica| replica.next_offset() >= high_watermark)

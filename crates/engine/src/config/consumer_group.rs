@@ -67,8 +67,8 @@ pub struct Settings {
     pub assignment_interval_ms: Option<i32>,
     /// `group.consumer.max.size`.
     pub max_size: usize,
-    /// The maximum size in bytes of a `__consumer_offsets` record that holds a member's metadata or the topics that
-    /// match a subscription pattern. It is three quarters of `message.max.bytes`.
+    /// The size limit in bytes for two kinds of `__consumer_offsets` records: a member's metadata, and the topics that
+    /// match a subscription pattern. The limit is three quarters of `message.max.bytes`.
     pub member_max_bytes: usize,
     /// `group.consumer.assignors`. The first is the default.
     pub assignors: Vec<Assignor>,

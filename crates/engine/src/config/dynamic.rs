@@ -5,7 +5,7 @@ use super::node::{NodeConfig, Reader};
 
 /// The property that sets whether the controller adds replicas to `__consumer_offsets` as brokers join.
 pub(crate) const OFFSETS_AUTO_REPLICATION: &str = "ottla.offsets.topic.auto.replication.enable";
-/// The same for `__transaction_state`.
+/// The property that sets whether the controller adds replicas to `__transaction_state` as brokers join.
 pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = "ottla.transaction.state.log.auto.replication.enable";
 
 const RECONFIGURABLE: [&str; 8] = [
@@ -19,8 +19,8 @@ const RECONFIGURABLE: [&str; 8] = [
     TRANSACTIONS_AUTO_REPLICATION,
 ];
 
-/// Returns whether a change to this property takes effect without a restart. Topic defaults also do, but are not
-/// covered here.
+/// Returns whether a change to this property takes effect without a restart. Topic defaults can also change without a
+/// restart, but this function returns `false` for them.
 pub(crate) fn is_reconfigurable(name: &str) -> bool {
     RECONFIGURABLE.contains(&name)
 }

@@ -18,7 +18,7 @@ pub(super) const fn codec(number: i64) -> Compression {
 }
 
 impl GroupsConfig {
-    /// Returns the range that the broker allows for a group config, if it limits that config.
+    /// Returns the range that the broker allows for a group config, or `None` if the broker sets no range for it.
     #[must_use]
     pub fn bounds(&self, name: &str) -> Option<&RangeInclusive<i32>> {
         match name {

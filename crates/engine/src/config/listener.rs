@@ -23,10 +23,11 @@ pub struct Listener {
     pub name: String,
     /// The host to bind. An empty host, `0.0.0.0` or `::` binds all interfaces.
     pub host: String,
-    /// The port to bind. For 0, the driver binds a free port and stores it here before the node starts.
+    /// The port to bind. If it is 0, the driver binds a free port and stores it here before the node starts.
     pub port: u16,
-    /// The address from `advertised.listeners`. If none is configured, the driver fills one in for a node in a cluster.
-    /// A standalone node keeps `None`, and advertises to each client the address that the client connected to.
+    /// The address from `advertised.listeners`. If no address is configured and the node is part of a cluster, the
+    /// driver chooses the address. A standalone node keeps `None`, and advertises to each client the address that the
+    /// client connected to.
     ///
     /// An advertised port of 0 stands for the bound `port`. An empty host means this machine's canonical host name,
     /// which the driver fills in before the node starts.
@@ -60,8 +61,9 @@ impl fmt::Display for Listener {
     }
 }
 
-/// Sets the default for `listeners` where it depends on other properties. A controller-only node gets just a controller
-/// listener. If `advertised.listeners` is set, the node has remote clients, so it binds all interfaces as Kafka does.
+/// Sets the default for `listeners` in the cases where that default depends on other properties. A controller-only node
+/// gets just a controller listener. If `advertised.listeners` is set, the node has remote clients, so it binds all
+/// interfaces as Kafka does.
 pub(super) fn apply_defaults(properties: &mut Properties) {
     let roles = properties.get("process.roles").map_or("broker", String::as_str);
     if !items(roles).iter().any(|role| role == "broker") {

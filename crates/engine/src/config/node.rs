@@ -88,8 +88,8 @@ pub struct NodeConfig {
     /// Whether `node.id` was just auto-assigned, in which case another new node may have picked the same id. Set by the
     /// driver.
     pub is_id_provisional: bool,
-    /// Whether a new broker must have every listener that all other brokers have. Set by the driver for `--join`, where
-    /// the operator may not have seen the cluster's configuration.
+    /// Whether a new broker must have every listener that all other brokers have. The driver sets this for `--join`,
+    /// because an operator who uses that flag may not know the cluster's listeners.
     pub requires_cluster_listeners: bool,
     /// Whether `process.roles` includes `broker`.
     pub is_broker: bool,
@@ -226,7 +226,7 @@ impl NodeConfig {
             log_dirs,
             metadata_log: reader.metadata_log(),
             num_partitions: i32::try_from(reader.integer("num.partitions")).unwrap_or(1),
-            // As in Kafka, a value that no cluster can satisfy is reported when a topic is created.
+            // As in Kafka, an impossibly large value is accepted here and causes an error when a topic is created.
             default_replication_factor: i16::try_from(reader.integer("default.replication.factor")).unwrap_or(i16::MAX),
             auto_create_topics_enable: reader.boolean("auto.create.topics.enable"),
             delete_topic_enable: reader.boolean("delete.topic.enable"),

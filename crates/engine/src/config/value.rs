@@ -207,9 +207,9 @@ fn check_client_match(items: &[String]) -> Result<(), String> {
     }
 }
 
-/// Returns whether `text` is a non-empty regular expression that contains no `=`. This only approximates Java's syntax:
-/// constructs that the Rust parser reports as unsupported (look-around, Unicode classes) are accepted, because Ottla
-/// never evaluates the pattern.
+/// Returns whether `text` is a non-empty regular expression that contains no `=`. The check only approximates Java's
+/// syntax. Ottla never evaluates the pattern, so it also accepts constructs that the Rust parser does not support, such
+/// as look-around and Unicode classes.
 fn is_pattern(text: &str) -> bool {
     let is_java_only = |message: &str| ["not supported", "Unicode"].iter().any(|word| message.contains(word));
     !text.is_empty()

@@ -24,8 +24,8 @@ pub(crate) enum LocalMessage {
 #[derive(Debug, Default)]
 pub(crate) struct Requests {
     open: BTreeSet<RequestId>,
-    /// Requests on the controller listener. A shutdown waits for the client requests in `open`, but not for these:
-    /// other nodes long-poll the metadata log, so this set is rarely empty.
+    /// Requests on the controller listener. A shutdown waits for the client requests in `open`, but not for this set.
+    /// The set is rarely empty, because other nodes long-poll the metadata log.
     from_peers: BTreeSet<RequestId>,
     /// The local requests in flight, each with the call id under which its sender expects the response.
     local: BTreeMap<RequestId, CallId>,

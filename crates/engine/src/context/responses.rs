@@ -15,7 +15,7 @@ impl<K, R> Default for PartialResponses<K, R> {
 }
 
 impl<K: Ord, R> PartialResponses<K, R> {
-    /// Adds a response that waits for `results` results. Returns it instead if that number is zero.
+    /// Adds a response that waits for `results` results. If `results` is zero, returns the response instead.
     #[must_use]
     pub(crate) fn insert(&mut self, key: K, response: R, results: usize) -> Option<R> {
         if results == 0 {
@@ -25,7 +25,7 @@ impl<K: Ord, R> PartialResponses<K, R> {
         None
     }
 
-    /// Records one result. Returns the response if that was the last one.
+    /// Records one result. Returns the response once all of its results have arrived.
     #[must_use]
     pub(crate) fn add_result(&mut self, key: &K, record: impl FnOnce(&mut R)) -> Option<R> {
         let (response, remaining) = self.pending.get_mut(key)?;

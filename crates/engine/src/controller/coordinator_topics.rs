@@ -4,8 +4,9 @@
 //! would depend on that node permanently. (Apache Kafka instead delays creating a topic until there are enough brokers
 //! for its replication factor.)
 //!
-//! An operator's assignment always wins. Explicitly assigning any partition of a topic disables its expansion in the
-//! cluster's dynamic configuration, so that later controllers do not change the topic either.
+//! An operator's assignment always wins. If an operator assigns any partition of one of these topics, the controller
+//! disables that topic's expansion. The setting is stored in the cluster's dynamic configuration, so later controllers
+//! do not change the topic either.
 
 use alloc::vec::Vec;
 

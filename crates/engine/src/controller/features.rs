@@ -26,9 +26,9 @@ impl Controller {
         self.ensure_cluster_min_insync_replicas();
     }
 
-    /// After an upgrade, finalizes the features that are missing from this node's previous controller registration
-    /// (early Ottla versions supported only `metadata.version`). Does nothing unless `metadata.version` is at its
-    /// latest level.
+    /// After an upgrade, finalizes the features that this node's previous version did not know. These are the features
+    /// missing from the node's previous controller registration. Early Ottla versions supported only
+    /// `metadata.version`. Does nothing unless `metadata.version` is at its latest level.
     ///
     /// A feature that Apache Kafka left at level 0 is not raised; that is the operator's decision.
     pub(crate) fn finalize_unknown_features(&mut self) {
@@ -56,8 +56,8 @@ impl Controller {
         self.image.feature_level(ELR_VERSION) > 0
     }
 
-    /// With ELR enabled, makes `min.insync.replicas` the same on all brokers, as Apache Kafka does: removes
-    /// broker-level overrides, and copies the `server.properties` value to the cluster level unless that is set.
+    /// With ELR enabled, makes `min.insync.replicas` the same on all brokers, as Apache Kafka does. Removes the
+    /// broker-level overrides. If there is no cluster-level value yet, copies it from `server.properties`.
     pub(super) fn ensure_cluster_min_insync_replicas(&mut self) {
         if !self.has_eligible_leader_replicas() {
             return;

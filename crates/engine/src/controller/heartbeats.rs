@@ -3,11 +3,12 @@
 //! - A fenced broker is unfenced by a heartbeat without `want_fence`, once it has applied its own registration.
 //! - A fenced broker that sends `want_shut_down` may shut down immediately.
 //! - An unfenced broker that sends `want_fence` is fenced.
-//! - An unfenced broker that sends `want_shut_down` enters controlled shutdown if it leads partitions or shares the
-//!   controller's node, and its leaderships move. Otherwise it is fenced and may shut down immediately.
-//! - A broker in controlled shutdown is fenced and may shut down at its first heartbeat after all other active brokers
-//!   have applied the leader changes. The broker on the controller's node also waits until no other broker is in
-//!   controlled shutdown.
+//! - An unfenced broker that sends `want_shut_down` enters controlled shutdown if it leads partitions or runs on the
+//!   controller's node. Its leaderships then move. If neither condition holds, the broker is fenced and may shut down
+//!   immediately.
+//! - A broker in controlled shutdown waits until all other active brokers have applied the leader changes. At its next
+//!   heartbeat it is fenced and may shut down. The broker on the controller's node also waits until no other broker is
+//!   in controlled shutdown.
 //! - A broker that is unfenced or in controlled shutdown is fenced when its session expires or its listener refuses
 //!   connections.
 //!
@@ -158,8 +159,9 @@ impl Controller {
         self.sessions.begin_shutdown(node, end_offset);
     }
 
-    /// Takes the broker's replicas in failed log directories out of their ISRs and leaderships. Returns whether any
-    /// directory is still online. If none is, changes nothing, and the caller fences the broker or lets it shut down.
+    /// Removes the broker's replicas in failed log directories from their ISRs, and moves their leaderships. Returns
+    /// whether any directory is still online. If all directories have failed, this method changes nothing. The caller
+    /// then fences the broker or lets it shut down.
     fn handle_failed_log_dirs(&mut self, node: NodeId, offline: &[Uuid]) -> bool {
         let known = &self.image.brokers[&node].log_dirs;
         let (failed, online): (Vec<Uuid>, Vec<Uuid>) = known.iter().partition(|log_dir| offline.contains(log_dir));

@@ -36,8 +36,8 @@ impl Controller {
         });
     }
 
-    /// Empties each ISR that consists of `node` and one unconfirmed broker, which is a broker that has not sent this
-    /// controller a heartbeat yet. Does nothing unless ELR is enabled.
+    /// Empties each ISR that consists of `node` and one unconfirmed broker. A broker is unconfirmed until it sends this
+    /// controller a heartbeat. Does nothing unless ELR is enabled.
     ///
     /// After a crash of the whole cluster, the ISR still lists brokers that are down. If only `node` left the ISR, the
     /// unconfirmed broker would count as the only complete replica, and the partition would depend on its return. So
@@ -56,8 +56,8 @@ impl Controller {
         });
     }
 
-    /// Like [`Self::remove_from_isrs`], but only for the broker's replicas in failed log directories. These may have
-    /// lost unflushed records, so the removal is unclean.
+    /// Like [`Self::remove_from_isrs`], but only for the broker's replicas in failed log directories. Those replicas
+    /// may have lost unflushed records, so they also leave the ELR.
     pub(super) fn remove_from_isrs_in_log_dirs(&mut self, node: NodeId, has_failed: impl Fn(Uuid) -> bool) {
         self.change_partitions(Excluded { node: Some(node), is_unclean: true }, |partition| {
             let is_affected = partition.isr.contains(&node) || is_eligible(node, partition);
@@ -84,8 +84,9 @@ impl Controller {
     /// topic or for all (`None`).
     ///
     /// A partition has an ELR only while its ISR is smaller than `min.insync.replicas`. A leaderless partition keeps
-    /// its ELR even if `min.insync.replicas` is lowered: without a leader no records are committed, so the ELR members
-    /// stay complete. (Apache Kafka clears that ELR, which leaves only an unclean election.)
+    /// its ELR even if `min.insync.replicas` is lowered. Without a leader no records are committed, so the ELR members
+    /// still have every committed record. (Apache Kafka clears that ELR, after which only an unclean election is
+    /// possible.)
     pub(super) fn apply_election_config(&mut self, topic: Option<&str>) {
         let edit = |partition: &Partition| {
             let has_candidates = !partition.eligible_leader_replicas.is_empty() || !partition.last_known_elr.is_empty();
@@ -140,7 +141,7 @@ impl Controller {
     ) -> Option<PartitionChangeRecord> {
         let before = topic.partition(id)?;
         // A leader elected from outside the ISR becomes the only ISR member, and the other candidates may leave the
-        // ELR. So such an election must not pick a broker that may be down.
+        // ELR. So such an election must pick a broker that is known to be running.
         let has_isr = !next.isr.is_empty();
         let can_lead = |node| {
             excluded.node != Some(node) && can_lead(&self.image, node, before) && (has_isr || self.is_running(node))

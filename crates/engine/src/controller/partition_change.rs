@@ -7,14 +7,14 @@
 //! - If other ISR members can lead, the first of them in assignment order is elected.
 //! - If the ISR is empty, the first ELR member that can lead is elected and becomes the only ISR member.
 //! - If the ISR is empty and no ELR member can lead, the replica chosen by [unclean recovery](super::recovery) is
-//!   elected. A partition with only one replica elects it without a recovery, provided that it is in the last known
-//!   ELR.
+//!   elected. If the partition has only one replica and that replica is in the last known ELR, it is elected without a
+//!   recovery.
 //! - If the topic allows unclean elections, any replica that can lead is elected, preferably from the last known ELR.
 //! - Otherwise the partition has no leader.
 //!
 //! A replica joins the ELR when its removal leaves the ISR smaller than `min.insync.replicas`. No record can be
 //! committed from then on, so the replica still has every committed record. An unclean shutdown moves a replica to the
-//! last known ELR: it had every committed record, but may have lost the unflushed ones.
+//! last known ELR. Such a replica had every committed record, but may have lost the records that it had not flushed.
 
 use alloc::vec::Vec;
 
@@ -80,8 +80,8 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
 /// Returns the last known ELR: the replicas that left the ISR or the ELR because of an unclean shutdown, provided that
 /// nothing has been committed since.
 fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<NodeId> {
-    // Discard the previous list if the partition could commit records. Such a stale list can come from Apache Kafka's
-    // controller, which does not clear it when the ISR grows.
+    // If the partition was able to commit records, its previous last known ELR is stale, so discard it. A stale list
+    // can come from Apache Kafka's controller, which does not clear the list when the ISR grows.
     let could_commit = before.leader.is_some() && before.isr.len() >= min_isr(before, rules);
     let mut known = if could_commit { Vec::new() } else { before.last_known_elr.clone() };
     let was_complete = |node: &NodeId| before.isr.contains(node) || before.eligible_leader_replicas.contains(node);

@@ -106,8 +106,8 @@ impl LogDirLoad {
         }
     }
 
-    /// Picks the broker's least loaded log directory and counts the new replica. If the broker has none, returns
-    /// `UNASSIGNED_DIRECTORY`, and the broker reports the directory later.
+    /// Picks the broker's least loaded log directory and counts the new replica. Returns `UNASSIGNED_DIRECTORY` if the
+    /// broker has no usable directory. The broker then reports the replica's directory later.
     pub(super) fn pick(&mut self, node: NodeId) -> Uuid {
         let log_dirs = self.counts.get_mut(&node);
         match log_dirs.and_then(|log_dirs| log_dirs.iter_mut().min_by_key(|(_, count)| *count)) {

@@ -102,7 +102,8 @@ impl Racks {
     }
 
     /// Picks the rack's least loaded broker. The tie-break order rotates with each partition, and by one extra position
-    /// after each pass over the brokers, so that a failed broker's leaderships do not all move to the same follower.
+    /// after each pass over the brokers. This gives the partitions of one leader different followers. If that leader
+    /// fails, its leaderships then move to several brokers.
     fn take_follower(&mut self, rack: usize, placed: &[NodeId]) -> Option<NodeId> {
         let shift = self.rotation + 1 + self.rotation / self.len();
         let members = &mut self.racks[rack];

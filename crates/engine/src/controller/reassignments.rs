@@ -78,7 +78,7 @@ impl Controller {
             Some(replicas) => {
                 let replicas: Vec<NodeId> = replicas.iter().map(|node| NodeId::new(*node)).collect();
                 self.check_replica_brokers(&replicas)?;
-                // During a reassignment, the replication factor is that of its target (KIP-860).
+                // During a reassignment, the replication factor is the number of target replicas (KIP-860).
                 let (previous, next) =
                     (partition.replicas.len().saturating_sub(partition.removing.len()), replicas.len());
                 if !may_change_factor && next != previous {
@@ -132,8 +132,9 @@ impl Controller {
     }
 }
 
-/// Returns whether `next` keeps a member of the ISR or ELR, which has all committed records. If both are empty, a
-/// member of the last known ELR is enough. Also returns `true` if `before` has no such replica.
+/// Returns whether `next` keeps a replica that has all committed records, which means a member of the ISR or ELR. If
+/// the ISR and ELR are both empty, a member of the last known ELR is enough. Also returns `true` if all three lists are
+/// empty.
 fn keeps_complete_replica(before: &Partition, next: &Partition) -> bool {
     let mut complete: Vec<NodeId> = before.isr.iter().chain(&before.eligible_leader_replicas).copied().collect();
     if complete.is_empty() {

@@ -58,8 +58,8 @@ impl ControllerRequest {
     pub(crate) fn error_response(&self, error: &ApiError) -> Option<ControllerResponse> {
         let is_not_controller = error.code == ErrorCode::NotController;
         let body = match self.from {
-            // Put `NOT_CONTROLLER` on the envelope itself: the forwarding broker retries with the next controller, and
-            // the client never sees the error.
+            // Put `NOT_CONTROLLER` on the envelope itself. The forwarding broker then retries with the next controller,
+            // and the client never sees the error.
             Requester::Forwarded(_) if is_not_controller => {
                 EnvelopeResponse { error_code: error.code.code(), ..Default::default() }.into()
             }
@@ -226,9 +226,9 @@ impl Controller {
             } else {
                 Cause::SessionExpired(expired)
             };
-            // After a full session timeout, presume that brokers which have not sent this controller a heartbeat are
-            // down too. Do not presume this if the session ended early because the process died: the live brokers may
-            // not have had time to reach a new controller.
+            // After a full session timeout, assume that a broker is also down if it has not sent this controller a
+            // heartbeat. Do not assume this if the session ended early because the process died. In that case, the live
+            // brokers may not have had time to reach a new controller.
             if !self.sessions.is_dead(expired) {
                 self.remove_from_isrs_with_unconfirmed(expired, false);
             }

@@ -44,8 +44,8 @@ impl Session {
 pub(super) struct Sessions {
     timeout_ms: i64,
     brokers: BTreeMap<NodeId, Session>,
-    /// The offset after the last record of each broker's controlled shutdown. The other brokers must reach it before
-    /// that broker may stop.
+    /// For each broker in controlled shutdown, the offset after the last metadata record of that shutdown. The broker
+    /// may stop only after the other brokers have reached this offset.
     shutdowns: BTreeMap<NodeId, Offset>,
     /// Brokers that were unfenced when this controller took over, and have not sent it a heartbeat since.
     unconfirmed: BTreeSet<NodeId>,
@@ -74,7 +74,8 @@ impl Sessions {
         self.check_at = Some(self.check_at.map_or(expires_at, |at| at.min(expires_at)));
     }
 
-    /// Starts the session of a broker that was unfenced under the previous controller. It may have crashed since.
+    /// Starts the session of a broker that was unfenced under the previous controller. The broker may have crashed
+    /// since.
     pub(super) fn assume_alive(&mut self, node: NodeId, now: Mono) {
         self.touch(node, now);
         self.unconfirmed.insert(node);

@@ -297,8 +297,8 @@ impl Controller {
         DeleteTopicsResponse { responses, ..Default::default() }
     }
 
-    /// Deduplicates the requested topics, in request order, whether or not they exist. The flag is set for a topic that
-    /// appears more than once by name, by id or by both.
+    /// Deduplicates the requested topics, whether or not they exist, and keeps the request order. Each topic comes with
+    /// a flag that is `true` if the request lists the topic more than once, by name or by id.
     fn distinct(&self, requested: Vec<DeleteTopicState>) -> Vec<(DeleteTopicState, bool)> {
         let mut index = BTreeMap::new();
         let mut distinct: Vec<(DeleteTopicState, bool)> = Vec::new();

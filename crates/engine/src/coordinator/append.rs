@@ -40,7 +40,7 @@ impl<S: Shard> Runtime<S> {
     }
 
     /// Handles the result of a batch. The broker passes each result to both the group and the transaction coordinator,
-    /// and the one that did not append the batch ignores it.
+    /// and a coordinator ignores the result if it did not append the batch.
     pub(crate) fn on_append_complete(
         &mut self,
         log: LogId,
@@ -56,7 +56,7 @@ impl<S: Shard> ShardHandle<'_, S> {
     fn append_round(&mut self, replica: &mut Replica, last_batch: &mut u64, cx: &mut Context<'_>) {
         let (compression, timestamp) = (S::write_options(cx.config).compression, cx.now.wall);
         let max_bytes = replica.config.log.max_message_bytes as usize;
-        // A round ends once it exceeds half the batch size limit, which bounds the duration of the step.
+        // To keep the step short, end the round once its total size exceeds half the batch size limit.
         let mut round_bytes = 0;
         while round_bytes <= max_bytes / 2 && !self.writes.needs_reload() {
             let number = *last_batch + 1;

@@ -17,7 +17,7 @@ use crate::event::{Cause, EventKind};
 use crate::replica::{Replica, Replicas};
 use crate::time::{Mono, Now};
 
-/// The size of each read of the log, in bytes, which limits how much is replayed in one step. All other requests wait
+/// The size of each read of the log, in bytes. It limits how much one step replays, because all other requests wait
 /// while a step runs.
 const LOAD_BUFFER_BYTES: u32 = 1024 * 1024;
 
@@ -122,8 +122,8 @@ impl<S: Shard> Runtime<S> {
         }
     }
 
-    /// Handles a completed read. The broker passes each result to both the group and the transaction coordinator, and
-    /// the one that did not issue the read ignores it.
+    /// Handles a completed read. The broker passes each result to both the group and the transaction coordinator, and a
+    /// coordinator ignores the result if it did not issue the read.
     pub(crate) fn on_records_loaded(
         &mut self,
         log: LogId,

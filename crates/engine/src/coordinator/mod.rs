@@ -60,7 +60,7 @@ pub(crate) trait Shard: Debug + Default {
     /// Called when the whole log has been replayed and the shard becomes active. `took_us` is the load time.
     fn on_loaded(shard: &mut ShardHandle<'_, Self>, took_us: u64, cx: &mut Context<'_>);
 
-    /// Applies an entry that this shard wrote, once it is below the high watermark.
+    /// Applies an entry that this shard wrote, once the entry is below the high watermark.
     fn on_committed(
         shard: &mut ShardHandle<'_, Self>,
         entry: LogEntry<Self::Record>,
@@ -68,8 +68,8 @@ pub(crate) trait Shard: Debug + Default {
         cx: &mut Context<'_>,
     );
 
-    /// Called for each record of a write that will never be passed to [`Self::on_committed`]. Unless the shard is being
-    /// unloaded, the record is not in the log.
+    /// Called for each record of a failed write. The record will never be passed to [`Self::on_committed`]. Unless the
+    /// shard is being unloaded, the record is not in the log.
     fn on_discarded(shard: &mut ShardHandle<'_, Self>, record: Self::Record, cx: &mut Context<'_>);
 
     /// Reports the result of a write, exactly once. After a timeout, its records may still be committed.
@@ -95,8 +95,8 @@ pub(crate) trait Record: Debug + Sized {
     /// Returns the key and the value. A value of `None` is a tombstone.
     fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError>;
 
-    /// Returns `None` for a record type of a later Kafka version, which is skipped, or an explanation if the record is
-    /// malformed.
+    /// Decodes a record. Returns `Ok(None)` for a record type from a later Kafka version, and the loader skips that
+    /// record. Returns an error message if the record is malformed.
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, String>;
 }
 
@@ -106,7 +106,8 @@ pub(crate) enum LogEntry<R> {
     Record {
         record: R,
         offset: Offset,
-        /// Set if the record is part of this producer's transaction, and takes effect only if that commits.
+        /// Set if the record is part of this producer's transaction. The record then takes effect only if the
+        /// transaction commits.
         transaction: Option<ProducerId>,
     },
     /// The end of a producer's transaction (KIP-98).

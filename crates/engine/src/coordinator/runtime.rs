@@ -67,7 +67,7 @@ impl<S: Shard> Runtime<S> {
     ///
     /// # Errors
     ///
-    /// Fails with the error for the client if that shard is not active on this node.
+    /// If that shard is not active on this node, returns the error code to send to the client.
     pub(crate) fn find(&self, key: &str, image: &Image) -> Result<(LogId, &S), ErrorCode> {
         let log = coordinator_log(image, S::TOPIC, key).ok_or(ErrorCode::NotCoordinator)?;
         Ok((log, self.active_shard(log)?))
@@ -197,7 +197,7 @@ impl<S: Shard> Runtime<S> {
         self.start_loading(log, replicas, cx);
     }
 
-    /// Drops a shard. Its pending writes fail, although those in flight may still be committed.
+    /// Drops a shard. Its pending writes fail, although records that are already in flight may still be committed.
     pub(super) fn unload(&mut self, log: LogId, cx: &mut Context<'_>) {
         self.visit(log, cx, |shard, cx| {
             S::on_unloaded(shard, cx);

@@ -1,7 +1,7 @@
 //! A shard's pending writes, and how they are packed into batches.
 //!
-//! Consecutive writes share a batch. A write that is larger than a batch is split across several, provided that each
-//! record fits in one.
+//! Consecutive writes share a batch. A write that is larger than a batch is split across several batches, provided that
+//! each record fits in a batch.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -47,7 +47,7 @@ impl<S: Shard> Write<S> {
         Self { records, completion, cause, kind: WriteKind::Plain }
     }
 
-    /// Passes the records to the shard, and then the completion. Advances `offset` past the records.
+    /// Passes first the records and then the completion to the shard. Advances `offset` past the records.
     pub(super) fn commit(self, offset: &mut Offset, shard: &mut ShardHandle<'_, S>, cx: &mut Context<'_>) {
         let transaction = match self.kind {
             WriteKind::Plain => None,
@@ -219,8 +219,8 @@ impl<S: Shard> WriteQueue<S> {
             if !rest.is_empty() && encoded.is_empty() {
                 return Some(Next::Reject(pending.write, code));
             }
-            // Before splitting a write, check that every remaining record fits in a batch, so that it cannot fail
-            // halfway.
+            // Before splitting a write, check that every remaining record fits in a batch, so that the write cannot
+            // fail halfway.
             if !pending.is_partially_appended
                 && let Some(code) = find_unwritable(rest, left_bytes)
             {

@@ -1,7 +1,7 @@
 //! The event stream: every state change is reported as an event with a cause.
 //!
 //! Metrics, logs, the history checkers and the console consume only this stream. If the observer is disabled, events
-//! are not built. They still consume sequence numbers, so numbering does not depend on the observer.
+//! are not built. Skipped events still consume sequence numbers, so numbering does not depend on the observer.
 
 pub(crate) mod classic_group;
 pub(crate) mod consumer_group;
@@ -165,7 +165,7 @@ impl Observer for alloc::vec::Vec<Event> {
 pub(crate) struct Events<'a> {
     now: Now,
     node: NodeId,
-    /// The cause of the step. It replaces the cause of events that are reported with `Cause::Node`.
+    /// The cause of the step. An event that is reported with `Cause::Node` gets this cause instead.
     default_cause: Cause,
     last_seq: &'a mut u64,
     observer: &'a mut dyn Observer,

@@ -26,7 +26,7 @@ pub enum TransactionChange {
         producer: ProducerIdAndEpoch,
     },
     /// A producer was fenced by a new producer with the same transactional id (`txn.fenced`). Reported when the new
-    /// producer aborts the old one's open transaction, or when the old producer sends its first request after the
+    /// producer aborts the old producer's open transaction, or when the old producer sends its first request after the
     /// takeover.
     Fenced {
         /// The id and epoch of the fenced producer.

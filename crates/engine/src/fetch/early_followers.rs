@@ -8,8 +8,8 @@
 //!
 //! An Apache Kafka follower backs off for a second after an error (`replica.fetch.backoff.ms`), which stalls `acks=all`
 //! writes. A waiting partition's error is therefore returned only after `max_wait_ms`. A waiting partition does not
-//! delay the others: if they are ready first, an incremental response omits it (KIP-227). A full response must include
-//! every partition, so it returns the error.
+//! delay the other partitions of the request. If they are ready first, an incremental response omits the waiting
+//! partition (KIP-227). A full response must include every partition, so it includes the waiting partition's error.
 
 use alloc::vec::Vec;
 
@@ -25,8 +25,8 @@ use crate::replica::Replicas;
 impl Fetch {
     /// Returns the log to wait for after a lookup failed with `code`, or `None` if waiting would not help.
     ///
-    /// Only requests with topic ids (version 13 and later) wait. Brokers of every supported `metadata.version` send
-    /// them.
+    /// Only requests with topic ids (version 13 and later) wait. Brokers use topic ids at every supported
+    /// `metadata.version`.
     pub(super) fn awaited_log(
         &self,
         request: &PartitionRequest,

@@ -20,7 +20,7 @@ const FIRST_VERSION_WITH_RACK: i16 = 11;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Follower {
     pub(super) node: NodeId,
-    /// Its broker epoch, if the request includes one (KIP-903).
+    /// The follower's broker epoch, if the request includes it (KIP-903).
     pub(super) broker_epoch: Option<BrokerEpoch>,
 }
 
@@ -41,7 +41,7 @@ impl Follower {
 }
 
 impl Fetch {
-    /// Returns the fetch isolation: followers read up to the log end offset, consumers only committed records.
+    /// Returns the fetch isolation. Followers read up to the log end offset, and consumers read only committed records.
     pub(super) const fn fetch_isolation(&self) -> FetchIsolation {
         match self.follower {
             Some(_) => FetchIsolation::LogEnd,
@@ -49,8 +49,8 @@ impl Fetch {
         }
     }
 
-    /// Returns the local replica if it may serve this fetch. It must be the leader, except for consumers that support
-    /// follower fetching (KIP-392).
+    /// Returns the local replica if it may serve this fetch. The replica must be the leader, unless the fetch comes
+    /// from a consumer that supports follower fetching (KIP-392).
     pub(super) fn replica_for<'a>(
         &self,
         log: LogId,

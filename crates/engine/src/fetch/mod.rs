@@ -69,8 +69,8 @@ struct PartitionRequest {
 struct Slot {
     request: PartitionRequest,
     lookup: Result<PartitionLookup, ErrorCode>,
-    /// The log to wait for because the follower has newer metadata than this node, or because the log is still being
-    /// opened or truncated. The error in `lookup` is withheld meanwhile.
+    /// The log that this partition waits for, if any. A partition waits if the follower has newer metadata than this
+    /// node, or if the log is still being opened or truncated. While it waits, the error in `lookup` is not returned.
     awaits: Option<LogId>,
     read: Option<ReadSlice>,
 }

@@ -83,7 +83,7 @@ impl Fetch {
         reads
     }
 
-    /// Drops the records of the partitions that exceed their own limit or do not fit into the response; batches are
+    /// Drops a partition's records if they exceed the partition's limit or do not fit into the response. Batches are
     /// never split. The first partition with records is always kept, so that an oversized batch cannot block the
     /// consumer (KIP-74).
     pub(super) fn trim(&mut self) {
@@ -122,9 +122,9 @@ impl Fetch {
         let replica = self
             .replica_for(log, request.current_leader_epoch, replicas)
             .map_err(|code| if is_unknown(code) { ErrorCode::NotLeaderOrFollower } else { code })?;
-        // Do not serve reads from a follower that is withdrawn because its disk is full or its log is corrupt. It does
-        // not replicate and DeleteRecords does not wait for it, so it could return deleted records. Apache Kafka does
-        // not serve an offline replica either.
+        // Do not serve reads from a follower that is withdrawn because its disk is full or its log is corrupt.
+        // DeleteRecords does not wait for such a follower, so the follower could return deleted records. Apache Kafka
+        // does not serve an offline replica either.
         let partition = || cx.image.topics.by_id(log.topic_id)?.partition(log.partition);
         if !replica.is_leader() && partition().is_some_and(|partition| partition.is_lost(cx.config.node_id)) {
             return Err(ErrorCode::NotLeaderOrFollower);
@@ -134,8 +134,9 @@ impl Fetch {
             return Err(ErrorCode::UnsupportedCompressionType);
         }
         let from = offset_of(request.fetch_offset)?;
-        // A consumer that sends no leader epoch may still take this node for the leader. OFFSET_OUT_OF_RANGE, which
-        // Apache Kafka returns, would make it reset a valid position just because this replica is behind.
+        // A consumer that sends no leader epoch may still believe that this node is the leader. Apache Kafka returns
+        // OFFSET_OUT_OF_RANGE here. That error would make the consumer reset a valid position just because this replica
+        // is behind.
         let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&cx.config.node_id));
         if from > replica.log_end_offset() && !replica.is_leader() && is_out_of_sync() {
             return Err(ErrorCode::NotLeaderOrFollower);

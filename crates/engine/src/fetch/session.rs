@@ -64,8 +64,8 @@ type PartitionKey = (TopicKey, i32);
 #[derive(Debug)]
 struct CachedPartition {
     request: PartitionRequest,
-    /// `None` forces the partition into the next response. That is the case for a new partition, and after an error, a
-    /// diverging epoch or `try_omit`.
+    /// `None` forces the partition into the next response. The value is `None` for a new partition, and after an error,
+    /// a diverging epoch or a call to `try_omit`.
     high_watermark: Option<i64>,
     log_start_offset: i64,
 }
@@ -79,8 +79,8 @@ struct Session {
     partitions: BTreeMap<u64, CachedPartition>,
     positions: BTreeMap<PartitionKey, u64>,
     next_position: u64,
-    /// The positions (keys in `partitions`) of the partitions that have records in the response being built. These
-    /// partitions then move to the end of the serving order.
+    /// The positions (keys in `partitions`) of the partitions that have records in the response being built. Once the
+    /// response is built, these partitions move to the end of the serving order.
     served: Vec<u64>,
 }
 
@@ -130,7 +130,7 @@ impl SessionCache {
         }
     }
 
-    /// Creates a session if the cache has capacity. Otherwise the client continues without one.
+    /// Creates a session if the cache has capacity. Otherwise the client continues without a session.
     fn create(&mut self, requests: &[PartitionRequest], uses_ids: bool, now: Mono) -> SessionUse {
         if requests.is_empty() || requests.len() > MAX_SESSION_PARTITIONS || !self.evict_for(requests.len(), now) {
             return SessionUse::None;
@@ -158,8 +158,8 @@ impl SessionCache {
         SessionUse::Created(id)
     }
 
-    /// Evicts idle sessions, least recently used first, until one with this many partitions fits. Returns `false` if it
-    /// still does not fit.
+    /// Evicts idle sessions, least recently used first, until a new session with `partitions` partitions fits. Returns
+    /// `false` if the new session still does not fit.
     fn evict_for(&mut self, partitions: usize, now: Mono) -> bool {
         let has_capacity = |cache: &Self| {
             cache.sessions.len() < cache.slots && cache.partition_count.saturating_add(partitions) <= MAX_PARTITIONS
@@ -251,7 +251,7 @@ impl SessionCache {
         has_changed || matches!(used, SessionUse::Created(_))
     }
 
-    /// Returns whether the response may omit a partition, which only an incremental response may do. An omitted
+    /// Returns whether the response may omit a partition. Only an incremental response may omit partitions. An omitted
     /// partition is marked as changed, so that its next result is sent.
     pub(super) fn try_omit(&mut self, used: &SessionUse, request: &PartitionRequest) -> bool {
         let SessionUse::Continued(id) = used else { return false };

@@ -46,7 +46,7 @@ pub(crate) struct History {
 }
 
 impl History {
-    /// Records the start of a rebalance. If one is already in progress, the two count as a single rebalance.
+    /// Records the start of a rebalance. Does nothing if a rebalance is already in progress.
     pub(crate) fn begin(&mut self, trigger: &'static str, member_id: Option<String>, now: Now) {
         if self.began.is_some() {
             return;

@@ -36,9 +36,9 @@ pub(super) fn entry(key: &'static ConfigKey, layers: &Layers<'_>, own: Option<(&
     }
 }
 
-/// Returns the value in every layer. The default of a topic or group config is listed under the broker property that
-/// supplies it, and only if that property has a default. A group config that has no such property lists its default
-/// under its own name.
+/// Returns the config's value in every layer. For a topic or group config, the default is listed under the name of the
+/// corresponding broker property. If that property has no default, no default is listed. A group config without a
+/// corresponding broker property lists its default under its own name.
 fn synonyms(key: &ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Source)>) -> Vec<LayerValue> {
     let mut values = layers.values(key, own);
     let Some((_, source)) = own else {

@@ -27,8 +27,8 @@ pub(crate) const TRANSACTION_VERSION: &str = "transaction.version";
 /// of a feature at level 0, including the consumer group protocol. Ottla therefore finalizes all features, so that
 /// Kafka serves those APIs if it takes over the log directories.
 ///
-/// Clients discover supported APIs from the ApiVersions key list. The only level that they read is
-/// `transaction.version`. It selects their transaction protocol.
+/// Clients discover supported APIs from the ApiVersions key list. The only feature level that clients read is
+/// `transaction.version`, which selects their transaction protocol.
 pub(crate) const FEATURES: [Feature; 7] = [
     METADATA,
     feature(ELR_VERSION, 0, 1),

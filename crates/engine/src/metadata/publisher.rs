@@ -173,8 +173,8 @@ impl Publisher {
     ///
     /// # Errors
     ///
-    /// Fails if a record is inconsistent with the image, which means the log is corrupt, or if the node has caught up
-    /// and the resulting metadata is not supported.
+    /// Fails if a record is inconsistent with the image, which means that the log is corrupt. Once the node has caught
+    /// up, also fails if Ottla does not support the resulting metadata.
     pub(crate) fn apply(&mut self, batch: Batch, cause: &Cause) -> Result<(), Fatal> {
         let mut delta = BatchDelta::default();
         for entry in batch.entries {

@@ -1,5 +1,5 @@
-//! Computes the [`Change`]s for a snapshot loaded at runtime. These changes have the same effect as replaying the
-//! records that the snapshot let this node skip.
+//! Computes the [`Change`]s for a snapshot loaded at runtime. Applying these changes has the same effect as replaying
+//! the skipped records.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;

@@ -27,8 +27,8 @@ use crate::time::Mono;
 
 /// The timeout for one probe.
 const TIMEOUT_MS: i64 = 1000;
-/// The delay after a probe that failed without being refused. It is short because a dying process may close its
-/// connections just before it stops listening, in which case the next probe is refused.
+/// The delay after a probe that failed without being refused. A dying process may close its connections just before it
+/// stops listening. The delay is short so that the next probe detects this quickly.
 const RETRY_BACKOFF_MS: i64 = 20;
 /// The delay after a successful probe. The broker is alive and should send a heartbeat soon.
 const PROBE_INTERVAL_MS: i64 = 500;
@@ -59,7 +59,8 @@ impl BrokerConnections {
         self.due = brokers.map(|broker| (broker, now)).collect();
     }
 
-    /// Starts probing the brokers whose last heartbeat arrived on the connection that has closed, and returns them.
+    /// Handles a closed connection. Starts probing the brokers whose last heartbeat arrived on it, and returns those
+    /// brokers.
     pub(super) fn on_connection_closed(&mut self, connection: ConnectionId, now: Mono) -> Vec<NodeId> {
         let affected = self.connected.iter().filter(|(_, connection_id)| **connection_id == connection);
         let lost: Vec<NodeId> = affected.map(|(broker, _)| *broker).collect();

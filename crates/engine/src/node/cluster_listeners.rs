@@ -1,8 +1,8 @@
 //! Compares a starting broker's listeners with those of its cluster.
 //!
 //! A Metadata response lists only the brokers that have the listener on which the request arrived. A broker that lacks
-//! one of the cluster's listeners is still assigned partitions, and the partitions that it leads look leaderless to
-//! clients of that listener.
+//! one of the cluster's listeners is still assigned partitions. To clients of the missing listener, the partitions that
+//! this broker leads appear to have no leader.
 
 use alloc::format;
 use alloc::string::String;

@@ -22,8 +22,8 @@ impl Node {
         self.properties.is_broker && !(is_active && self.broker.is_serving())
     }
 
-    /// Returns the cluster's health. `None` unless this node is the active controller, so that summing over all nodes
-    /// counts nothing twice.
+    /// Returns the cluster's health, or `None` if this node is not the active controller. Only one node reports these
+    /// counts, so a sum over all nodes is correct.
     #[must_use]
     pub fn cluster_health(&self) -> Option<ClusterHealth> {
         self.controller.as_ref()?;

@@ -1,4 +1,4 @@
-//! Reports when the cluster has had no active controller for a while, and when it has one again.
+//! Warns when the cluster has had no active controller for a while, and reports when a controller is active again.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;

@@ -12,8 +12,8 @@ use crate::metadata::MetadataEventKind;
 
 impl Node {
     /// Ends the recovery from a lost metadata log once this incarnation's registration is committed. The registration
-    /// is the only record that this node knows was appended after its process started, so a log that contains it also
-    /// contains everything committed before the loss.
+    /// was appended after this process started. So a log that contains the registration also contains everything that
+    /// was committed before the loss. This node cannot be sure of that for any other record.
     pub(super) fn finish_voter_recovery(&mut self, io: &mut Io<'_>) {
         if !self.raft.is_recovering() {
             return;

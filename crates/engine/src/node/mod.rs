@@ -1,5 +1,5 @@
-//! A node and its three roles: a broker (if `process.roles` includes it), a voter or observer of the metadata quorum
-//! and, while it leads the quorum, the active controller.
+//! A node and its three roles. The node is a voter or an observer of the metadata quorum. It is also a broker if
+//! `process.roles` includes `broker`, and the active controller while it leads the quorum.
 //!
 //! The three roles do not reference each other. This module connects them in two ways:
 //!

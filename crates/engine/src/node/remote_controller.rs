@@ -31,8 +31,8 @@ use crate::time::{Mono, Now};
 const RETRY_BACKOFF_MS: i64 = 50;
 /// The timeout for one attempt. Registrations and heartbeats use half the session timeout instead.
 const TIMEOUT_MS: i64 = 30_000;
-/// How long a client request waits for a controller. It is checked only while the request is queued, so an attempt in
-/// flight can outlast it.
+/// How long a client request waits for a controller. This timeout is checked only while the request is queued, so an
+/// attempt in flight can take longer.
 const CLIENT_TIMEOUT_MS: i64 = 30_000;
 /// The serialized anonymous `KafkaPrincipal`: version 0, `User`, `ANONYMOUS`, no delegation token, no tagged fields.
 const ANONYMOUS: &[u8] = b"\0\0\x05User\x0aANONYMOUS\0\0";

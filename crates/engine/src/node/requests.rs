@@ -46,8 +46,8 @@ impl Node {
         Ok(())
     }
 
-    /// Passes a request to the component that its API's descriptor names. No request reaches a handler in any other
-    /// way, so checks that apply to all APIs belong here.
+    /// Passes a request to the component named in its API's descriptor. Every request passes through this function, so
+    /// checks that apply to all APIs belong here.
     fn dispatch(&mut self, request: Box<Request>, from: Requester, io: &mut Io<'_>) -> Result<(), Fatal> {
         let api = request.body.api_key();
         // A forwarded request arrives on the controller listener, but is routed as if it had arrived on a broker

@@ -258,7 +258,7 @@ impl Node {
         Ok(())
     }
 
-    /// Warns if the active controller has no controller listener, which makes it unreachable for other brokers. This
+    /// Warns if the active controller has no controller listener, because other brokers then cannot reach it. This
     /// happens when a cluster's first node is restarted without that listener.
     fn report_missing_listener(&mut self, io: &mut Io<'_>) {
         let node = self.config.node_id;

@@ -10,7 +10,7 @@
 //! | `Appending` | the request times out (`acks=all` only) | complete; waiting partitions get `REQUEST_TIMED_OUT` |
 //!
 //! Batches are validated outside the state machine, so validation can finish out of order. Appends still follow each
-//! connection's request order, which the producer's sequence numbers depend on.
+//! connection's request order, because the producer's sequence numbers depend on that order.
 //!
 //! Partitions succeed or fail independently.
 
@@ -73,7 +73,7 @@ struct PendingProduce {
     acks: Acks,
     timeout_ms: i32,
     transactional_id: Option<String>,
-    /// The producer of the transactional batches, once they are checked.
+    /// The producer of the transactional batches. `None` until the batches are validated.
     producer: Option<ProducerIdAndEpoch>,
     arrived: Mono,
     slots: Vec<Slot>,
@@ -146,7 +146,8 @@ impl Produces {
         self.append_in_order(connection, replicas, verifier, cx);
     }
 
-    /// Appends a connection's oldest requests until one has to wait for its validation or verification.
+    /// Appends a connection's requests, oldest first. Stops at the first request that is waiting for validation or
+    /// verification.
     fn append_in_order(
         &mut self,
         connection: ConnectionId,

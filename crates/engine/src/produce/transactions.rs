@@ -13,7 +13,8 @@ use crate::context::Context;
 use crate::replica::{Replicas, TransactionCheck};
 use crate::verifier::{ClientProtocol, Requester, Verdicts, Verification, VerificationError};
 
-/// The first Produce version with which the leader adds partitions to the transaction.
+/// The first Produce version in which the partition leader, instead of the producer, adds partitions to the
+/// transaction.
 const FIRST_VERSION_WITH_IMPLICIT_ADD: i16 = 12;
 
 impl PendingProduce {

@@ -1,7 +1,7 @@
 //! AlterReplicaLogDirs (API key 34; KIP-113).
 //!
-//! Moving a replica between the log directories of one broker is not implemented. A request to move a replica to the
-//! directory that it is already in succeeds, because rollback plans of `kafka-reassign-partitions` usually contain such
+//! Moving a replica between the log directories of one broker is not implemented. However, a request succeeds if the
+//! replica is already in the target directory. Rollback plans of `kafka-reassign-partitions` usually contain such
 //! requests.
 
 use ottla_protocol::ErrorCode;

@@ -6,7 +6,7 @@
 //! | waiting | every live follower has advanced its log start offset | complete |
 //! | waiting | the request times out | `REQUEST_TIMED_OUT`; the followers still advance |
 //!
-//! Waiting for the live followers ensures that deleted records do not reappear when one of them becomes the leader.
+//! Waiting for the live followers ensures that deleted records do not reappear when a follower becomes the leader.
 
 use alloc::vec::Vec;
 
@@ -106,9 +106,9 @@ impl Queries {
         self.awaiting_followers.contains_key(&log)
     }
 
-    /// Times out the partitions that are waiting for followers. A partition whose disk job on the leader is still in
-    /// flight gets its result when that job completes. As in Apache Kafka, the timeout limits only the wait for
-    /// followers.
+    /// Times out the partitions that are waiting for followers. If the leader's disk job for a partition is still in
+    /// flight, that partition gets its result when the job completes. As in Apache Kafka, the timeout limits only the
+    /// wait for followers.
     pub(crate) fn on_delete_records_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
         let mut late = Vec::new();
         self.awaiting_followers.retain(|_, awaiting_followers| {

@@ -13,7 +13,7 @@ use crate::replica::Replicas;
 /// The replica id that tools and Ottla's controller use to inspect replicas other than the leader.
 pub(crate) const DEBUGGING_REPLICA_ID: i32 = -2;
 
-/// A leader epoch and the offset after its last record; either is `None` if the log does not have it.
+/// A leader epoch and the offset after its last record. Each value is `None` if it is unknown.
 type EpochEnd = (Option<LeaderEpoch>, Option<Offset>);
 
 /// Serves the request from memory. An unknown epoch is not an error; its end offset is -1.

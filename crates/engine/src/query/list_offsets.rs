@@ -21,7 +21,7 @@ use ottla_protocol::messages::list_offsets_request::ListOffsetsPartition;
 use ottla_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse, ResponseBody};
 
-use super::{Queries, ResponseIndex};
+use super::{DEBUGGING_REPLICA_ID, Queries, ResponseIndex};
 use crate::context::Context;
 use crate::effect::Effect;
 use crate::event::Isolation;
@@ -31,8 +31,6 @@ use crate::replica::{FetchIsolation, Replica, Replicas};
 
 /// The replica id of ordinary consumers, which see only records below the high watermark.
 const CONSUMER_REPLICA_ID: i32 = -1;
-/// The replica id of a debugging tool, which may also query a follower.
-const DEBUGGING_REPLICA_ID: i32 = -2;
 
 /// A timestamp lookup in flight on the disk.
 #[derive(Debug)]
@@ -40,8 +38,8 @@ pub(super) struct Search {
     position: ResponseIndex,
     /// The exclusive upper bound of the offsets that this client may see.
     upper: Offset,
-    /// The error to return if no record matches. Set while the high watermark lags, because a committed record at or
-    /// above `upper` might match (KIP-207).
+    /// The error to return if no record matches. This is `ErrorCode::None` unless the leader's high watermark lags. In
+    /// that case, a committed record at or above `upper` might match (KIP-207).
     error_if_not_found: ErrorCode,
     /// Whether the response includes the leader epoch (version 4 and later).
     include_epoch: bool,
@@ -150,7 +148,7 @@ impl Requester {
         let fetch_isolation =
             if self.reads_uncommitted { FetchIsolation::LogEnd } else { FetchIsolation::Committed(self.isolation) };
         let upper = replica.fetch_bound(fetch_isolation);
-        // A new leader's high watermark may still be below its predecessor's (KIP-207).
+        // A new leader's high watermark may still be below the previous leader's high watermark (KIP-207).
         let is_behind = !self.reads_uncommitted && !replica.is_high_watermark_current();
         let not_available =
             if self.version >= 5 { ErrorCode::OffsetNotAvailable } else { ErrorCode::LeaderNotAvailable };

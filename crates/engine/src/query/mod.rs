@@ -56,7 +56,7 @@ pub(crate) struct Queries {
     searches: BTreeMap<Ticket, (RequestId, Search)>,
     /// For each log, the in-flight jobs that advance its log start offset, oldest first.
     pending_log_starts: BTreeMap<LogId, VecDeque<Deletion>>,
-    /// For each log, the deletions that the leader has completed but a follower has not.
+    /// For each log, the deletions that are complete on the leader and are waiting for followers.
     awaiting_followers: BTreeMap<LogId, Vec<Deletion>>,
     log_dir_requests: BTreeMap<Ticket, (RequestId, LogDirsRequest)>,
 }
@@ -149,7 +149,7 @@ impl Queries {
         self.take(id, cx);
     }
 
-    /// Parks a response until `remaining` partitions have a result. Responds immediately if there are none.
+    /// Parks a response until `remaining` partitions have a result. Responds immediately if `remaining` is zero.
     fn wait(
         &mut self,
         id: RequestId,

@@ -26,7 +26,7 @@ pub struct VersionedRecord {
 
 impl VersionedRecord {
     /// Pairs a record with the schema version that every supported `metadata.version` can read. A record that lists
-    /// cordoned log directories gets the next schema version instead.
+    /// cordoned log directories gets the next higher schema version instead.
     #[must_use]
     #[expect(clippy::wildcard_enum_match_arm, reason = "the other types have one version")]
     pub fn of(record: MetadataRecord) -> Self {
@@ -208,6 +208,7 @@ fn decode_control(key: &[u8], value: &[u8]) -> Result<Option<Control>, String> {
 /// Decodes a control record's value, whose first field is its version.
 fn read<M: Message>(value: &[u8]) -> Result<M, DecodeError> {
     let version = value.first_chunk::<2>().map_or(0, |bytes| i16::from_be_bytes(*bytes));
-    // Decode an unknown, newer version as the latest known one. This assumes that it only appends fields.
+    // Decode an unknown, newer version as the latest known version. This assumes that a newer version only appends
+    // fields.
     M::decode(&mut Reader::new(Bytes::copy_from_slice(value)), version.clamp(0, *M::VERSIONS.end()))
 }

@@ -1,7 +1,7 @@
 //! Delivers committed batches to the rest of the node, in order and exactly once.
 //!
-//! A batch that is appended, or read at startup, stays buffered until it is committed. At startup only the tail of a
-//! long log stays buffered; earlier batches are read from disk again once they are committed.
+//! A batch stays buffered from when it is appended, or read at startup, until it is committed. At startup, only the
+//! tail of a long log stays buffered. Earlier batches are read from disk again once they are committed.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

@@ -50,8 +50,8 @@ impl Raft {
         true
     }
 
-    /// Adopts a reported leader endpoint if this member is prospective, or is a follower that has not yet fetched
-    /// successfully from the endpoint it knows.
+    /// Adopts a reported leader endpoint if this member is prospective. A follower also adopts the endpoint, unless it
+    /// has already fetched successfully from its current endpoint.
     fn update_leader_endpoint(&mut self, endpoint: Option<Endpoint>) {
         let Some(endpoint) = endpoint else { return };
         if let Role::Follower(it) = &mut self.role
@@ -70,7 +70,7 @@ impl Raft {
         self.transition_to(Role::Unattached(Unattached::new(election_at, now.mono)), effects);
     }
 
-    /// Returns the election deadline to use after an epoch bump. A running deadline is kept, because resetting it on
+    /// Returns the election deadline to use after an epoch bump. An existing deadline is kept, because resetting it on
     /// every bump could livelock the quorum.
     fn current_election_deadline(&mut self, now: Now) -> Mono {
         match &self.role {
@@ -93,8 +93,8 @@ impl Raft {
     /// Switches roles and persists the election state. A former leader fails its parked fetches and reports the loss of
     /// leadership.
     pub(super) fn transition_to(&mut self, role: Role, effects: &mut Effects) {
-        // Do not set `was_voter` while the log is empty. This member is then a voter only by configuration, and the
-        // voter set in the log that it will fetch may not include it.
+        // Do not set `was_voter` while the log is empty. This member is then a voter only by configuration. The log
+        // that it will fetch may have a voter set without this member.
         self.was_voter |= self.is_voter() && self.log.end_offset() > Offset::ZERO;
         if let Role::Leader(leader) = core::mem::replace(&mut self.role, role) {
             self.reject_fetches(leader.parked);
@@ -109,7 +109,7 @@ impl Raft {
     pub(super) fn persist_quorum_state(&mut self, effects: &mut Effects) {
         let previous = self.persisted_state.as_ref();
         // A joining member writes this file before it has read `kraft.version` from the log, so the file's version may
-        // have to rise later. It never decreases.
+        // have to increase later. The version never decreases.
         let data_version =
             i16::from(self.voters.latest().kraft_version() > 0).max(previous.map_or(0, |f| f.data_version));
         let next = QuorumState {

@@ -1,7 +1,7 @@
 //! Serves Fetch and FetchSnapshot requests from other members.
 //!
-//! A fetch at the log end is parked until a record is written, the high watermark exceeds the one in the request
-//! (KIP-1166), or `max_wait_ms` expires.
+//! A fetch at the log end is parked. It completes when a record is written, when the leader's high watermark exceeds
+//! the request's high watermark (KIP-1166), or when `max_wait_ms` expires.
 
 use alloc::vec::Vec;
 
@@ -146,8 +146,8 @@ impl Raft {
     ) {
         let part = messages::parse_fetch_snapshot_request(body);
         let (id, position, epoch) = part.unwrap_or((SnapshotId { end_offset: Offset::ZERO, epoch: 0 }, 0, 0));
-        // Accept a request for an older snapshot too, because the snapshot before the newest is retained for replicas
-        // that are still downloading it.
+        // Accept a request for an older snapshot too. The previous snapshot is retained for replicas that are still
+        // downloading it.
         let is_known = self.snapshots.newest().is_some_and(|newest| id.end_offset <= newest.end_offset);
         let error_code = if part.is_none() {
             Some(ErrorCode::UnknownTopicOrPartition)

@@ -44,8 +44,9 @@ pub(super) struct Follower {
     pub(super) endpoint: Endpoint,
     /// When the fetch timeout expires.
     pub(super) deadline: Mono,
-    /// Whether a fetch has succeeded since this member became a follower. While set, this member rejects pre-votes. It
-    /// is cleared when the leader resigns or refuses a connection, and when a downloaded snapshot starts to be written.
+    /// Whether a fetch has succeeded since this member became a follower. While the flag is set, this member rejects
+    /// pre-votes. The flag is cleared when the leader resigns or refuses a connection, and when this member starts to
+    /// write a downloaded snapshot.
     pub(super) has_fetched: bool,
     pub(super) fetch_state: FetchState,
     /// The state of this member's AddRaftVoter, RemoveRaftVoter or UpdateRaftVoter request.
@@ -60,7 +61,8 @@ pub(super) enum FetchState {
     /// Waiting for the log to be persisted up to this offset.
     Writing(Offset),
     Snapshot(SnapshotDownload),
-    /// Writing a downloaded snapshot, whose entries are held here. The fetch timeout is suspended meanwhile.
+    /// Writing a downloaded snapshot to disk. Holds the snapshot's entries. The fetch timeout is suspended during the
+    /// write.
     PersistingSnapshot(SnapshotId, Vec<Entry>),
 }
 
@@ -97,7 +99,7 @@ impl Raft {
     ) {
         self.enter_epoch(epoch);
         // Keep `dead_leader` if the leader is unchanged. After a failed pre-vote, this member follows the same leader
-        // again, which may still be dead.
+        // again, and that leader may still be dead.
         self.dead_leader = self.dead_leader.filter(|dead| *dead == leader);
         let known = self.leader_and_epoch.endpoint.take().filter(|_| self.leader_and_epoch.leader == Some(leader));
         self.leader_and_epoch.leader = Some(leader);
@@ -134,8 +136,8 @@ impl Raft {
         }
     }
 
-    /// Handles a refused connection to the leader, which is taken to mean that the leader's process has died. The
-    /// voters skip the fetch timeout and start elections staggered by node id.
+    /// Handles a refused connection to the leader. This member assumes that the leader's process has died. The voters
+    /// skip the fetch timeout and start elections one after another, in order of node id.
     pub(super) fn on_leader_connection_refused(&mut self, now: Now, id: CallId) {
         let (me, leader) = (self.me(), self.leader_and_epoch.leader);
         let has_lower_id = |voter: &&voters::Voter| voter.key.id < me.id && Some(voter.key.id) != leader;
@@ -236,8 +238,8 @@ impl Raft {
         Ok(())
     }
 
-    /// Returns whether this member has a log and other endpoints to try. If so, a cluster id mismatch is not fatal:
-    /// another cluster may have reused a former leader's address.
+    /// Returns whether this member has a non-empty log and knows of other endpoints to try. If so, a cluster id
+    /// mismatch is not fatal, because another cluster may have reused a former leader's address.
     fn has_other_endpoints(&self) -> bool {
         let me = self.setup.node;
         let voters = self.voters.current().iter().filter(|voter| voter.key.id != me && voter.endpoint.is_some());

@@ -67,7 +67,7 @@ impl Progress {
         self.begin_epoch_request.is_some()
     }
 
-    /// Records a fetch at `end_offset` while the leader's log ends at `leader_end`.
+    /// Records a fetch at `end_offset`. `leader_end` is the leader's current log end offset.
     fn record_fetch(&mut self, now: Mono, end_offset: Offset, leader_end: Offset) {
         self.end_offset = Some(end_offset);
         if end_offset >= leader_end {
@@ -155,8 +155,8 @@ impl Raft {
         self.must_resign() || self.must_update_endpoint()
     }
 
-    /// Returns whether this leader must resign because its log has failed or its removal from the voter set is
-    /// committed. It resigns only if another voter can take over.
+    /// Returns whether this leader must resign. It must resign if its log has failed, or if its removal from the voter
+    /// set is committed. In both cases, it resigns only if another voter can take over.
     fn must_resign(&self) -> bool {
         let is_removed = !self.is_voter() && self.high_watermark > self.voters.changed_at();
         (self.log.is_offline() || is_removed) && self.majority() > usize::from(self.is_voter())
@@ -192,7 +192,8 @@ impl Raft {
         }
     }
 
-    /// Sends the BeginQuorumEpoch requests that are due. A voter that has fetched in this epoch needs none.
+    /// Sends the BeginQuorumEpoch requests that are due. A voter that has fetched in this epoch does not need the
+    /// request.
     fn send_begin_quorum_epoch(&mut self, now: Now) {
         let (node, epoch) = (self.setup.node, self.leader_and_epoch.epoch);
         let Role::Leader(leader) = &mut self.role else { return };

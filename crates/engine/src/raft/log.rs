@@ -125,8 +125,8 @@ impl MetadataLog {
         )))
     }
 
-    /// Returns whether the log is consistent with the snapshot: either the record at the snapshot's last offset has the
-    /// snapshot's epoch, or the log starts after that offset.
+    /// Returns whether the log is consistent with the snapshot. The record at the snapshot's last offset must have the
+    /// snapshot's epoch. A log that starts after that offset is also consistent.
     pub(super) fn matches_snapshot(&self, snapshot: SnapshotId) -> bool {
         let last = Offset::new(snapshot.end_offset.get() - 1);
         last < self.start_offset
@@ -286,7 +286,7 @@ impl MetadataLog {
             let first = epochs.entries().first().map_or(0, |(first, _)| first.get());
             (first, epochs.end_offset_for(LeaderEpoch::new(epoch), self.end_offset))
         });
-        // The end offsets of epochs older than the first retained one are no longer known.
+        // This log no longer knows the end offsets of the epochs before its first retained epoch.
         let needs_snapshot = self.start_offset > Offset::ZERO && (end_offset < self.start_offset || epoch < first);
         match (newest.filter(|_| needs_snapshot), found) {
             (Some(id), _) => LogComparison::NeedsSnapshot(id),
@@ -345,8 +345,8 @@ impl MetadataLog {
         self.flush_requested = self.flush_requested.min(end_offset);
     }
 
-    /// Rolls back all unwritten appends after the oldest one failed on a full disk, and reopens the log so that storage
-    /// accepts appends again.
+    /// Rolls back all unwritten appends after the oldest of them has failed on a full disk. Also reopens the log, so
+    /// that storage accepts appends again.
     ///
     /// Returns the new log end offset, or `None` if a rollback or truncation is already pending.
     pub(super) fn undo_appends(&mut self, effects: &mut Effects) -> Option<Offset> {

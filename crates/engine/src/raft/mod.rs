@@ -16,9 +16,10 @@
 //!
 //! An observer replicates the log but is not a voter and never starts an election ([`observer`]).
 //!
-//! The member notifies the rest of the node through [`RaftEvent`]s. It delivers every committed batch that no loaded
-//! snapshot covers, in order and exactly once, from memory if the batch is still buffered and otherwise from disk
-//! ([`committed`]). Outgoing requests and responses are held back until pending writes of `quorum-state` complete.
+//! The member notifies the rest of the node through [`RaftEvent`]s. It delivers committed batches in order and exactly
+//! once, skipping those that a loaded snapshot covers. A batch comes from memory if it is still buffered, and otherwise
+//! from disk ([`committed`]). Outgoing requests and responses are held back until pending writes of `quorum-state`
+//! complete.
 
 mod ballot;
 pub mod batches;
@@ -87,7 +88,7 @@ use voters::VoterHistory;
 /// The name of the metadata topic, and the prefix of its directory name.
 pub const TOPIC: &str = "__cluster_metadata";
 
-/// How long a leader that resigned on a full disk waits before starting another election, in ms.
+/// How long a leader waits before starting another election after it has resigned because of a full disk, in ms.
 const NO_SPACE_BACKOFF_MS: i64 = 5000;
 
 /// An unrecoverable error that stops the node, with a message for the operator.
@@ -171,19 +172,19 @@ pub struct Raft {
     snapshots: Snapshots,
     /// The offset after the last committed record.
     high_watermark: Offset,
-    /// The offset up to which records must be delivered before this member is caught up, or `None` until the leader
-    /// reports its high watermark.
+    /// This member is caught up once it has delivered the records below this offset. `None` until the leader reports
+    /// its high watermark.
     catching_up_to: Option<Offset>,
     has_caught_up: bool,
-    /// Whether this incarnation's broker has registered with the controller, which rules out a duplicate node id. A
-    /// node without the broker role counts as registered.
+    /// Whether this incarnation's broker has registered with the controller. A successful registration rules out a
+    /// duplicate node id. A node without the broker role counts as registered.
     is_registered: bool,
     /// The last leader whose listener refused a connection.
     dead_leader: Option<NodeId>,
     /// The earliest time at which this member may start an election.
     no_election_before: Mono,
-    /// Whether this member has been a voter at any time since the process started. If so, it does not auto-join after
-    /// it is removed.
+    /// Whether this member has been a voter at any time since the process started. Such a member does not auto-join
+    /// again after it is removed from the voter set.
     was_voter: bool,
     /// Whether this member has lost its log and must not vote or count toward commits yet ([`recovery`]).
     is_recovering: bool,

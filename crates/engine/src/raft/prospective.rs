@@ -18,7 +18,8 @@ impl Raft {
     }
 
     /// Ends a failed pre-vote. This member follows the last known leader again, because that leader may still be alive.
-    /// If it knows of no other leader in this epoch, or lacks that leader's endpoint, it becomes unattached.
+    /// This requires a known leader in this epoch, other than this member, and that leader's endpoint. Otherwise the
+    /// member becomes unattached.
     pub(super) fn abandon_pre_vote(&mut self, now: Now, effects: &mut Effects) {
         let epoch = self.leader_and_epoch.epoch;
         match (self.leader_and_epoch.leader, self.leader_and_epoch.endpoint.clone()) {

@@ -24,8 +24,8 @@ pub struct RaftSetup {
     pub log_dir: Option<Uuid>,
     /// Whether this node has the controller role and can therefore be a voter.
     pub is_controller: bool,
-    /// Whether this controller adds itself to the voter set (KIP-1186). Set by `controller.quorum.auto.join.enable`,
-    /// and also for a controller that `controller.quorum.voters` lists as one of several voters.
+    /// Whether this controller adds itself to the voter set (KIP-1186). Set by `controller.quorum.auto.join.enable`.
+    /// Also set if `controller.quorum.voters` lists this controller and at least one other voter.
     pub auto_join: bool,
     /// This node's controller endpoints.
     pub endpoints: Vec<voters_record::Endpoint>,

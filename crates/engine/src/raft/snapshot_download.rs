@@ -1,4 +1,5 @@
-//! Snapshot download: a follower behind the leader's log start offset fetches a snapshot in chunks (KIP-630).
+//! Snapshot download (KIP-630). A follower fetches a snapshot in chunks if its log ends below the leader's log start
+//! offset.
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
@@ -63,7 +64,7 @@ impl Raft {
             let entries = snapshot_file::read(&bytes)
                 .map_err(|reason| Fatal(alloc::format!("the leader sent a snapshot that cannot be read: {reason}")))?;
             // The fetch timeout is suspended during the write, so this member would not notice a dead leader. Clear
-            // `has_fetched` so that it grants pre-votes and does not block an election.
+            // `has_fetched`, so that this member grants pre-votes and does not block an election.
             (it.has_fetched, it.fetch_state) = (false, FetchState::PersistingSnapshot(id, entries));
             let SnapshotId { end_offset, epoch } = id;
             effects.push(Effect::Disk(DiskJob::WriteSnapshot { end_offset, epoch, batches: bytes }));
@@ -73,7 +74,7 @@ impl Raft {
         Ok(())
     }
 
-    /// Installs a downloaded snapshot once it is durable. The old log must not be discarded earlier.
+    /// Installs a downloaded snapshot once it is durable. The old log must be kept until then.
     pub(super) fn on_snapshot_persisted(&mut self, now: Now, end_offset: Offset, effects: &mut Effects) {
         let Role::Follower(it) = &mut self.role else { return };
         if !matches!(&it.fetch_state, FetchState::PersistingSnapshot(id, _) if id.end_offset == end_offset) {

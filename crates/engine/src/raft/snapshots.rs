@@ -29,7 +29,8 @@ pub(super) struct Snapshots {
     postponed_until: Option<Mono>,
     /// Bytes appended since the newest snapshot.
     appended_bytes: u64,
-    /// The value of `appended_bytes` when the current snapshot write began. It is added back if the disk is full.
+    /// The value of `appended_bytes` when the current snapshot write began. If the write fails on a full disk, this
+    /// value is added back to `appended_bytes`.
     covered_bytes: u64,
     /// FetchSnapshot reads in flight: the request, the snapshot and the byte position.
     pub(super) reads: VecDeque<(RequestId, SnapshotId, i64)>,
@@ -49,13 +50,13 @@ impl Snapshots {
         }
     }
 
-    /// Sets the newest snapshot to one that was found at startup or fetched from the leader.
+    /// Sets the newest snapshot. Used for a snapshot that was found at startup or fetched from the leader.
     pub(super) const fn set_newest(&mut self, id: SnapshotId) {
         self.newest = Some(id);
     }
 
-    /// Returns whether this member is writing a locally generated snapshot, as opposed to a fetched one, that ends at
-    /// `end_offset`.
+    /// Returns whether this member is writing its own snapshot that ends at `end_offset`. A snapshot fetched from the
+    /// leader does not count.
     pub(super) fn is_being_written(&self, end_offset: Offset) -> bool {
         self.being_written.is_some_and(|id| id.end_offset == end_offset)
     }
@@ -141,7 +142,8 @@ impl Raft {
     /// Handles a durable snapshot and trims the log up to the previous snapshot.
     pub(super) fn on_snapshot_written(&mut self, now: Now, effects: &mut Effects) {
         if let Some(id) = self.snapshots.being_written.take() {
-            // If a newer snapshot was fetched during the write, it remains the newest and the log is not trimmed.
+            // If a newer snapshot was fetched during the write, the fetched snapshot remains the newest and the log is
+            // not trimmed.
             let before = self.snapshots.newest.filter(|newest| newest.end_offset < id.end_offset);
             if before.is_some() || self.snapshots.newest.is_none() {
                 self.snapshots.newest = Some(id);

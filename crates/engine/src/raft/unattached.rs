@@ -50,8 +50,8 @@ impl Raft {
         if !it.request.is_due(now.mono) {
             return;
         }
-        // The target may be the leader, which counts the fetch offset toward the high watermark, so the log must be
-        // persisted first.
+        // Persist the log first. The target may be the leader, and the leader counts the fetch offset toward the high
+        // watermark.
         let is_persisted = self.is_persisted(self.log.end_offset());
         if !is_persisted && self.must_flush() {
             self.log.flush(effects);
@@ -82,8 +82,8 @@ impl Raft {
 
     /// Returns the next endpoint for leader discovery.
     ///
-    /// Each round tries every endpoint once. The previous leader comes last, because an unresponsive node costs a full
-    /// request timeout, and a broker must find the new controller before its session expires.
+    /// Each round tries every endpoint once. The previous leader comes last, because it may be unresponsive and would
+    /// then cost a full request timeout. A broker must find the new controller before its session expires.
     fn next_discovery_endpoint(&mut self) -> Option<Endpoint> {
         let Role::Unattached(it) = &mut self.role else { return None };
         if it.untried.is_empty() {

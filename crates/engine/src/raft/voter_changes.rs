@@ -73,8 +73,8 @@ impl VoterChangeError {
 /// The voter change in progress.
 #[derive(Debug)]
 pub(super) struct Pending {
-    /// The id to report the outcome under, or `None` if the leader started the change itself or has already
-    /// acknowledged it.
+    /// The id under which the outcome is reported. `None` if the leader started the change itself or has already
+    /// acknowledged the change.
     change_id: Option<u64>,
     state: State,
 }
@@ -153,9 +153,9 @@ impl Raft {
         let mut voters = record.voters.clone();
         match change {
             VoterChange::Add { voter, timeout_ms, ack_when_committed } => {
-                // Reject an auto-join (`ack_when_committed` is false) while a voter is unresponsive, because the
-                // joining node may be that voter under a new id. With both ids in the voter set, one more failure could
-                // cost the majority.
+                // Reject an auto-join (`ack_when_committed` is false) while a voter is unresponsive. The joining node
+                // may be that voter under a new id. With both ids in the voter set, one more failure could leave the
+                // quorum without a majority.
                 let unresponsive = self.unresponsive_voter(now).filter(|_| !ack_when_committed);
                 if let Some(unresponsive) = unresponsive {
                     let message = format!(

@@ -2,11 +2,11 @@
 //!
 //! - A voter sends UpdateRaftVoter if its endpoint in the voter set is stale, or if the quorum is static.
 //! - An observer with auto-join enabled sends RemoveRaftVoter if the voter set has its node id with a different
-//!   directory id, which means that its disk was replaced.
+//!   directory id. Such an entry means that the observer's disk was replaced.
 //! - Otherwise, an observer with auto-join enabled sends AddRaftVoter.
 //!
-//! A member sends these requests only after it has caught up and registered, and an observer only in a dynamic quorum.
-//! A voter that is removed does not auto-join again until its process restarts.
+//! A member sends these requests only after it has caught up and registered. An observer sends them only in a dynamic
+//! quorum. A voter that is removed does not auto-join again until its process restarts.
 
 use super::peers::RequestState;
 use super::{Raft, Role, messages};
@@ -22,8 +22,8 @@ impl Raft {
         if self.setup.is_controller { RequestState::Due(now.mono) } else { RequestState::Done }
     }
 
-    /// Sends the request that this member needs, if any, once the request is due and the member has caught up and
-    /// registered.
+    /// Sends AddRaftVoter, RemoveRaftVoter or UpdateRaftVoter if this member needs to. Waits until the request is due
+    /// and the member has caught up and registered.
     pub(super) fn maybe_send_voter_request(&mut self, now: Now) {
         let Role::Follower(it) = &self.role else { return };
         if !it.voter_request.is_due(now.mono) {

@@ -201,8 +201,8 @@ pub(super) fn names(voters: &[Voter]) -> String {
 
 /// Builds the control record that starts an epoch.
 ///
-/// It uses version 0, without directory ids, under either `kraft.version`, because Kafka's reader accepts no other
-/// version.
+/// The record always uses version 0, which has no directory ids, regardless of `kraft.version`. Kafka's reader accepts
+/// no other version.
 pub(super) fn leader_change(leader: NodeId, voters: &[Voter], granting: impl Iterator<Item = NodeId>) -> Control {
     let voter = |id: NodeId| leader_change_message::Voter { voter_id: id.get(), ..Default::default() };
     Control::LeaderChange(LeaderChangeMessage {

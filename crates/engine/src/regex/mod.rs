@@ -1,8 +1,8 @@
 //! Regular expressions that clients send, in RE2 syntax and matched against whole names.
 //!
-//! Patterns are untrusted input that runs in a coordinator. Each is compiled into a lazy DFA, which scans a name once
-//! and adds states on demand. Pattern length, nesting depth, compiled size and DFA growth are limited, so that no
-//! pattern can block the node for long.
+//! Patterns are untrusted input, and they run in a coordinator. Each pattern is compiled into a lazy DFA, which scans a
+//! name once and adds states on demand. Pattern length, nesting depth, compiled size and DFA growth are limited, so
+//! that no pattern can block the node for long.
 
 mod re2;
 
@@ -54,7 +54,7 @@ impl Regex {
         self.dfa.try_search_fwd(&mut self.cache, &input).ok().map(|found| found.is_some())
     }
 
-    /// Returns the size of the added states, in bytes, which is proportional to the time spent matching.
+    /// Returns the size of the added states, in bytes. The size is proportional to the time spent matching.
     pub(crate) fn growth_bytes(&self) -> usize {
         self.cache.memory_usage()
     }

@@ -1,9 +1,9 @@
 //! Translates patterns from RE2/J syntax to the syntax of the `regex` crate.
 //!
-//! Both derive from RE2, but differ in constructs that clients occasionally use: quoting (`\Q…\E`), Unicode classes
-//! (`\p{Greek}`), and which characters are operators inside brackets. Topic names contain only ASCII letters, digits,
-//! `.`, `_` and `-`, so a Unicode class can be replaced by whichever of those characters it contains, and no Unicode
-//! tables are needed. Syntax that only the crate supports (`a**`, the `x` flag) is not rejected.
+//! Both syntaxes derive from RE2, but they differ in constructs that clients occasionally use: quoting (`\Q…\E`),
+//! Unicode classes (`\p{Greek}`), and which characters are operators inside brackets. Topic names contain only ASCII
+//! letters, digits, `.`, `_` and `-`. So a Unicode class is replaced by the topic name characters that it contains, and
+//! no Unicode tables are needed. Syntax that only the crate supports (`a**`, the `x` flag) is accepted.
 
 use alloc::format;
 use alloc::string::String;

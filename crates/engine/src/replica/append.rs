@@ -22,7 +22,7 @@ pub(super) struct InFlight {
     pub(super) base: Offset,
     pub(super) end: Offset,
     pub(super) size_bytes: u32,
-    /// The idempotent producer of a batch that this replica appends as the leader.
+    /// The batch's producer id, if the producer is idempotent and this replica appends the batch as the leader.
     pub(super) producer_id: Option<ProducerId>,
     /// Whether this replica fetched the batches as a follower.
     pub(super) is_fetched: bool,
@@ -73,8 +73,8 @@ impl Replica {
         if self.is_reopening() {
             return Err(ErrorCode::KafkaStorageError);
         }
-        // An in-flight append of fetched batches may already contain the producer's batch, and the duplicate cannot be
-        // detected until that append is written.
+        // An in-flight append of fetched batches may already contain the producer's batch. Such a duplicate cannot be
+        // detected until that append is written, so reject the batch for now.
         if self.in_flight.front().is_some_and(|oldest| oldest.is_fetched) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
@@ -93,10 +93,11 @@ impl Replica {
                 self.wait(end, acks, waiter, Ok(acked));
                 self.acknowledge(done);
             }
-            // The batch is a duplicate, but too old for its offset to be remembered. This happens only after a leader
-            // change: the producer sends later batches to the new leader while this batch is still in flight to the
-            // unresponsive old leader, and then retries it. If the current leader epoch starts at offset 0, no earlier
-            // leader wrote the batch, so the request is a client bug and gets the same error as in Apache Kafka.
+            // The batch is a duplicate, but it is so old that its offset is no longer known. A correct client causes
+            // this only after a leader change. While the batch is still in flight to the unresponsive old leader, the
+            // producer sends later batches to the new leader. Then it retries the old batch. If the current leader
+            // epoch starts at offset 0, no earlier leader can have written the batch. The request is then a client bug,
+            // and gets the same error as in Apache Kafka.
             SequenceCheck::OldDuplicate { .. } if self.leader_epoch_start == Offset::ZERO => {
                 return Err(ErrorCode::OutOfOrderSequenceNumber);
             }

@@ -1,7 +1,7 @@
 //! Handles appends that fail because the disk is full.
 //!
-//! All later in-flight appends fail too, because their offsets follow those of the failed one. The storage rejects
-//! appends until the log is reopened ([`reopen`](super::reopen)). Reads continue in the meantime.
+//! All later in-flight appends fail too, because their offsets follow the failed append. The storage rejects appends
+//! until the log is reopened ([`reopen`](super::reopen)). Reads continue in the meantime.
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::{DiskJob, StorageError};

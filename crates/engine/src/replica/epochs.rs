@@ -1,7 +1,7 @@
 //! Leader epoch lookups (KIP-101, KIP-279, KIP-320).
 //!
-//! The log's epoch cache covers only epochs that have batches. A leader adds its current epoch, which starts at the log
-//! end offset at the time of its election.
+//! The log's epoch cache covers only epochs that have batches. For lookups, a leader adds its current epoch. That epoch
+//! starts where the log ended when the leader was elected.
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
@@ -51,9 +51,9 @@ impl Replica {
         self.with_leader_epochs(|epochs| epochs.epoch_at(offset))
     }
 
-    /// Returns the largest epoch at or below `requested` that has records here, and the offset after them. If all
-    /// records have later epochs, returns `requested` and the start offset of the first epoch. An empty log returns no
-    /// epoch and its log end offset.
+    /// Returns the largest epoch at or below `requested` that has records in this log, and the offset after those
+    /// records. If all records have later epochs, returns `requested` and the start offset of the first epoch. For an
+    /// empty log, returns no epoch and the log end offset.
     pub(crate) fn written_epoch_end(&self, requested: LeaderEpoch) -> (Option<LeaderEpoch>, Offset) {
         let mut epochs = self.derived.with_epochs(EpochCache::clone);
         epochs.truncate_end(self.log_end_offset);

@@ -1,9 +1,9 @@
 //! The flush policy: `flush.messages` and `flush.ms`.
 //!
-//! With `flush.messages=n`, an append that leaves `n` or more records unflushed, not counting those in a flush in
-//! flight, is acknowledged only after a flush. With `flush.ms=0`, every append waits for a flush. A larger `flush.ms`
-//! bounds the time until records are durable, without delaying acknowledgements. Each log has at most one flush in
-//! flight, and the appends written in the meantime share the next one.
+//! With `flush.messages=n`, an append is acknowledged only after a flush if it leaves `n` or more records unflushed.
+//! Records that an in-flight flush covers do not count. With `flush.ms=0`, every append waits for a flush. A larger
+//! `flush.ms` bounds the time until records are durable, without delaying acknowledgements. Each log has at most one
+//! flush in flight. The appends written in the meantime share the next flush.
 
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, FlushReport};
@@ -26,7 +26,8 @@ impl Replica {
     pub(crate) fn on_flush_timer(&mut self, now: Now, effects: &mut Effects) {
         if self.flush_due.is_some_and(|due| due <= now.mono) {
             self.flush_due = None;
-            // A flush behind a truncation would not reach its offset. The deadline is set again after the truncation.
+            // Do not flush during a truncation, because the log would end below the requested offset. The deadline is
+            // set again after the truncation.
             if self.flush_in_flight.is_none() && !self.is_truncating() && self.flushed_offset < self.log_end_offset {
                 self.flush(effects);
             }

@@ -61,13 +61,13 @@ impl Replica {
 
     /// Appends batches fetched from the leader. A partial batch at the end is dropped.
     ///
-    /// Batches from an epoch later than the current leader epoch are dropped too. They mean that the leader was deposed
-    /// and truncated its log between validating the fetch and reading the records, so they might not be a continuation
-    /// of this log.
+    /// Batches from an epoch later than the current leader epoch are dropped too. Such batches appear if the leader was
+    /// deposed and truncated its log after it validated the fetch, but before it read the records. So they might not be
+    /// a continuation of this log.
     ///
-    /// If this log is empty and starts at an offset within the first batch, it lowers its log start offset to accept
-    /// the whole batch. This happens when the leader's log start offset lies within a batch. The log start offset is
-    /// restored once the batch is committed.
+    /// The leader's log start offset can lie within a batch. An empty local log then starts within the first fetched
+    /// batch, and lowers its log start offset to accept the whole batch. The log start offset is restored once the
+    /// batch is committed.
     ///
     /// # Errors
     ///
@@ -123,7 +123,7 @@ impl Replica {
 
     /// Adopts the leader's high watermark, capped at this replica's `ackable_offset`.
     ///
-    /// The high watermark never decreases, even if a new leader reports a lower one.
+    /// The high watermark never decreases, even if a new leader reports a lower value.
     pub(crate) fn on_leader_high_watermark(
         &mut self,
         up_to: Offset,
@@ -136,9 +136,9 @@ impl Replica {
         self.advance_offsets(Cause::Node, now, done, effects, events)
     }
 
-    /// Truncates the log to the end of the diverging epoch that the leader reported. If this log lacks that epoch, it
-    /// truncates to the end of an earlier one, and the next fetch compares again. Returns `false` if there is nothing
-    /// to truncate, which means that the leader's response is inconsistent.
+    /// Truncates the log to the end of the diverging epoch that the leader reported. If this log lacks that epoch,
+    /// truncates to the end of an earlier epoch, and the next fetch compares the logs again. Returns `false` if there
+    /// is nothing to truncate, which means that the leader's response is inconsistent.
     pub(crate) fn truncate_to_diverging_epoch(&mut self, diverging: OffsetAndEpoch, effects: &mut Effects) -> bool {
         let end = self.log_end_offset;
         let own = self.derived.with_epochs(|epochs| epochs.end_offset_for(diverging.leader_epoch, end));
@@ -154,7 +154,7 @@ impl Replica {
         true
     }
 
-    /// Resets the log if it may have diverged below the leader's log start offset. Returns whether it did.
+    /// Resets the log if it may have diverged below the leader's log start offset. Returns whether the log was reset.
     ///
     /// A leader forgets the epochs of the records that it deletes. If it has deleted everything below the fetch offset,
     /// it cannot detect that this log has diverged there. By adopting the leader's high watermark, this replica could

@@ -3,8 +3,9 @@
 //! The leader proposes ISR changes to the controller:
 //!
 //! - Shrink, if a member has not caught up for `replica.lag.time.max.ms`.
-//! - Expand, if an eligible follower outside the ISR has fetched up to the high watermark and the start of the leader
-//!   epoch, and its log start offset has reached the leader's.
+//! - Expand, if an eligible follower outside the ISR has caught up. The follower must have fetched up to both the high
+//!   watermark and the start of the leader epoch. Its log start offset must also have reached the leader's log start
+//!   offset.
 //!
 //! Only the controller changes the ISR. While a proposal is in flight, the high watermark waits for the union of the
 //! committed and proposed ISR (Kafka's maximal ISR).
@@ -179,8 +180,8 @@ impl Leadership {
         let mut isr: Vec<NodeId> = self.isr.iter().copied().filter(stays).collect();
         if isr.len() == self.isr.len() {
             let can_join = |(node, follower): &(&NodeId, &Follower)| {
-                // Require a recent fetch. Below `min.insync.replicas` the high watermark does not advance, so a stalled
-                // follower could still satisfy `min_end_offset`.
+                // Require a recent fetch. While the ISR is smaller than `min.insync.replicas`, the high watermark does
+                // not advance, so a stalled follower could still satisfy `min_end_offset`.
                 let fetches = follower.last_fetch.is_some_and(|(at, _)| now <= at.plus_ms(lag_max_ms));
                 let has_enough = follower.log_end_offset.is_some_and(|end| end >= min_end_offset);
                 let has_deleted = follower.log_start_offset >= leader_log.start;

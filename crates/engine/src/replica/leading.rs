@@ -129,8 +129,8 @@ impl Replica {
         }
     }
 
-    /// Returns whether the ISR has at least `min.insync.replicas` members, or all replicas if the partition has fewer
-    /// than that.
+    /// Returns whether the ISR has at least `min.insync.replicas` members. If the partition has fewer replicas than
+    /// that, all of them must be in the ISR.
     pub(crate) fn has_min_isr(&self) -> bool {
         let required = (self.config.min_insync_replicas as usize).min(self.replica_count);
         self.isr().len() >= required

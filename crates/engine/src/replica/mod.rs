@@ -22,9 +22,9 @@
 //! 2. *Written* (below `log_end_offset`).
 //! 3. *Ackable* (below `ackable_offset`): written, and flushed if the topic's flush settings require it. This satisfies
 //!    `acks=1`.
-//! 4. *Committed* (below `high_watermark`): every in-sync replica had it while the ISR satisfied `min.insync.replicas`.
-//!    A leader derives this from its followers' fetches ([`leadership`]), a follower from the leader's responses
-//!    ([`following`]).
+//! 4. *Committed* (below `high_watermark`): every in-sync replica had the record while the ISR satisfied
+//!    `min.insync.replicas`. A leader derives the high watermark from its followers' fetches ([`leadership`]). A
+//!    follower takes it from the leader's responses ([`following`]).
 //!
 //! The log owns the producer state and the leader epoch cache ([`DerivedState`]). The replica layers its in-flight
 //! appends ([`unwritten`]) and its current leader epoch ([`epochs`]) on top of them.
@@ -90,8 +90,8 @@ pub(crate) enum State {
     Opening,
     /// The log is open and usable.
     Online,
-    /// The log is unusable until the node restarts. If it is corrupt, the broker may instead replace it with a new log
-    /// and a new `Replica`.
+    /// The log is unusable until the node restarts. If the log is corrupt, the broker may instead replace it with a new
+    /// log and a new `Replica`.
     Offline,
 }
 
@@ -110,7 +110,7 @@ pub(crate) struct Replica {
     leader_epoch: LeaderEpoch,
     /// On a leader, the log end offset at the start of its current epoch.
     leader_epoch_start: Offset,
-    /// The leader epoch in which this replica resigned before its metadata showed a successor.
+    /// The leader epoch in which this replica gave up leadership without waiting for the metadata to show a new leader.
     resigned_epoch: Option<LeaderEpoch>,
     partition_epoch: PartitionEpoch,
     /// The size of the partition's replica set.
@@ -133,7 +133,7 @@ pub(crate) struct Replica {
     last_stable_offset: Offset,
     /// The bytes that were committed since the last stable offset was last equal to the high watermark.
     unstable_bytes: u64,
-    /// All written records below this offset are durable. It may be ahead of `log_end_offset`.
+    /// All written records below this offset are durable. This offset may be ahead of `log_end_offset`.
     flushed_offset: Offset,
     /// The end offset of the flush in flight, if any.
     flush_in_flight: Option<Offset>,
@@ -271,8 +271,8 @@ impl Replica {
         let is_new_epoch = hosted.leader_epoch > self.leader_epoch;
         self.leader_epoch = hosted.leader_epoch;
         if is_new_epoch {
-            // A transaction marker that this replica fetches as a follower does not invalidate the producer's pending
-            // verification, so no verification may outlive its leader epoch.
+            // Verifications must not outlive their leader epoch. This replica may have been a follower since, and a
+            // marker that a follower fetches does not invalidate the producer's pending verification.
             self.verifications.clear();
         }
         match &mut self.leadership {

@@ -62,8 +62,8 @@ impl Replica {
         }
         self.next_offset = self.in_flight.back().map_or(self.log_end_offset, |last| last.end);
         self.log_start_target.truncate(self.next_offset);
-        // The recorded start of the leader epoch may now be beyond the log end, because the records before it failed to
-        // be written or were truncated.
+        // The recorded start of the leader epoch may now be beyond the log end, because earlier records were truncated
+        // or could not be written.
         self.leader_epoch_start = self.leader_epoch_start.min(self.next_offset);
         self.advance_offsets(Cause::Node, now, done, effects, events)
     }

@@ -15,7 +15,7 @@ use super::Replica;
 use super::append::Append;
 use crate::time::Mono;
 
-/// How long a verification that never led to an append is remembered.
+/// How long a verification is kept if it does not lead to an append.
 const VERIFICATION_EXPIRY_MS: i64 = 10 * 60 * 1000;
 
 /// Identifies a verification, which stays valid until the producer's next marker or the next leader epoch.
@@ -27,7 +27,7 @@ pub(crate) struct Guard(u64);
 pub(crate) struct Marker {
     pub(crate) end: EndTxn,
     pub(crate) result: TransactionResult,
-    /// Whether the marker's epoch is one above that of its transaction, as with `transaction.version` 2.
+    /// Whether the marker's producer epoch is one higher than its transaction's epoch, as with `transaction.version` 2.
     pub(crate) has_bumped_epoch: bool,
 }
 
@@ -65,8 +65,9 @@ pub(super) struct Verifications {
 struct Verification {
     guard: Guard,
     /// The lowest base sequence among the batches that have waited for this verification. The first batch of an unknown
-    /// producer must not start above it. The sequence check alone lets an unknown producer start at any sequence, so a
-    /// later batch could overtake an earlier one that is being retried because the coordinator was unavailable.
+    /// producer must not start above this sequence. The sequence check alone lets an unknown producer start at any
+    /// sequence. A later batch could then overtake an earlier batch that is being retried because the coordinator was
+    /// unavailable.
     lowest_sequence: Option<Sequence>,
     since: Mono,
 }
@@ -80,8 +81,8 @@ impl Verifications {
     pub(super) fn on_appended(&mut self, batch: &BatchSummary, check: &TransactionCheck) {
         let Some(producer) = batch.producer.filter(|_| batch.is_transactional) else { return };
         let last_epoch = match check {
-            // The marker's own epoch is that of the next transaction, which the producer may have begun already, so
-            // keep the verification for that epoch.
+            // The marker carries the epoch of the next transaction. The producer may already have begun that
+            // transaction, so keep the verification for the marker's epoch.
             TransactionCheck::Marker(marker) if marker.has_bumped_epoch => producer.epoch.get().saturating_sub(1),
             TransactionCheck::Marker(_) => i16::MAX,
             TransactionCheck::None | TransactionCheck::Verified { .. } => producer.epoch.get(),
@@ -94,7 +95,7 @@ impl Verifications {
 }
 
 impl Replica {
-    /// Starts the verification of a producer's batch. Returns `None` if the batch needs none: the transaction is
+    /// Starts the verification of a producer's batch. Returns `None` if no verification is needed: the transaction is
     /// already open on this partition, or the append will fail anyway because the epoch is stale.
     pub(crate) fn begin_verification(
         &mut self,
@@ -136,8 +137,8 @@ impl Replica {
             (TransactionCheck::Marker(marker), Some(state)) => {
                 state.check_marker(&marker.end).map_err(|error| error.code())?;
                 // A marker with a bumped epoch ends a transaction of the previous epoch. If a transaction is open in
-                // the marker's own epoch, the marker is late and must not end it. `i16::MAX` is exempt: that epoch
-                // cannot be bumped, so a transaction and its marker share it.
+                // the marker's own epoch, the marker is late and must not end that transaction. Epoch `i16::MAX` is
+                // exempt because it cannot be bumped, so a transaction and its marker have the same epoch.
                 let is_late = marker.has_bumped_epoch && is_open(&state, producer.epoch);
                 if is_late && producer.epoch.get() < i16::MAX { Err(ErrorCode::InvalidProducerEpoch) } else { Ok(()) }
             }

@@ -65,8 +65,8 @@ impl TransactionCoordinator {
                 && (producers.is_empty() || producers.contains(&it.producer.id.get()))
                 && (request.duration_filter < 0 || duration_ms > request.duration_filter)
         };
-        // Skip the ids without an open transaction if the state filter excludes them. There can be millions of them,
-        // and the lag monitor sends such a request regularly.
+        // Skip the ids without an open transaction if the state filter excludes them. There can be millions of such
+        // ids, and the lag monitor regularly lists only the open transactions.
         let needs_idle =
             states.is_empty() || TransactionState::ALL.iter().any(|it| !is_open(*it) && states.contains(it.name()));
         let all = self.shards().filter(|_| needs_idle).flat_map(|(_, shard)| &shard.entries);

@@ -41,7 +41,7 @@ impl CallItem for PendingMarker {
     const LINK: Link = Link::Markers;
     const TIMER: Timer = Timer::Markers;
     /// The timeout is long because a request that has timed out may still be executed after its retry. Without the
-    /// epoch bump of KIP-890, its marker could then end the producer's next transaction.
+    /// epoch bump of KIP-890, the late marker could then end the producer's next transaction.
     const TIMEOUT_MS: i64 = 30_000;
 
     fn retry_backoff_ms(_config: &NodeConfig) -> i64 {
@@ -112,8 +112,8 @@ impl TransactionCoordinator {
     /// Sends the queued markers.
     pub(crate) fn send_queued_markers(&mut self, cx: &mut Context<'_>) {
         for marker in self.shared.markers.send(cx) {
-            // This node's metadata is at least as recent as the metadata with which the partition was added to the
-            // transaction. A partition that is missing from the metadata has therefore been deleted.
+            // The partition existed when it was added to the transaction, and this node's metadata is at least that
+            // recent. A partition that is missing from the metadata has therefore been deleted.
             let is_deleted = marker.log(cx.image).is_none();
             self.finish_attempt(marker, is_deleted, cx);
         }

@@ -23,7 +23,7 @@ use crate::event::{Caller, Cause, EventKind, TransactionChange};
 pub(crate) struct Operation {
     pub(super) action: Action,
     pub(super) reply: Reply,
-    /// The producer's client. `None` if a broker sent the request on its behalf.
+    /// The producer's client. `None` if a broker sent the request on the producer's behalf.
     pub(super) client: Option<Arc<Caller>>,
 }
 
@@ -152,7 +152,7 @@ impl Transactions<'_> {
             Completion::Repeat(id, operation) => match (result, self.state.entries.get_mut(&id)) {
                 (Ok(()), Some(entry)) => {
                     // Put the InitProducerId at the front of the queue, so that the fenced producer cannot begin
-                    // another transaction before it runs.
+                    // another transaction in the meantime.
                     entry
                         .parked
                         .push_front((cx.now.mono.plus_ms(cx.config.transactions.concurrent_wait_ms), *operation));

@@ -12,7 +12,7 @@ const PREFETCH_THRESHOLD: i64 = 100;
 pub(crate) struct ProducerIdPool {
     /// The unused ids of each block. A block is removed once it is used up.
     blocks: VecDeque<Range<i64>>,
-    /// Whether `take` has left at most `PREFETCH_THRESHOLD` ids, and the next block has not been requested since.
+    /// Set by `take` when at most `PREFETCH_THRESHOLD` ids remain. Cleared when the next block is requested or added.
     needs_block: bool,
 }
 
@@ -30,7 +30,8 @@ impl ProducerIdPool {
         self.needs_block = false;
     }
 
-    /// Returns whether to request the next block. After a failed request, this is `false` until an id is needed again.
+    /// Returns whether to request the next block, and clears the flag. A failed request is therefore retried only after
+    /// the next call to `take`.
     pub(crate) const fn take_need(&mut self) -> bool {
         core::mem::replace(&mut self.needs_block, false)
     }

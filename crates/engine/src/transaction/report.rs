@@ -12,7 +12,7 @@ pub struct TransactionReport {
     pub ids: usize,
     /// The ids whose transaction has begun and is not complete.
     pub open: usize,
-    /// When the oldest of those transactions began, by the clock of the broker that coordinated it then.
+    /// When the oldest of those transactions began, according to the clock of its coordinator at the time.
     pub oldest_started_at: Option<Timestamp>,
     /// The largest distance from the last stable offset to the high watermark, among the partitions that this broker
     /// leads (Kafka's `LastStableOffsetLag`).
@@ -20,8 +20,8 @@ pub struct TransactionReport {
 }
 
 impl TransactionCoordinator {
-    /// Returns a report with every field set except `max_last_stable_offset_lag`. The cost does not depend on the
-    /// number of ids without an open transaction.
+    /// Returns a report with every field set except `max_last_stable_offset_lag`. This visits only the ids that have an
+    /// open transaction.
     pub(crate) fn report(&self) -> TransactionReport {
         let shards = || self.shards().map(|(_, shard)| shard);
         let open = shards().flat_map(|shard| shard.open_entries()).filter_map(|(_, entry)| entry.committed.as_ref());

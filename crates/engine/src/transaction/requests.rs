@@ -23,7 +23,7 @@ use crate::event::Caller;
 use crate::input::{Request, RequestId};
 use crate::metadata::{Image, OFFSETS_TOPIC, TopicRef, coordinator_log, is_internal, locate};
 
-/// The first AddPartitionsToTxn and EndTxn version with which a producer uses `transaction.version` 2 (KIP-890).
+/// From this version of AddPartitionsToTxn and EndTxn on, the producer uses `transaction.version` 2 (KIP-890).
 const FIRST_VERSION_WITH_EPOCH_BUMP: i16 = 5;
 
 /// Where the result of an operation goes.
@@ -121,7 +121,7 @@ impl TransactionCoordinator {
         self.submit(request, &body.transactional_id, Ok(action), ReplyKind::EndTxn, cx);
     }
 
-    /// Passes a valid request to the shard of its transactional id, or rejects it.
+    /// Passes a request to the shard of its transactional id, or rejects the request if it is invalid.
     fn submit(
         &mut self,
         request: &Request,

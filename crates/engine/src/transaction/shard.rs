@@ -35,7 +35,8 @@ const NO_TIMEOUT_MS: i32 = i32::MAX;
 #[derive(Debug, Default)]
 pub(crate) struct TransactionShard {
     pub(super) entries: BTreeMap<Arc<str>, Entry>,
-    /// The ids whose committed state [is open](is_open). There can be millions of other ids.
+    /// The ids whose committed state [is open](is_open). This index avoids scanning `entries`, which can hold millions
+    /// of ids.
     pub(super) open: BTreeSet<Arc<str>>,
 }
 
@@ -219,7 +220,7 @@ impl Transactions<'_> {
     }
 
     fn on_state_timer(&mut self, id: &Arc<str>, cx: &mut Context<'_>) {
-        // The result of a pending write sets the timer again.
+        // Do nothing while a write is pending. The timer is set again when that write completes.
         let Some(entry) = self.state.entries.get_mut(id).filter(|entry| !entry.is_writing) else { return };
         let Some(transaction) = &entry.committed else { return };
         match transaction.state {
@@ -255,8 +256,9 @@ impl Entry {
     /// Returns the `CompleteCommit` or `CompleteAbort` state if the transaction is prepared and all its markers are
     /// acknowledged.
     ///
-    /// Operations act on that state before its record is committed. This is safe: if the record is lost, a new
-    /// coordinator merely sends the markers again, and any later record for the id supersedes it.
+    /// Operations act on that state before its record is committed. This is safe for two reasons. If the record is
+    /// lost, a new coordinator merely sends the markers again. Also, any later record for the id supersedes this
+    /// record.
     pub(super) fn completed(&self, now: Timestamp) -> Option<Transaction> {
         let prepared = self.committed.as_ref().filter(|it| it.state.prepared_result().is_some());
         prepared.filter(|_| self.unwritten_markers == 0).map(|prepared| prepared.complete(now))

@@ -71,7 +71,8 @@ pub(super) enum Transition {
     Unchanged,
     /// The request succeeds once this state is committed.
     Write(Transaction),
-    /// This state aborts the open transaction. The coordinator runs the request again once the abort has completed.
+    /// The open transaction must be aborted first, by writing this state. The coordinator runs the request again once
+    /// the abort has completed.
     Fence(Transaction),
 }
 
@@ -107,7 +108,7 @@ impl Transaction {
     ) -> Result<Transition, ErrorCode> {
         // The producer missed the last bump: it lost the response, or its transaction timed out.
         let is_behind = own.is_some() && own == self.last_producer;
-        // Checked first, so that a fenced producer cannot abort its successor's transaction.
+        // Check this first, so that a fenced producer cannot abort its successor's transaction.
         if own.is_some_and(|own| own != self.next_producer() && !is_behind) {
             return Err(ErrorCode::ProducerFenced);
         }
@@ -144,7 +145,7 @@ impl Transaction {
         self.check_not_prepared()
     }
 
-    /// Adds partitions to the transaction, which begins if none is open.
+    /// Adds partitions to the open transaction. Begins a new transaction if none is open.
     pub(super) fn add_partitions(
         &self,
         producer: ProducerIdAndEpoch,
@@ -196,7 +197,7 @@ impl Transaction {
     }
 
     /// EndTxn with KIP-890, where the end of a transaction bumps the epoch. A request with the previous epoch is a
-    /// retry, and one with the current epoch refers to the next transaction.
+    /// retry, and a request with the current epoch refers to the next transaction.
     pub(super) fn end_with_bump(
         &self,
         producer: ProducerIdAndEpoch,
@@ -239,9 +240,9 @@ impl Transaction {
     /// Aborts the open transaction with a new epoch, so that the markers fence the producer on every partition.
     pub(super) fn fence(&self, env: &mut Environment<'_>) -> Self {
         let next = self.prepare(TransactionResult::Abort, env.now).with_bumped_epoch();
-        // With KIP-890, the producer can learn its new id and epoch from an EndTxn response and continue with them, so
-        // if this bump exhausts the epochs, the new producer id is needed now. If no id is available, the next
-        // InitProducerId assigns one.
+        // With KIP-890, the producer can learn its new id and epoch from an EndTxn response and continue with them. If
+        // this bump exhausts the epochs, the new producer id must therefore be allocated now. If no id is available,
+        // the next InitProducerId allocates it.
         let needs_id = env.cluster_version >= EPOCH_BUMP_VERSION && next.producer.epoch > MAX_PRODUCER_EPOCH;
         let next_producer_id = if needs_id { env.producer_id().ok() } else { None };
         Self { next_producer_id, version: env.cluster_version, ..next }

@@ -1,4 +1,4 @@
-//! Epoch exhaustion and the record format, which node-level tests cannot reach in reasonable time.
+//! Tests of epoch exhaustion and the record format. A node-level test would take too long to exhaust the epochs.
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{PartitionId, ProducerId, ProducerIdAndEpoch, Timestamp};

@@ -79,7 +79,8 @@ macro_rules! details {
 details! {
     /// Setup is complete. All earlier events belong to the setup.
     "run.began" Notice RunBegan {}
-    /// A command was given. A `Fault`, and a `Heal` that clears a fault, have their own events instead.
+    /// A command was given. A `Fault` command emits `fault.injected` instead. A `Heal` command that clears a fault
+    /// emits `fault.cleared` instead.
     "command.given" Notice CommandGiven { cmd: Box<Command>, by: Author }
     /// A command from a scenario or a replay could not be executed, or the cluster rejected it.
     "command.rejected" Alarm CommandRejected { reason: String }
@@ -136,7 +137,7 @@ details! {
     /// The leader recognized a duplicate batch by its sequence number and did not append it.
     "log.deduplicated" Notice Deduplicated { part: Part, broker: i32, base: i64 }
 
-    /// The leader appended records. `twice` counts those that were already in its log and are now stored twice.
+    /// The leader appended records. `twice` counts the records that were already in its log and are now stored twice.
     "log.appended" Info Appended { part: Part, broker: i32, base: i64, leo: i64, epoch: i32, twice: usize }
     /// A follower replicated records. `gaps` lists the offsets that compaction has removed.
     "log.copied" Info Copied { part: Part, broker: i32, from: i32, base: i64, leo: i64, epoch: i32, gaps: Box<[i64]> }

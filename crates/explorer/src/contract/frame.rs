@@ -1,4 +1,4 @@
-//! The definition of a run, and the frames that each describe one position in a run.
+//! Runs and frames. A `Run` holds the inputs of a simulation, and a `Frame` describes one position in a run.
 
 use serde::{Deserialize, Serialize};
 
@@ -53,8 +53,8 @@ pub struct Frame<'a> {
     /// The digest of all events up to `seq`.
     pub digest: String,
     pub state: &'a State,
-    /// The events between the previous position and this one, oldest first. Only the latest are included if there are
-    /// many, and none after a backward move.
+    /// The events between the previous position and this one, oldest first. If there are many events, only the latest
+    /// are included. The list is empty after a backward move.
     pub events: Vec<EventView<'a>>,
     /// The last events that match the page's `watch` filters, newest first.
     pub recent: Vec<EventView<'a>>,

@@ -31,8 +31,8 @@ pub struct TopicSpec {
     pub partitions: u32,
     /// The replication factor.
     pub rf: u32,
-    /// The replica assignment of each partition, leader first. By default, replicas are assigned round-robin, with the
-    /// leader of partition 0 on the first broker, that of partition 1 on the second, and so on.
+    /// The replica assignment of each partition, leader first. By default, replicas are assigned round-robin, so the
+    /// first broker leads partition 0, the second broker leads partition 1, and so on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<Vec<i32>>,
     #[serde(default)]
@@ -69,7 +69,8 @@ pub enum Keys {
     Counter { prefix: Name, from: u32 },
     /// Random numbers from 1 to `n`.
     Uniform { prefix: Name, n: u32 },
-    /// `percent` of the records use `key`, plus one of `salts` suffixes if `salts` > 1. The other keys are uniform.
+    /// `percent` percent of the records use `key`. If `salts` > 1, a random suffix from 1 to `salts` is appended to
+    /// `key`. The other records get random keys, as with `Uniform`.
     Hot {
         key: Name,
         percent: u32,

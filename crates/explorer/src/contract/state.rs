@@ -21,7 +21,7 @@ pub struct State {
     pub groups: Vec<Group>,
     pub ledger: Ledger,
     pub metrics: Vec<Metric>,
-    /// The narration of the latest step that has one.
+    /// The most recent narration from a scenario step.
     pub narration: Option<Narration>,
     /// Set once the last step has finished.
     pub ending: Option<Ending>,
@@ -231,8 +231,8 @@ pub struct Group {
     pub commits: Vec<CommitRecord>,
     /// The total lag over all partitions. `None` if unknown, which happens only for the live cluster.
     pub lag: Option<i64>,
-    /// The sum of the lag samples, which are taken once per second, excluding records that were processed but not yet
-    /// committed.
+    /// The sum of the lag samples, which are taken once per second. The samples exclude records that were processed but
+    /// not yet committed.
     pub lag_area: i64,
     /// The number of members without a partition.
     pub idle: usize,
@@ -246,9 +246,9 @@ pub struct Group {
     pub absorbed: usize,
     /// Records that were committed but never processed because their consumer stopped.
     pub skipped: usize,
-    /// Records that were processed after a record with the same key that was sent later.
+    /// Records that were processed after a newer record with the same key. "Newer" refers to the send order.
     pub out_of_order: usize,
-    /// Records that were processed after a record from another partition that was sent later.
+    /// Records that were processed after a newer record from another partition.
     pub overtaken: usize,
     pub rebalances: usize,
     /// The latest rebalance.
@@ -321,7 +321,7 @@ pub struct BlockingTransaction {
     pub producer_id: i64,
     /// `None` if no transaction coordinator reported the id.
     pub transactional_id: Option<Name>,
-    /// Whether no coordinator is going to end the transaction.
+    /// Whether the transaction is hanging, which means that no coordinator will commit or abort it.
     pub is_hanging: bool,
 }
 
@@ -347,8 +347,8 @@ pub struct GroupOffset {
     /// All lower offsets have been delivered at least once.
     pub delivered_to: i64,
     /// The log end offset minus the committed offset. If nothing is committed, the greater of `began_at` and the log
-    /// start offset is subtracted instead. For the live cluster, the lag reported by `api/v1/groups`, or `None` if
-    /// unknown.
+    /// start offset is subtracted instead. For the live cluster, this is the lag reported by `api/v1/groups`, or `None`
+    /// if unknown.
     pub lag: Option<i64>,
     /// The open transaction that blocks the group's next record. Only the live cluster reports it.
     #[serde(skip_serializing_if = "Option::is_none")]

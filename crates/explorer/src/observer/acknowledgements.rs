@@ -13,7 +13,7 @@ use crate::recording::Recording;
 /// How long to wait before checking a new leader's log. The leader may still be appending records that it fetched as a
 /// follower.
 const LEADER_GRACE_US: u64 = 10_000;
-/// Unless a fault delays it, a request either arrives within this time or never.
+/// A request that has not arrived within this time is lost, unless a fault is delaying it.
 const MAX_TRANSIT_US: u64 = LATENCY_MAX_US + 50_000;
 
 #[derive(Debug, Default)]

@@ -62,8 +62,8 @@ pub(super) fn leader_appends(rec: Rec, recording: &Recording) -> impl Iterator<I
 }
 
 impl Observer {
-    /// Handles a batch that a broker appended. The first broker to store it at this offset and epoch is the leader;
-    /// later appends are replication.
+    /// Handles a batch that a broker appended. The first broker to store the batch at this offset and epoch is the
+    /// leader. Brokers that store it later are followers.
     pub(super) fn store(&mut self, part: Part, broker: i32, batch: &PendingBatch, recording: &mut Recording) {
         let (base, epoch) = (batch.base_offset.get(), batch.leader_epoch.get());
         let leo = base + i64::from(batch.summary.offset_count);
@@ -73,7 +73,7 @@ impl Observer {
             Cell { offset, rec, key: recording.key_of(rec), epoch }
         });
         let recs: Vec<Rec> = cells.iter().map(|cell| cell.rec).collect();
-        // A batch without records has been compacted, so it can only be a replicated one.
+        // A batch without records has been compacted, so a follower must have replicated it.
         let is_replicated =
             cells.first().is_none_or(|first| leader_appends(first.rec, recording).any(|cell| cell == *first));
         let detail = if is_replicated {

@@ -11,8 +11,8 @@ use crate::recording::Recording;
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 impl Observer {
-    /// If any node has applied new metadata since the previous call, records an event for each difference between that
-    /// metadata and the current state.
+    /// Records an event for each difference between the newest metadata image and the current state. Does nothing if no
+    /// node has applied new metadata since the previous call.
     pub(crate) fn read_metadata(&mut self, sim: &ManualSimulation, recording: &mut Recording) {
         let images = (0..sim.machines()).filter_map(|at| Some((at, sim.node(at)?.0.image())));
         let newest = images.max_by_key(|(_, image)| image.end_offset);

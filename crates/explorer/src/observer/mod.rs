@@ -123,7 +123,7 @@ impl Observer {
         }
     }
 
-    /// Returns the records that a commit of `offset` newly covers.
+    /// Returns the records from the group's previous committed offset up to `offset` (exclusive).
     pub(crate) fn committed_by(&self, group: &str, part: &Part, offset: i64, state: &State) -> Vec<Rec> {
         let from =
             state.group(group).and_then(|it| it.offset(part.partition)).map(|at| at.committed.unwrap_or(at.began_at));
@@ -141,8 +141,8 @@ impl Observer {
         }
     }
 
-    /// Returns a broker's leader state for a partition and the origin of its monotonic clock, or `None` if it is not
-    /// acting as the leader.
+    /// Returns a broker's leader state for a partition and the origin of the broker's monotonic clock. Returns `None`
+    /// if the broker is not acting as the leader.
     fn leader_report(&self, part: &Part, broker: i32, sim: &ManualSimulation) -> Option<(LeaderReport, u64)> {
         let (node, started_at) = sim.node(sim.machine_of(NodeId::new(broker))?)?;
         let log = LogId { topic_id: *self.topics.get(&part.topic)?, partition: PartitionId::new(part.partition) };

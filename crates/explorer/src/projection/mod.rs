@@ -1,7 +1,7 @@
 //! Folds events into the state. Nothing else modifies the state.
 //!
-//! A removed client may still emit events while it finishes its work. They can change totals such as the ledger, but do
-//! not bring the client back into the state.
+//! A removed client may still emit events while it finishes its work. These events can change totals such as the
+//! ledger, but do not bring the client back into the state.
 
 mod groups;
 mod logs;

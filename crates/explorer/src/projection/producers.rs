@@ -59,7 +59,8 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
             batch.bytes = *bytes;
         }
         Request { batch, part, to, pid, epoch, base_seq, attempt, .. } => {
-            // A retry may still carry an earlier producer id, so it updates the producer only if its id is newer.
+            // A retry may carry an outdated producer id. A retry therefore updates the producer's state only if it
+            // carries a newer producer id than the state has.
             if *attempt == 1 || *pid > producer.pid {
                 if producer.pid != *pid {
                     producer.sequences.clear();

@@ -1,15 +1,14 @@
 //! Infers the causes of each event.
 //!
 //! The Kafka protocol carries no causality between nodes. Each rule therefore lists the event kinds that can cause an
-//! event, and picks the latest one that concerns the same record, partition, broker or consumer. The rules see the
-//! state before the event is applied.
+//! event, and picks the latest event of those kinds about the same record, partition, broker or consumer. The rules see
+//! the state before the event is applied.
 
 use super::Recording;
 use crate::contract::Detail::*;
 use crate::contract::{Command, Detail, Event, Fault, Id, Part, Seq};
 
-/// How many recent events are searched for a cause. Most rules search only notable events, those of level `Notice` and
-/// above.
+/// How many recent events are searched for a cause. Most rules search only notable events (level `Notice` and above).
 const LOOK_BACK: usize = 2_000;
 
 /// Builds a predicate that matches the given event kinds.
@@ -194,8 +193,8 @@ impl Recording {
         }
     }
 
-    /// Returns the event that fenced a broker or started its controlled shutdown, or `None` if it is neither fenced nor
-    /// shutting down.
+    /// Returns the event that fenced a broker or started its controlled shutdown, or `None` if the broker is neither
+    /// fenced nor shutting down.
     fn unavailability_cause(&self, broker: i32) -> Option<Seq> {
         let (id, broker) = (Id::Broker(broker), self.state.broker(broker)?);
         if broker.is_fenced {

@@ -9,7 +9,7 @@ use self::timeline::Timeline;
 use crate::contract::{Detail, Event, EventView, FaultSpan, Flag, Id, Level, Name, Rec, Seq, State};
 use crate::projection;
 
-/// Number of events between state checkpoints, which bounds the events replayed to reconstruct any state.
+/// The number of events between state checkpoints. Reconstructing any state replays at most this many events.
 const CHECKPOINT_EVERY: Seq = 4096;
 
 #[derive(Debug, Default)]
@@ -28,8 +28,8 @@ pub(crate) struct Recording {
     /// The events of level `Notice` and above.
     notable: Vec<Seq>,
     records: Vec<Record>,
-    /// How often events refer to records, which counts toward the recording's size. A reference to a record that
-    /// already has many events counts extra, because finding a cause searches those events.
+    /// The number of references from events to Kafka records. It counts toward the recording's size. A reference to a
+    /// record that already has many events counts extra, because finding a cause searches those events.
     mentions: usize,
     /// The sequence number of the `run.began` event.
     run_began: Option<Seq>,
@@ -158,8 +158,9 @@ impl Recording {
         }
     }
 
-    /// Returns the last event of the controller decision that contains `seq`, or `seq` if it belongs to none. A
-    /// decision is a series of consecutive metadata changes with the same timestamp. Nodes apply a decision atomically,
+    /// Returns the last event of the controller decision that contains `seq`, or `seq` itself if that event is not part
+    /// of a decision. A decision is a series of consecutive metadata changes with the same timestamp. Nodes apply a
+    /// decision atomically,
     /// so the state must not show a partly applied decision.
     fn end_of_decision(&self, seq: Seq) -> Seq {
         let rest = self.events.get(index(seq)..).unwrap_or_default();

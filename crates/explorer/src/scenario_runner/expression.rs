@@ -1,8 +1,8 @@
 //! The paths, conditions and placeholders with which a scenario refers to the state.
 //!
-//! A path selects a value in the state's JSON, for example `topics.orders.partitions.0.leader`. In a list, a segment
-//! selects by `id` if the items have one and by index otherwise; `length` is the number of items. `event` holds the
-//! fields of the event that triggered the step.
+//! A path selects a value in the state's JSON, for example `topics.orders.partitions.0.leader`. In a list, a path
+//! segment selects an item by its `id`. If the items have no `id`, the segment is an index. The segment `length` gives
+//! the number of items. `event` holds the fields of the event that triggered the step.
 
 use std::borrow::Cow;
 
@@ -94,8 +94,8 @@ impl Scope {
     }
 }
 
-/// Formats a value for display. The path determines whether it is shown as a duration, as a partition or as a record
-/// number, which has no thousands separators.
+/// Formats a value for display. The path determines whether the value is shown as a duration, a partition or a record
+/// number. Record numbers have no thousands separators.
 fn format_value(path: &str, value: &Value) -> String {
     match (value, value.as_i64()) {
         (_, Some(us @ ..1_000_000)) if path.ends_with("_us") => format!("{} ms", us / 1000),
@@ -106,7 +106,7 @@ fn format_value(path: &str, value: &Value) -> String {
         (Value::String(part), _) if path.ends_with(".part") => {
             format!("P{}", part.rsplit('/').next().unwrap_or_default())
         }
-        // A narration can quote the previous one, so cap the length to keep it from growing with each step.
+        // Cap the length. A narration can quote the previous narration, so it could otherwise grow with each step.
         (Value::String(text), _) => text.chars().take(256).collect(),
         (Value::Null, _) => "none".to_owned(),
         (Value::Array(_) | Value::Object(_), _) => "several values".to_owned(),

@@ -24,7 +24,7 @@ pub(crate) struct ScenarioRunner {
     since_us: u64,
     /// The last event checked against a trigger.
     seen: Seq,
-    /// The cost of evaluating triggers so far, as an equivalent number of events processed by the simulator.
+    /// The cost of evaluating triggers so far, measured in simulation steps.
     work: u64,
 }
 
@@ -102,7 +102,7 @@ impl ScenarioRunner {
     }
 }
 
-/// Estimates the cost of serializing the whole state, as an equivalent number of events processed by the simulator.
+/// Estimates the cost of serializing the whole state, measured in simulation steps.
 fn state_scan_cost(state: &State) -> u64 {
     let replicas: usize = state.partitions().map(|(_, it)| it.replicas.len()).sum();
     let batches: usize = state.batches().map(|it| 1 + it.recs.len() / 100).sum();

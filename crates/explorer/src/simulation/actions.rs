@@ -1,5 +1,5 @@
-//! Executes commands. A command that passes validation returns no error, although the cluster may still reject an admin
-//! request that it sends.
+//! Executes commands. A command that passes validation returns no error. If the command sends an admin request, the
+//! cluster may still reject that request later.
 
 use std::collections::BTreeSet;
 

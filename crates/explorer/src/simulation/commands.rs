@@ -16,7 +16,8 @@ use crate::observer::OFFSETS_TOPIC;
 const NEVER_REMOVED: &str = "Partitions can be added, never removed.";
 /// Limit on machines per run, including those of removed brokers.
 const MACHINES_MAX: usize = 20;
-/// Limit on client processes, including replaced clients, which may wait minutes for a broker before they exit.
+/// Limit on client processes. A client that was replaced by a restart still counts until it exits, which can take
+/// minutes if it is waiting for a broker.
 const PROCESSES_MAX: usize = 120;
 /// Limit on days per wall-clock jump.
 const DAYS_MAX: u32 = 366;

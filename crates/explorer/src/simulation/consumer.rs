@@ -172,9 +172,9 @@ impl ConsumerApp {
         true
     }
 
-    /// Returns whether the loop blocks on the commit in flight. In manual mode it never does. In sync mode it does not
-    /// during a cooperative rebalance, when the commit cannot complete: the application keeps polling, and commits the
-    /// newly polled records after the rebalance.
+    /// Returns whether the loop blocks on the commit in flight. There are two exceptions to blocking. In manual mode,
+    /// the loop never blocks. In sync mode, the loop keeps polling during a cooperative rebalance, because the commit
+    /// cannot complete until the rebalance ends. The newly polled records are committed after the rebalance.
     fn awaits_commit(&self) -> bool {
         let keeps_polling = self.mode == CommitMode::Sync && self.consumer.is_joining() && self.after_stop.is_none();
         self.commit.is_some() && self.mode != CommitMode::Manual && !keeps_polling

@@ -42,7 +42,7 @@ const STORED_BYTES_MAX: usize = 16 << 20;
 /// The overhead that each segment adds to `stored_bytes`, on top of its batches. Deleting a segment does not reduce
 /// `stored_bytes`, because the in-memory disk retains deleted files.
 const SEGMENT_BYTES: usize = 2 << 10;
-/// Maximum number of pending producer batches, because every frame includes them.
+/// Maximum number of pending producer batches. The limit is needed because every frame lists all pending batches.
 const BATCHES_MAX: usize = 5_000;
 
 pub(crate) struct Simulation {
@@ -76,7 +76,7 @@ impl Simulation {
         &self.recording
     }
 
-    /// Returns the current time in µs since the start of the run. All events up to and including it have been
+    /// Returns the current time in µs since the start of the run. All events up to and including that time have been
     /// processed.
     pub(crate) const fn now(&self) -> u64 {
         self.recording.now
@@ -147,7 +147,8 @@ impl Simulation {
         }
     }
 
-    /// Processes one scheduled event if one is due by `until`, a time on `sim`'s clock. Returns whether it did.
+    /// Processes one scheduled event if one is due by `until`, a time on `sim`'s clock. Returns whether an event was
+    /// processed.
     fn step(&mut self, until: u64) -> bool {
         let has_stepped = self.sim.step(until);
         self.recording.now = self.started_at.map_or(0, |started_at| self.sim.now() - started_at);

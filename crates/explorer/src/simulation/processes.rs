@@ -129,8 +129,8 @@ impl Simulation {
         }
     }
 
-    /// Handles an alarm. It is ignored unless the process's current alarm is due, because a superseded alarm is not
-    /// cancelled and still fires.
+    /// Handles an alarm. An alarm that was replaced by another alarm still fires. So the process runs only if its
+    /// current alarm is due.
     pub(super) fn on_alarm(&mut self, process: usize) {
         if self.processes.alarms.get(&process).is_some_and(|at| *at <= self.sim.now()) {
             self.processes.alarms.remove(&process);

@@ -29,8 +29,7 @@ const CONSUMERS: &[(&str, &str)] = &[("auto.offset.reset", "earliest"), ("sessio
 const MANUAL_CONSUMERS: &[(&str, &str)] = &[("max.poll.interval.ms", "3600000")];
 /// Properties that the explorer sets itself and that a spec cannot override.
 const RESERVED: &[&str] = &["bootstrap.servers", "client.id", "enable.auto.commit", "group.id", "group.instance.id"];
-/// Properties that the explorer treats as unknown, because it does not show transactions or what a consumer fetches
-/// ahead.
+/// Properties that the explorer treats as unknown, because it shows neither transactions nor consumer prefetching.
 const UNSUPPORTED: &[&str] = &[
     "enable.fetch.sessions",
     "enable.partition.eof",

@@ -1,5 +1,5 @@
-//! Random command sequences. After all faults are cleared, the cluster must be healthy and no acknowledged record may
-//! be lost or stored twice. Consumers may still receive duplicates.
+//! Random command sequences. After all faults are cleared, the cluster must be healthy and every acknowledged record
+//! must be stored exactly once. Consumers may still receive duplicates.
 
 use ottla_sim::random::Random;
 

@@ -9,9 +9,11 @@ use ottla_lag::Trend;
 use ottla_protocol::ids::Offset;
 use serde::Serialize;
 
-/// The shortest period that gives rates. It is below the usual `auto.commit.interval.ms`, so that two commits suffice.
+/// The shortest period over which rates are computed. It is below the usual `auto.commit.interval.ms`, so that two
+/// commits suffice.
 const MIN_PERIOD_MS: i64 = 4_000;
-/// Older commits are forgotten, unless the rest would cover too short a period.
+/// The period for which commits are kept. The last commit before this period is kept too, so that the commits span the
+/// whole period.
 const MAX_PERIOD_MS: i64 = 60_000;
 
 /// How fast offsets are consumed and produced.
@@ -39,7 +41,8 @@ struct Commit {
     at_ms: i64,
     committed: Offset,
     end: Offset,
-    /// The offsets that were produced since the previous measurement, and so perhaps after the commit.
+    /// The number of offsets produced since the previous measurement. They may have been produced before or after the
+    /// commit.
     uncertainty: u64,
 }
 

@@ -35,7 +35,8 @@ pub struct Finding {
     pub owners: Vec<String>,
     /// Their total rates, if known.
     pub rates: Option<Rates>,
-    /// When the last of them will have caught up at these rates; `None` if one never will.
+    /// The time until all these partitions have caught up at the current rates; `None` if the lag of any partition is
+    /// not shrinking.
     pub catch_up_ms: Option<u64>,
     /// What was observed, in full sentences. The details refer to the first partition.
     pub cause: String,

@@ -1,11 +1,11 @@
 //! Measures and explains consumer lag from outside the cluster.
 //!
-//! The rules are those of a node's own lag monitor ([`ottla_lag`]), with two differences that follow from being a
-//! client that has only just started:
+//! The rules are those of a node's own lag monitor ([`ottla_lag`]), with two differences. They arise because this
+//! monitor is a client and starts without any history:
 //!
 //! - No Kafka API shows whether a member fetches, so `stalled` stands for `not_fetching` and `not_committing`.
 //! - One measurement cannot tell whether an active consumer catches up, falls behind or hangs. Such a partition has no
-//!   verdict until the [`LagMonitor`] has seen two of its commits, no commit for 30 s, or no lag.
+//!   verdict until the [`LagMonitor`] sees one of three things: two commits, 30 s without a commit, or zero lag.
 
 mod commits;
 mod explain;

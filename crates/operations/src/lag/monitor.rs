@@ -61,7 +61,8 @@ impl LagMonitor {
                 _ => {}
             }
         }
-        // The offsets of the partitions are read last, or a commit could appear to be beyond the end of its log.
+        // Read the log offsets after the committed offsets. In the other order, a committed offset could appear to be
+        // beyond the end of its log.
         let statuses = self.read_logs(&inputs, &metadata).await;
         let now_ms = self.started.elapsed().as_millis().try_into().unwrap_or(i64::MAX);
         let tracked = self.tracker.update(inputs, &Logs { requested: groups, statuses, scans: &self.scans }, now_ms);
@@ -135,14 +136,14 @@ impl LagMonitor {
             blocked.extend(group.partitions.iter_mut().filter(|it| it.verdict == Some(Verdict::OpenTransaction)));
         }
         let partitions = blocked.iter().map(|it| TopicPartition::new(Arc::clone(&it.topic), it.partition)).collect();
-        // The verdict stands without this detail.
+        // Ignore a failed lookup. The verdict is valid even if the transaction is not identified.
         let Ok(open) = transactions::find_open(&self.admin.limited_to(DETAIL_TIMEOUT), partitions).await else {
             return;
         };
         for lag in blocked {
             let first = open.items.iter().find(|it| it.topic == lag.topic && it.partition == lag.partition);
             // If `first` starts after the measured last stable offset, it is not the transaction that blocked the
-            // partition. That one has ended since.
+            // partition. The blocking transaction has ended in the meantime.
             lag.blocked_by = first.filter(|it| Some(it.first_offset) <= lag.last_stable_offset).cloned();
         }
     }

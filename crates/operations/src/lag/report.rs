@@ -23,11 +23,11 @@ pub struct GroupLag {
     pub coordinator: i32,
     /// The name of the assignor; empty if none is selected.
     pub assignor: String,
-    /// The total lag; `None` if there are no partitions, or the lag of one is unknown.
+    /// The total lag; `None` if there are no partitions, or if any partition's lag is unknown.
     pub lag_records: Option<u64>,
     /// The total lag of the partitions whose lag is known.
     pub lag_records_at_least: u64,
-    /// The largest time lag; `None` if there are no partitions, or the time lag of one is unknown.
+    /// The largest time lag; `None` if there are no partitions, or if any partition's time lag is unknown.
     pub lag_ms: Option<u64>,
     /// The verdict of [`Self::slowest`].
     #[serde(serialize_with = "verdict_name")]
@@ -41,7 +41,7 @@ pub struct GroupLag {
 /// A member of a group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Member {
-    /// Who it is.
+    /// The member id, client id and host.
     #[serde(flatten)]
     pub identity: Owner,
     /// The `group.instance.id` of a static member.

@@ -1,5 +1,5 @@
-//! Finds the next record of each group: its timestamp gives the time lag, and the transaction markers and aborted
-//! records before it are not lag at all.
+//! Finds the next record that a group will consume in each partition. That record's timestamp gives the time lag.
+//! Transaction markers and aborted records before it do not count as lag.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -8,7 +8,7 @@ use ottla_client::{Admin, IsolationLevel, Offset, TopicPartition};
 use ottla_lag::{LogBounds, Scan};
 use ottla_protocol::log::LogId;
 
-/// No more fetches are started after this time. The rest continues in the next measurement.
+/// The time limit for starting fetches in one measurement. Unfinished scans continue in the next measurement.
 const BUDGET: Duration = Duration::from_secs(2);
 /// Bounds the memory for batches, each of which can be as large as `max.message.bytes`.
 const FETCHES_PER_ROUND: usize = 64;
@@ -63,8 +63,8 @@ impl Scans {
         }
     }
 
-    /// Forgets the scans of other positions, those whose log has been truncated, and those that stopped in a
-    /// transaction which has ended since.
+    /// Drops a scan if its position is no longer requested, if its log has been truncated, or if it stopped inside a
+    /// transaction that has since ended.
     fn forget_outdated(&mut self, positions: &BTreeMap<Position, (TopicPartition, LogBounds)>) {
         self.scans.retain(|position, scan| {
             let Some((_, bounds)) = positions.get(position) else { return false };

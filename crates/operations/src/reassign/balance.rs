@@ -49,8 +49,8 @@ fn rack_move(draft: &Draft<'_>, partition: usize, brokers: &[i32]) -> Option<(i3
     (draft.rack_count(partition, target, source) < neighbors(source)).then_some((source, target))
 }
 
-/// Returns the partition, source and target of a move that evens out the replica counts, between the most unequal
-/// brokers that allow one.
+/// Returns the partition, source and target of a move that evens out the replica counts. Tries the most loaded source
+/// and the least loaded target first.
 fn replica_move(draft: &Draft<'_>, brokers: &[i32]) -> Option<(usize, i32, i32)> {
     let mut by_load = brokers.to_vec();
     by_load.sort_by_key(|it| draft.replica_count(*it));
@@ -60,7 +60,8 @@ fn replica_move(draft: &Draft<'_>, brokers: &[i32]) -> Option<(usize, i32, i32)>
     })
 }
 
-/// Returns the best partition to move from `source` to `target`, among those whose spread over the racks stays as good.
+/// Returns the best partition to move from `source` to `target`, excluding moves that would worsen a partition's spread
+/// over the racks.
 fn cheapest_partition(draft: &Draft<'_>, source: i32, target: i32) -> Option<usize> {
     let movable = draft.hosted(source).filter(|&it| {
         !draft.replicas(it).contains(&target)
@@ -70,8 +71,8 @@ fn cheapest_partition(draft: &Draft<'_>, source: i32, target: i32) -> Option<usi
         let placement = &draft.layout.partitions[it];
         // Redirecting a replica that the plan already moves costs no further copy.
         let needs_copy = placement.replicas.contains(&source);
-        // Prefer a topic of which the source has more replicas than the target. By size alone, the smallest topic would
-        // end up entirely on a new broker, which would get no real traffic.
+        // Prefer a topic that has more replicas on the source than on the target. If size were the only criterion, a
+        // new broker would receive just the smallest topic and get little traffic.
         let topic_excess = draft.topic_count(it, source).cast_signed() - draft.topic_count(it, target).cast_signed();
         // If the target needs more leaderships, moving a preferred leader saves reordering another partition later.
         let is_leader = draft.replicas(it).first() == Some(&source);

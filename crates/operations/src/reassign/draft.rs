@@ -63,8 +63,8 @@ impl<'a> Draft<'a> {
         self.replicas(partition).iter().filter(|it| **it != ignored && rack(it) == rack(&broker)).count()
     }
 
-    /// Returns the best of `candidates` to take over the partition's replica on `source`: in the rack with the fewest
-    /// other replicas of the partition, and then with the least load.
+    /// Returns the best of `candidates` to take over the partition's replica on `source`. Prefers the rack with the
+    /// fewest other replicas of the partition, and then the least loaded broker.
     pub(super) fn best_target(&self, partition: usize, source: i32, candidates: &[i32]) -> Option<i32> {
         candidates.iter().copied().filter(|it| !self.replicas(partition).contains(it)).min_by_key(|&it| {
             (self.rack_count(partition, it, source), self.replica_count(it), self.topic_count(partition, it))

@@ -17,12 +17,12 @@ pub struct Progress {
     pub completed: usize,
     /// The number of partitions that are being reassigned.
     pub running: usize,
-    /// The number of partitions that are neither. Either the broker has not applied the completion yet, or the move was
-    /// cancelled or its topic deleted.
+    /// The number of partitions that are neither completed nor running. Either the broker has not applied the
+    /// completion yet, or the move was cancelled or its topic deleted.
     pub stopped: usize,
-    /// The number of bytes that have been copied, of the partitions whose size is known.
+    /// The number of bytes copied so far. Only partitions with a known size count.
     pub copied_bytes: u64,
-    /// The number of bytes to copy in total, of the same partitions.
+    /// The total number of bytes to copy. Only partitions with a known size count.
     pub total_bytes: u64,
     /// The brokers that are down although a running move needs them.
     pub waiting_for_brokers: Vec<i32>,
@@ -39,7 +39,7 @@ impl Progress {
             moves.iter().map(Move::topic_partition).filter(|it| running.contains_key(it)).collect();
         let mut log_dirs = Results::new();
         if !partitions.is_empty() {
-            // Without the sizes, a move counts only once it is complete.
+            // If this request fails, a move adds to `copied_bytes` only once it is complete.
             log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await.unwrap_or_default();
         }
         Ok(Self::new(moves, &running, &metadata, &log_dirs))
@@ -63,7 +63,7 @@ impl Progress {
             for broker in it.added().map(NodeId::new) {
                 let dirs = log_dirs.get(&broker).into_iter().flatten().flatten();
                 let copied = dirs.filter_map(|dir| dir.replica_bytes.get(&partition).copied()).max().unwrap_or(0);
-                // The partition keeps growing while it is copied.
+                // Cap the copied bytes at the planned size, because the partition keeps growing while it is copied.
                 let copied = if is_running { copied.min(size_bytes) } else { size_bytes };
                 progress.copied_bytes = progress.copied_bytes.saturating_add(copied);
                 progress.total_bytes = progress.total_bytes.saturating_add(size_bytes);

@@ -1,5 +1,5 @@
-//! Producer state and leader epochs derived from a log's batches. The log updates them, and the broker's state machine
-//! (the core) reads them.
+//! Producer state and leader epochs derived from a log's batches. The log updates this state, and the broker's state
+//! machine (the core) reads it.
 
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 

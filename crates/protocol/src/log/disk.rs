@@ -113,8 +113,8 @@ pub enum DiskJob {
         /// The maximum number of bytes to read.
         max_bytes: u32,
     },
-    /// Raise the metadata log's start offset to this offset, and delete the segments below it and the snapshots that
-    /// end below it. The latest snapshot is always kept. Reported only on failure.
+    /// Raise the metadata log's start offset to this offset, and delete the segments and snapshots that end below the
+    /// new start offset. The latest snapshot is always kept. Reported only on failure.
     TrimMetadata(Offset),
 }
 

@@ -22,8 +22,8 @@ pub struct ProducerTable {
     producers: BTreeMap<ProducerId, ProducerState>,
     /// An index of the open transactions in `producers`, ordered by first offset.
     open: BTreeSet<(Offset, ProducerId)>,
-    /// Maps the first offset of each completed transaction to its marker's offset, until the high watermark passes the
-    /// marker.
+    /// Maps the first offset of each completed transaction to its marker's offset. An entry is kept until the high
+    /// watermark passes the marker.
     unreplicated: BTreeMap<Offset, Offset>,
 }
 
@@ -162,7 +162,8 @@ impl ProducerTable {
     }
 
     /// Returns the first offset of the oldest transaction that is open or whose marker is at or above the high
-    /// watermark. This bounds the last stable offset: an unreplicated marker could be lost in a leader change (KIP-98).
+    /// watermark. The last stable offset must not pass the returned offset. Unreplicated markers count because they
+    /// could be lost in a leader change (KIP-98).
     #[must_use]
     pub fn first_unstable_offset(&self, high_watermark: Offset) -> Option<Offset> {
         let open = self.open.first().map(|(first, _)| *first);

@@ -42,12 +42,12 @@ use crate::ids::Timestamp;
 /// The first Produce version that allows zstd batches (KIP-110).
 const FIRST_ZSTD_PRODUCE_VERSION: i16 = 7;
 
-/// The maximum decompressed size of any batch. Compaction and timestamp lookups hold a whole batch in memory, and treat
-/// a larger one as corrupt.
+/// The maximum decompressed size of any batch. Compaction and timestamp lookups hold a whole batch in memory, so they
+/// treat a batch above this limit as corrupt.
 pub const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
 
-/// The maximum decompressed size of a batch that is renumbered, unless `max.message.bytes` is larger. Unlike
-/// validation, renumbering holds all records in memory.
+/// The maximum decompressed size of a batch that is renumbered. If `max.message.bytes` is larger, it is the limit
+/// instead. Unlike validation, renumbering holds all records in memory.
 const MAX_RENUMBERED_BYTES: u64 = 8 << 20;
 
 /// The maximum number of invalid records listed in an error. Clients treat every record of a rejected batch as failed,

@@ -73,7 +73,7 @@ pub struct ProducerBatch {
     pub base_sequence: Option<Sequence>,
 }
 
-/// The metadata of a batch that the broker logic needs. It is validated once, when the batch enters the node.
+/// The batch metadata that the broker logic needs. It is validated once, when the batch enters the node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchSummary {
     /// The number of offsets that the batch spans: `lastOffsetDelta + 1`.

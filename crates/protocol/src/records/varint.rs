@@ -34,8 +34,8 @@ pub(super) const fn varlong_bytes(value: i64) -> usize {
 /// Reads a 32-bit integer byte by byte; `None` if it takes more than five bytes or 32 bits.
 pub(super) fn read_varint<E>(next: impl FnMut() -> Result<u8, E>) -> Result<Option<i32>, E> {
     let raw = read_unsigned(MAX_VARINT_BYTES, next)?;
-    // A fifth byte can carry bits beyond the 32nd. Kafka ignores them, but no writer sets them, so they are rejected
-    // here.
+    // A fifth byte can carry bits beyond the 32nd. Kafka ignores those bits. No writer sets them, so this function
+    // rejects a varint that has any.
     Ok(raw.and_then(|raw| u32::try_from(raw).ok()).map(|raw| (raw >> 1).cast_signed() ^ -(raw & 1).cast_signed()))
 }
 

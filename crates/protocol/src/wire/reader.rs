@@ -1,7 +1,7 @@
 //! Decodes primitive types from a frame.
 //!
-//! Every length is checked against the remaining input and every allocation is charged to a budget, so the memory used
-//! to decode a frame is bounded by a budget derived from the frame's size.
+//! Every length is checked against the remaining input. Every allocation is charged to a memory budget, which by
+//! default is derived from the frame's size.
 
 use bytes::Bytes;
 

@@ -2,9 +2,9 @@
 //!
 //! The node's descriptor budget makes `EMFILE` rare, but running out is still possible: the process's limit can be
 //! lowered at run time, and `ENFILE` depends on other processes. Neither error indicates a device failure, so neither
-//! may take a log directory offline. They cannot be returned as retriable errors either, because they may occur partway
-//! through a change that cannot be rolled back, for example between a rename and the flush of its directory. To the
-//! rest of the node, the wait looks like a slow disk.
+//! may take a log directory offline. The errors cannot be reported as retriable either, because they may occur partway
+//! through a change that cannot be rolled back. For example, one may occur between a rename and the flush of its
+//! directory. To the rest of the node, the wait looks like a slow disk.
 
 use std::io;
 use std::path::Path;

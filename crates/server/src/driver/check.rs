@@ -1,10 +1,10 @@
 //! Validates produced batches outside the core lock, so that one batch cannot delay other producers.
 //!
 //! The cost of validation is unknown until the batch is decompressed. Unless the request is large, each batch is
-//! therefore first checked inline with a small limit on its decompressed size. A batch that exceeds it is retried on
-//! the light pool with a larger limit, and finally on the heavy pool with only the limit from its validation rules. A
-//! decompression bomb thus mainly delays other requests that need the heavy pool. A failed attempt wastes the work of
-//! decompressing up to its own limit, or to the end of the codec's block in which it reaches that limit.
+//! therefore first checked inline with a small limit on its decompressed size. A batch that exceeds this limit is
+//! retried on the light pool with a larger limit. The last attempt runs on the heavy pool, where only the limit in the
+//! batch's validation rules applies. A decompression bomb thus mainly delays other requests that need the heavy pool. A
+//! failed attempt wastes only the work of decompressing up to its limit, rounded up to a whole block of the codec.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Group commit: one flush completes all requests that it covers. Flushes of different files run in parallel.
+//! Group commit: one flush completes many flush requests. Flushes of different files run in parallel.
 //!
 //! The logs that one flush makes durable form a [`FlushGroup`]. A thread takes all pending requests of a group and
 //! reports them together. How a new request is handled depends on the state of its group:
@@ -82,7 +82,7 @@ impl Flusher {
     }
 }
 
-/// The queued and flushing groups, each with the requests that no running flush covers.
+/// The groups that are queued or being flushed. Each group holds the requests that wait for its next flush.
 #[derive(Debug, Default)]
 struct PendingFlushes {
     groups: HashMap<FlushGroup, Vec<FlushRequest>>,

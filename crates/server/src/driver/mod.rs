@@ -2,9 +2,9 @@
 //! executes the resulting effects outside that lock.
 //!
 //! Any thread with an input (a connection, a disk thread, the timer) calls [`Driver::step`], which adds the input to
-//! the inbox. The thread that acquires the core lock processes the whole inbox. No thread blocks on the lock to step:
-//! if it is held, the input is left for the holder, which rechecks the inbox after unlocking. Concurrent requests from
-//! many connections share one step ([`coalescer`]).
+//! the inbox. The thread that acquires the core lock processes the whole inbox. `step` never waits for the core lock.
+//! If another thread holds the lock, the input stays in the inbox, and that thread rechecks the inbox after unlocking.
+//! Concurrent requests from many connections share one step ([`coalescer`]).
 //!
 //! The thread that stepped the core then executes the effects:
 //!
@@ -381,7 +381,8 @@ impl Driver {
                 if reports.is_empty() {
                     return;
                 }
-                // The lock holder may already have checked the inbox, so retry.
+                // The lock holder may make its last check of the inbox before these reports arrive, so try the lock
+                // again.
                 self.inbox.lock().extend(reports.drain(..).map(InboxEntry::Input));
                 continue;
             };

@@ -24,8 +24,8 @@ impl Timer {
         Self { at_micros: AtomicU64::new(NEVER), deadline_moved: Notify::new() }
     }
 
-    /// Moves the deadline earlier. A deadline later than the current one is ignored. In that case the timer fires
-    /// early, and the core sets the later deadline again.
+    /// Moves the deadline earlier. A deadline later than the current one is ignored. The timer then fires at the
+    /// current deadline, and the resulting step sets the later deadline again.
     pub(super) fn set(&self, deadline: Option<Mono>) {
         let Some(deadline) = deadline else { return };
         let micros = deadline.as_micros();

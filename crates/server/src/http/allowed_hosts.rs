@@ -25,8 +25,9 @@ const ADVICE: &str = "This host name is not allowed. If it is yours, add it to o
 pub struct AllowedHosts {
     /// Lowercase patterns: a name, `.domain` for a domain and its subdomains, or `*`.
     patterns: Vec<String>,
-    /// Whether `/metrics` is subject to the allowlist. Remote scrapers use host names that the node cannot predict, so
-    /// this is true only if the port is bound only to loopback addresses, or if `ottla.http.allowed.hosts` is set.
+    /// Whether `/metrics` is subject to the allowlist. It is exempt by default, because remote scrapers use host names
+    /// that the node cannot predict. It is checked if all bound addresses are loopback addresses, or if
+    /// `ottla.http.allowed.hosts` is set.
     checks_metrics: bool,
     first_rejection: Once,
 }
@@ -52,8 +53,8 @@ impl AllowedHosts {
         }
         let Ok(authority) = Authority::try_from(host) else { return false };
         let host = authority.host();
-        // An attacker cannot rebind an IP address or a name without a dot, such as a Compose service, because the
-        // public DNS resolves neither.
+        // The public DNS resolves neither IP addresses nor dotless names, such as Compose service names. An attacker
+        // therefore cannot rebind them.
         if !host.contains('.') || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() {
             return true;
         }

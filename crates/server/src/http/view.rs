@@ -10,7 +10,8 @@ use crate::driver::Driver;
 use crate::lag::LagMonitor;
 use crate::peers::Endpoints;
 
-/// A read-only handle to a node. It keeps the log directories locked, so it must not outlive the node's runtime.
+/// A read-only handle to a node. The handle keeps the log directories locked, so it must not outlive the node's
+/// runtime.
 #[derive(Debug)]
 pub struct NodeView {
     /// The settings that the node was started with.

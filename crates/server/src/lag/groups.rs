@@ -27,7 +27,8 @@ pub(super) struct Listing {
     pub(super) groups: Vec<GroupDescription>,
 }
 
-/// Lists and describes a coordinator's groups. Returns `None` if the broker does not respond or is still loading them.
+/// Lists and describes a coordinator's groups. Returns `None` if the broker does not respond or is still loading its
+/// groups.
 pub(super) async fn list(session: &mut Session, broker: NodeId, metadata: &Metadata) -> Option<(NodeId, Listing)> {
     let ResponseBody::ListGroups(response) = session.send(ListGroupsRequest::default().into()).await? else {
         return None;

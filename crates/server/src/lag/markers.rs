@@ -15,7 +15,8 @@ use super::metadata::Metadata;
 use super::scan::{self, Position};
 
 /// A position that is at most this many offsets below the last stable offset is scanned at once. A position further
-/// behind is scanned only if a group is still there at the next measurement, so that busy groups cause few fetches.
+/// behind is scanned only if a group still has that position at the next measurement, so that busy groups cause few
+/// fetches.
 const MAX_IMMEDIATE_DISTANCE: u64 = 16;
 
 /// One scan for each group position that was below the last stable offset in the last measurement.

@@ -170,8 +170,8 @@ impl LagMonitor {
 }
 
 impl Measurement {
-    /// Whether every coordinator listed its groups. If not, groups may be missing, but only those that no earlier
-    /// measurement found. The others are kept, with unknown lag.
+    /// Whether every coordinator listed its groups. If a coordinator did not, its previously measured groups are kept
+    /// with unknown lag, and its other groups are missing.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.metadata.coordinators().all(|broker| broker.is_some_and(|broker| self.listed.contains(&broker)))

@@ -1,7 +1,7 @@
 //! Reads a log from a group's position up to the first batch that a consumer would receive.
 //!
-//! Only Fetch shows what an offset holds, and it is expensive because it returns whole batches. `run` therefore limits
-//! the bytes and the time that it spends on each leader, and its callers cache the results.
+//! Only Fetch shows what an offset holds, and it is expensive because it returns whole batches. The function `run`
+//! therefore limits the bytes and the time spent on each leader. Its callers cache the results.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};

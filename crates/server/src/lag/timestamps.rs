@@ -1,7 +1,7 @@
 //! Computes time lag: the age of the next batch that a group will consume.
 //!
-//! Timestamps are cached while a group stays at the same offset. If one cannot be fetched within the bounds of a
-//! [`scan`], the time lag is reported as unknown.
+//! Timestamps are cached while a group stays at the same offset. If a timestamp cannot be fetched within the byte and
+//! time limits of a [`scan`], the time lag is reported as unknown.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

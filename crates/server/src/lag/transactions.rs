@@ -95,8 +95,8 @@ async fn query_leader(
     starts
 }
 
-/// Returns the earliest open transaction, unless it began after `last_stable_offset`. In that case, the transaction
-/// that blocked the partition has ended.
+/// Returns the earliest open transaction. Returns `None` if none began at or before `last_stable_offset`, which means
+/// that the blocking transaction has ended.
 fn blocking(producers: &[ProducerState], last_stable_offset: Offset) -> Option<Start> {
     let start =
         |it: &ProducerState| Some((Offset::from_wire(it.current_txn_start_offset)?, ProducerId::new(it.producer_id)));

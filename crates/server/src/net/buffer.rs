@@ -13,7 +13,8 @@ use memmap2::{MmapMut, MmapOptions};
 
 use crate::platform;
 
-/// A frame larger than this moves to its own mapping once its heap buffer needs to grow beyond half of this size.
+/// A frame larger than this threshold gets its own mapping. The frame moves there when its heap buffer would grow
+/// beyond half of the threshold.
 pub(super) const MMAP_THRESHOLD: usize = 2 * 1024 * 1024;
 /// A mapping uses huge pages from this byte offset onward. Huge pages are usually 2 MiB, so a partly filled last page
 /// adds at most a quarter to the frame's memory use.

@@ -233,8 +233,8 @@ impl Connection {
         has_capacity && !request::is_expensive(frame) && outbox.may_pipeline(request::pipelined_api(frame))
     }
 
-    /// Sends the responses that are next in request order and complete. Returns whether another round could make
-    /// progress: there is more to send, or the deferred frame may be unblocked.
+    /// Sends the responses that are next in request order and complete. Returns true if there is more to send, or if
+    /// the deferred frame may no longer have to wait.
     fn send_responses(&mut self) -> Result<bool, CloseReason> {
         let mut has_responses = false;
         while let Some(slot) = self.registration.peer.outbox.pop() {
@@ -334,8 +334,8 @@ impl Connection {
         let semaphore = self.expensive_semaphore();
         let is_expensive = semaphore.is_some();
         let (stream, peer, net) = (self.stream.as_ref(), &self.registration.peer, &self.net);
-        // Other threads may send responses directly, unless the task has unsent bytes or must act once a response is
-        // sent, by submitting the deferred frame or closing the connection.
+        // Other threads may send responses directly only if this task has no unsent bytes and nothing to do after a
+        // response. A deferred frame must be submitted after a response, and a draining connection must be closed.
         let may_send = self.writer.is_empty() && self.deferred.is_none() && self.draining.is_none();
         let mut permit = None;
         tokio::select! {

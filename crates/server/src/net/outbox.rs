@@ -3,9 +3,9 @@
 //! A response is *due* once all earlier requests have completed. What happens next depends on the connection's task:
 //!
 //! - If the task is running, the response stays here until the task polls for it.
-//! - If the task is waiting, has no unsent bytes or deferred frame and is not draining, the thread that completes the
-//!   request sends the response, which is faster than waking the task. A Fetch response is never sent this way and
-//!   always wakes the task.
+//! - If the task is waiting and idle, the thread that completes the request sends the response, which is faster than
+//!   waking the task. An idle task has no unsent bytes and no deferred frame, and is not draining. A Fetch response is
+//!   never sent this way and always wakes the task.
 //! - If the task is waiting in any other state, the response wakes it.
 
 use std::collections::VecDeque;
@@ -166,8 +166,8 @@ impl Outbox {
     }
 }
 
-/// Ends a wait of the connection's task. A running task must see every response: it may defer a request behind an
-/// earlier one, and resumes that request only when it takes the earlier response.
+/// A guard that stops other threads from sending responses once the connection's task stops waiting. A running task
+/// must take every response itself, because it resumes a deferred request only after taking the earlier responses.
 struct Waiting<'a>(&'a Outbox);
 
 impl Drop for Waiting<'_> {
@@ -206,8 +206,7 @@ impl State {
         let sent = if bytes.is_empty() { Ok(0) } else { socket.try_write(&bytes) };
         let Ok(sent) = sent else { return false };
         bytes.advance(sent);
-        // After a partial write, the slot of the last response in this write is kept, and holds all of the unsent
-        // bytes.
+        // After a partial write, keep the last response's slot and store all of the unsent bytes in it.
         let is_done = bytes.is_empty();
         let completed = if is_done { count } else { count - 1 };
         self.slots.drain(..completed);

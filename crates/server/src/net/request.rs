@@ -18,12 +18,13 @@ use super::registry::Peer;
 use super::split_request::{SplitRequest, encode};
 use crate::driver::Responder;
 
-/// A request other than Produce is *expensive* above this size. Such a request may list thousands of names. They take
-/// far more memory when decoded than on the wire, and the response repeats them. A smaller request is also expensive if
-/// it has more entries than the core can handle in one step.
+/// A request other than Produce is *expensive* above this size. Such a request may list thousands of names. The names
+/// take far more memory when decoded than on the wire, and the response repeats them. A smaller request is also
+/// expensive if it has more entries than the core can handle in one step.
 ///
 /// Expensive requests are decoded off the network threads, one at a time, under a semaphore with a single permit. A
-/// request that is split into parts keeps the permit until it completes. Any other releases it once it is decoded.
+/// request that is split into parts keeps the permit until it completes. Any other request releases the permit after
+/// decoding.
 const EXPENSIVE_BYTES: usize = 64 * 1024;
 /// Requests above this size are *huge*. They use a separate semaphore, so that they do not block other expensive
 /// requests.
@@ -52,8 +53,8 @@ fn is_produce(frame: &Frame) -> bool {
     api_key(frame) == Some(ApiKey::Produce.code())
 }
 
-/// Returns the frame's API if its requests may be pipelined. This is safe for requests that only append to logs,
-/// because the logs preserve their order.
+/// Returns the frame's API if requests of that API may be pipelined. Pipelining is safe for requests that only append
+/// to logs, because each log keeps its appends in order.
 pub(super) fn pipelined_api(frame: &Frame) -> Option<ApiKey> {
     let key = api_key(frame)?;
     [ApiKey::Produce, ApiKey::OffsetCommit].into_iter().find(|api| api.code() == key)

@@ -1,8 +1,8 @@
 //! Serves requests that are too large for one step of the core and are therefore split into parts.
 //!
-//! The parts are submitted to the core one at a time, off the network threads. Together, such requests use at most
-//! about half of the core's time: only one of them runs at a time, and after each part it sleeps for as long as the
-//! part took, up to one time slice. Meanwhile the connection's task keeps running, as it does for any in-flight
+//! The parts are submitted to the core one at a time, off the network threads. Only one split request runs at a time.
+//! After each part, its thread sleeps for as long as the part took, up to one time slice. Split requests therefore use
+//! at most about half of the core's time. Meanwhile the connection's task keeps running, as it does for any in-flight
 //! request.
 
 use std::sync::Arc;
@@ -110,7 +110,7 @@ fn serve_slice(net: &Net, mut request: Box<SplitRequest>, response: Option<Respo
     Slice::Done
 }
 
-/// Encodes a response. This is slow for large responses, so call it off the network threads for those.
+/// Encodes a response. Encoding a large response is slow, so do not do it on a network thread.
 pub(super) fn encode(response: Response, correlation_id: i32, version: i16) -> Outcome {
     match response {
         Response::Body(body) => match encode_response(correlation_id, version, &body) {

@@ -12,8 +12,8 @@ use super::backoff::Backoff;
 use super::connection::{Connection, PeerError};
 use super::queue::Queue;
 
-/// An idle connection is closed after this time. It is shorter than Kafka's default `connections.max.idle.ms` of 10
-/// minutes, so that a call does not race with an idle close by a peer that uses the default.
+/// An idle connection is closed after this time. The value is below Kafka's default `connections.max.idle.ms` of 10
+/// minutes. Otherwise the peer could close the connection just as a call is sent.
 const MAX_IDLE: Duration = Duration::from_secs(9 * 60);
 /// The timeout for connecting and negotiating API versions, matching Kafka's default
 /// `socket.connection.setup.timeout.ms`.
@@ -85,8 +85,8 @@ impl Channel {
     }
 
     async fn send_request(&mut self, body: &RequestBody) -> Result<ResponseBody, PeerError> {
-        // Take the connection for the duration of the call. If the call is cancelled, the connection is dropped, so its
-        // late response cannot be mistaken for that of the next call.
+        // Take the connection for the duration of the call. Cancelling the call then drops the connection, so a late
+        // response cannot be mistaken for the next call's response.
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
             None => self.open().await?,

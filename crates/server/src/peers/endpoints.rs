@@ -32,7 +32,7 @@ impl Endpoints {
     }
 
     /// Returns a broker's inter-broker endpoint, or [`Self::own`] for this node. If the broker has no listener named
-    /// `inter.broker.listener.name`, falls back to any of its plaintext listeners, and then to `None`.
+    /// `inter.broker.listener.name`, falls back to any of its plaintext listeners. Returns `None` if it has none.
     #[must_use]
     pub fn for_broker(&self, id: NodeId, broker: &Broker) -> Option<Endpoint> {
         if id == self.node_id { self.own() } else { broker.endpoint_for_brokers(&self.listener) }

@@ -83,8 +83,8 @@ impl Peers {
         Arc::clone(queue)
     }
 
-    /// Drops all queued calls without completing them. Call this after the node has stopped, because their callbacks
-    /// keep its driver alive.
+    /// Drops all queued calls without completing them. Call this after the node has stopped, because the calls'
+    /// callbacks keep the node's driver alive.
     pub fn cancel_all(&self) {
         let queues: Vec<Arc<Queue>> = self.queues.lock().drain().map(|(_, queue)| queue).collect();
         queues.iter().for_each(|queue| queue.clear());

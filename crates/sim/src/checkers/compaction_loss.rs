@@ -27,9 +27,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     found
 }
 
-/// Returns the acknowledged or consumed values by offset. If the simulated disk dropped an fsync and lost data,
-/// responses that the loss may have outdated are ignored, even below the first lost offset: compaction may have removed
-/// a record in favor of a newer one that the disk then lost.
+/// Returns the acknowledged or consumed values by offset. If the simulated disk lost data to a dropped fsync, responses
+/// that may predate the loss are ignored. This applies even below the first lost offset, because compaction may have
+/// removed a record in favor of a newer record that the disk then lost.
 fn observed_values(history: &History, tp: &Tp) -> BTreeMap<i64, u64> {
     let is_authoritative =
         |offset, observed_at| !history.losses_of(tp).any(|loss| loss.may_outdate(offset, observed_at));

@@ -2,9 +2,9 @@
 //! must be returned until a later one replaces it, and a rejected commit must never be returned. An isolated or
 //! deposed coordinator may return a replaced commit, or none.
 //!
-//! The offsets in a transaction count as committed when the transaction does, and never if it aborts (I30 in
-//! `docs/simulator.md`). This holds from the EndTxn response onward, because the members of a group that commits in
-//! transactions send OffsetFetch with `require_stable` (KIP-447).
+//! The offsets in a transaction count as committed only if the transaction commits (I30 in `docs/simulator.md`). They
+//! must be returned from the EndTxn response onward, because in a group with transactional commits the members send
+//! OffsetFetch with `require_stable` (KIP-447).
 
 use std::collections::BTreeMap;
 

@@ -83,8 +83,8 @@ pub(super) fn newest(final_log: &FinalLog) -> BTreeMap<u64, i64> {
 }
 
 /// Returns, per partition, the offsets of the records that stayed readable until the end of the simulation. Offsets
-/// that may have been lost because the simulated disk dropped an fsync are excluded. With `is_read_committed`, so are
-/// those of aborted and open transactions.
+/// that may have been lost because the simulated disk dropped an fsync are excluded. With `is_read_committed`, the
+/// offsets of aborted and open transactions are excluded too.
 pub(super) fn retained_offsets(history: &History, is_read_committed: bool) -> BTreeMap<&Tp, BTreeSet<i64>> {
     let mut retained_offsets = BTreeMap::new();
     for (tp, final_log) in &history.final_logs {

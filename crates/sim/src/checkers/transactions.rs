@@ -10,7 +10,7 @@
 //! A transaction is called *exposed* here if it uses the original protocol and such a late request, with the same
 //! producer id and epoch, actually arrived. The checkers do not compare an exposed transaction with the outcome that
 //! its producer saw. Readers must still agree with the markers in the log, and every other check applies. A late
-//! Produce never makes a transaction exposed. With `transaction.version=2` (KIP-890), no late request does.
+//! Produce never makes a transaction exposed. With `transaction.version=2` (KIP-890), a transaction is never exposed.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,9 @@
 //! Detects anomaly A18: a client saw an end offset, high watermark, last stable offset or log start offset decrease.
 //!
-//! Followers learn the last three from the leader, and a restarted replica starts from its checkpoints, so with
-//! replication those three are only monotonic per replica and incarnation. The end offset from ListOffsets must be
-//! monotonic across replicas (KIP-207), unless it comes from an isolated leader that has been replaced.
+//! With replication, the high watermark, last stable offset and log start offset are monotonic only per replica and
+//! incarnation. The reason is that followers learn these offsets from the leader, and a restarted replica starts from
+//! its checkpoints. The end offset from ListOffsets must be monotonic across replicas (KIP-207), unless it comes from
+//! an isolated leader that has been replaced.
 
 use std::collections::BTreeMap;
 

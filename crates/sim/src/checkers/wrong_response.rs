@@ -51,8 +51,8 @@ fn spurious_corruption_errors(history: &History) -> Vec<Anomaly> {
 fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
     let failed = history.operations.iter().filter(|op| match op.error {
         Some("KAFKA_STORAGE_ERROR") => !may_be_offline(op, history),
-        // This error is also normal for a join or heartbeat pending at shutdown, and for a request to the wrong node of
-        // a cluster.
+        // `NOT_COORDINATOR` indicates a storage error, except in two normal cases: a join or heartbeat was pending at
+        // shutdown, or the request went to the wrong node of a cluster.
         Some("NOT_COORDINATOR") => !history.is_cluster && !matches!(op.kind, OpKind::JoinOrHeartbeat { .. }),
         _ => false,
     });

@@ -155,8 +155,8 @@ impl Reader {
                     response
                 });
                 // A broker with stale metadata resolves the name of a re-created topic to its deleted predecessor, so
-                // the saved position and end offset may be the predecessor's. Discard them if the response contradicts
-                // them.
+                // the saved position and end offset may be the predecessor's. Discard these saved offsets if the
+                // response contradicts them.
                 let may_be_stale = io.is_writing_done
                     && io
                         .incarnations

@@ -26,7 +26,8 @@ const FIRST_DELETE_VERSION_WITH_ID: i16 = 6;
 /// The first Metadata version whose response has topic ids.
 const FIRST_METADATA_VERSION_WITH_ID: i16 = 10;
 
-/// How long a DeleteTopics request that got no response, or a duplicate of a slow one, may still take effect, in µs.
+/// How long a DeleteTopics request may stay in flight, in µs. This applies to a request that got no response, and to a
+/// duplicate of a request whose response was slow.
 const MAX_IN_FLIGHT_US: u64 = 10_000_000;
 /// A response time, in µs. A broker that takes longer than this may have forwarded the request to the controller twice.
 const SLOW_US: u64 = 100_000;
@@ -238,7 +239,8 @@ impl Recreator {
             incarnation.delete_confirmed_at.get_or_insert(now);
         }
         // As in Apache Kafka, a delayed deletion by name deletes whichever topic has the name when it arrives
-        // (KIP-516). If one may still be in flight, the new topic's deletion therefore counts as already requested.
+        // (KIP-516). If such a deletion may still be in flight, the new topic's deletion therefore counts as already
+        // requested.
         let delete_requested_at = self.delayed_deletions.get(&self.at).filter(|until| now < **until).map(|_| now);
         io.incarnations.push(TopicIncarnation {
             topic: name,

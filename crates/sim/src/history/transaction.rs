@@ -36,7 +36,7 @@ pub struct Transaction {
     pub producer: Option<ProducerIdentity>,
     /// The ids of its values. Each batch that was sent is also a `Send` operation.
     pub values: Vec<u64>,
-    /// The records that it consumed, if it is a copier's transaction.
+    /// The records that it consumed, if it is a consume-transform-produce transaction.
     pub input: Option<TransactionInput>,
     /// When the first EndTxn request to commit it was sent, in µs of simulation time.
     pub commit_invoked: Option<u64>,

@@ -130,7 +130,7 @@ impl Simulation {
         }
     }
 
-    /// Closes the connection if a call has timed out, because the calls behind it would be blocked too.
+    /// Closes the connection if a call has timed out, because that call blocks all later calls on the connection.
     pub(super) fn check_call_timeouts(&mut self, id: ConnectionId) {
         let Some(connection) = self.connections.get_mut(id) else { return };
         match connection.in_flight.iter().map(|waiting| waiting.deadline).min() {

@@ -45,8 +45,8 @@ impl Simulation {
         true
     }
 
-    /// Cuts a machine's power at random, so that it loses unflushed data. In most cases all other nodes crash too and
-    /// restart in any order. Returns whether a fault was injected.
+    /// May cut a machine's power, so that it loses unflushed data. In two thirds of the power losses, all other nodes
+    /// crash too and restart in any order. Returns whether a fault was injected.
     fn maybe_lose_power(&mut self, at: usize) -> bool {
         // Require at least two in-sync replicas everywhere, because a record that exists only on this machine could
         // legitimately be lost.

@@ -14,7 +14,7 @@ impl Simulation {
         for client in 0..self.clients.len() {
             self.with_client(client, |client, io| client.end(io));
         }
-        // Some operations are recorded after their completion time.
+        // Restore completion order, because some operations are recorded after their completion time.
         self.history.operations.sort_by_key(|op| op.completed);
         if self.plan.replication_factor() > 1 {
             self.history.discard_leader_only_acks();
@@ -91,8 +91,8 @@ impl Simulation {
         let config = self.plan.topic(&topic.name);
         let is_compacted = config.is_some_and(PlannedTopic::is_compacted);
         // Retention may have advanced the log start offset past any value that a response reported, so also use the
-        // first offset in the files. Not so for a compacted log: compaction removes leading records without advancing
-        // the log start offset.
+        // first offset in the files. A compacted log is the exception, because compaction removes leading records
+        // without advancing the log start offset.
         let first = if is_compacted { 0 } else { machine.first_offset(topic.id, tp.partition) };
         let start = start.max().unwrap_or(0).max(first);
         records.retain(|record| record.offset >= start);

@@ -1,6 +1,6 @@
-//! Collects every transactional batch and marker that a high watermark passes, in topics and in `__consumer_offsets`.
-//! The result shows how each transaction really ended, whatever response its producer got and whatever retention and
-//! compaction remove later.
+//! Collects every transactional batch and marker once it is below a high watermark, in user topics and in
+//! `__consumer_offsets`. The result shows how each transaction really ended. It does not depend on the response that
+//! the producer got, or on what retention and compaction remove later.
 //!
 //! | check | property |
 //! |---|---|
@@ -23,7 +23,7 @@ const ENDED_WITHIN_US: u64 = (TRANSACTION_TIMEOUT_MS_MAX as u64 + 2_000) * 1000;
 
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
-    /// Each log's entries, with the offset after the last one.
+    /// Each log's entries, with the offset after its last entry.
     logs: BTreeMap<LogId, (TransactionLog, Offset)>,
     /// The highest epoch of each producer id in each log.
     epochs: BTreeMap<(LogId, i64), i16>,

@@ -128,7 +128,8 @@ impl MetadataTracker {
         });
     }
 
-    /// Returns whether a machine leads a partition in its own metadata that has another leader in the newest metadata.
+    /// Returns whether a machine is a partition's leader according to its own metadata, but not according to the newest
+    /// metadata.
     fn is_deposed(&self, machine: &Machine) -> bool {
         let Some(image) = machine.node().map(|node| node.image()).filter(|image| image.end_offset < self.end) else {
             return false;
@@ -143,7 +144,8 @@ impl MetadataTracker {
     }
 }
 
-/// A node can apply several changes to a partition in one step. An expansion can then hide a shrink.
+/// Returns whether the ISR may have shrunk. A node can apply several changes to a partition in one step, so an
+/// expansion can hide a shrink. Any jump of more than one partition epoch therefore counts as a possible shrink.
 fn may_have_shrunk(before: &Partition, after: &Partition) -> bool {
     after.isr.len() < before.isr.len() || after.partition_epoch.get() > before.partition_epoch.get() + 1
 }

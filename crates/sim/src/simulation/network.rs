@@ -5,7 +5,7 @@
 //!   connection breaks first.
 //!
 //! The caller, which is the end that opened a connection, may time out and disconnect while it waits on a blocked link.
-//! If the link from the caller is blocked, the other end only notices after it heals.
+//! If the link from the caller is blocked, the other end notices the disconnect only after the link heals.
 
 use std::collections::{BTreeMap, BTreeSet};
 

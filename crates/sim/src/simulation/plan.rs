@@ -147,7 +147,7 @@ pub struct PlannedTransactions {
     pub group_isolation: IsolationLevel,
     /// The APIs whose requests sometimes arrive late.
     pub late_apis: &'static [ApiKey],
-    /// One in this many of those requests arrives late.
+    /// A request of an API in `late_apis` arrives late with probability `1 / late_one_in`.
     pub late_one_in: u64,
     /// Whether faults include crashing or isolating a coordinator after it accepts EndTxn and before it writes the
     /// markers.
@@ -366,7 +366,8 @@ impl Plan {
         }
     }
 
-    /// Returns this plan with the given transactional clients, and without the features that rule them out.
+    /// Returns this plan with the given transactional clients, and with `drops_fsyncs` and `recreates_topics` disabled,
+    /// because both are incompatible with transactions.
     #[must_use]
     pub fn with_transactions(self, transactions: PlannedTransactions) -> Self {
         Self { transactions: Some(transactions), drops_fsyncs: false, recreates_topics: false, ..self }

@@ -22,8 +22,8 @@ mod linux {
 
     /// Locks a file exclusively until it is closed. Fails with `WouldBlock` if it is locked.
     ///
-    /// Apache Kafka takes an `fcntl` lock, which `flock` ignores on Linux. An open file description lock conflicts with
-    /// Kafka's lock, and also with another node's in this process.
+    /// Apache Kafka takes an `fcntl` lock, which `flock` ignores on Linux. This function takes an open file description
+    /// lock instead. It conflicts with Kafka's lock, and also with the lock of another node in this process.
     #[allow(unsafe_code, reason = "rustix does not wrap open file description locks")]
     pub(in crate::disk) fn lock(file: &File) -> io::Result<()> {
         // SAFETY: `flock` consists of integers. A zero start and length select the whole file.
@@ -53,8 +53,8 @@ mod linux {
     }
 }
 
-/// Preallocation and writeback do nothing. Neither changes a file's content, but without preallocation a full disk is
-/// detected only when the data is written.
+/// In this fallback, preallocation and writeback do nothing. Skipping them does not affect a file's content. Without
+/// preallocation, however, a full disk is detected only when the data is written.
 #[cfg(any(test, not(target_os = "linux"), ottla_portable))]
 mod portable {
     use std::fs::File;

@@ -45,7 +45,8 @@ impl Disk for RealDisk {
         for entry in fs::read_dir(path)? {
             let entry = entry?;
             if let Ok(name) = entry.file_name().into_string() {
-                // Operators move a partition to another disk and leave a symbolic link, which Apache Kafka follows.
+                // Follow symbolic links, as Apache Kafka does. An operator may have moved a partition to another disk
+                // and left a link in its place.
                 let kind = entry.file_type()?;
                 entries.push(Entry { name, is_dir: kind.is_dir() || (kind.is_symlink() && entry.path().is_dir()) });
             }

@@ -1,5 +1,5 @@
-//! `<base>.timeindex`: maps a timestamp to an offset from which to scan for the first batch with that timestamp or a
-//! later one.
+//! `<base>.timeindex`: maps a timestamp to an offset. A lookup scans from that offset to find the first batch at or
+//! after the timestamp.
 
 use std::io;
 use std::path::Path;
@@ -48,7 +48,8 @@ impl TimeIndex {
         self.entries.len() + 1 >= max_bytes as usize / ENTRY_BYTES
     }
 
-    /// Adds an entry if, compared with the last entry, its timestamp is larger and its offset is not smaller.
+    /// Adds an entry. Ignores it if its timestamp does not exceed the last entry's, or if its offset is below the last
+    /// entry's.
     pub(crate) fn push(&self, entry: TimeEntry) -> io::Result<()> {
         if self.last()?.is_some_and(|last| last.timestamp >= entry.timestamp || last.offset > entry.offset) {
             return Ok(());

@@ -25,7 +25,8 @@ pub(crate) struct AbortedEntry {
     pub(crate) last_stable_offset: Offset,
 }
 
-/// Holds 34-byte entries, ordered by marker offset. Most segments have no aborted transactions and no file.
+/// Holds 34-byte entries, ordered by marker offset. Most segments have no aborted transactions, and therefore no index
+/// file.
 #[derive(Debug)]
 pub(crate) struct TransactionIndex {
     entries: EntryFile<ENTRY_BYTES>,

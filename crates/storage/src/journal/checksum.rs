@@ -1,8 +1,8 @@
 //! A cheap checksum that detects torn record batches in the journal.
 //!
-//! A batch's own CRC-32C, which the broker verified when the batch arrived, covers everything after the batch's first
-//! 21 bytes. The journal checksum therefore covers only those first 21 bytes of each batch, which include the batch's
-//! CRC.
+//! A batch's own CRC-32C covers everything after the batch's first 21 bytes. The broker verified that CRC when the
+//! batch arrived. The journal checksum therefore covers only those first 21 bytes of each batch, which include the
+//! batch's CRC.
 
 use std::io::IoSlice;
 

@@ -89,7 +89,7 @@ impl DiskFile for JournaledFile {
             return self.write_at(position, bufs);
         };
         self.invalidate_from(position)?;
-        // The journal keeps the file open for as long as it has entries for it. If the open file limit does not allow
+        // The segment file must stay open for as long as it has journal entries. If the open file limit does not allow
         // that, bypass the journal.
         let Some(file) = self.tail.file().or_else(|| self.open_files.retain(&self.file)) else {
             return self.write_at(position, bufs);

@@ -1,17 +1,17 @@
 //! A write-ahead journal shared by the logs of one log directory.
 //!
-//! Without the journal, appends that must be flushed immediately would need one fsync per partition, and each fsync
-//! would also have to persist the segment file's new length. Such appends go to one preallocated circular file instead,
-//! so that one fsync covers all partitions. The data is later drained, that is, copied into the segments in large
-//! blocks. All other appends go directly to their segments.
+//! Some appends must be flushed immediately. Without the journal, they would need one fsync per partition, and each
+//! fsync would also have to persist the segment file's new length. Such appends go to one preallocated circular file
+//! instead, so that one fsync covers all partitions. The data is later drained, that is, copied into the segments in
+//! large blocks. All other appends go directly to their segments.
 //!
 //! Callers see an ordinary file ([`JournaledFile`]) that keeps the guarantees of [`DiskFile`]. After a crash,
 //! [`Journal::start`] replays the journal before any log is opened, so log recovery does not need to know about the
 //! journal.
 //!
 //! The journal file is divided into areas, which are used round-robin. Each use of an area has a new generation. Before
-//! the writer reuses an area, every segment file with entries in it is evicted: its data is drained, and the segment
-//! file is synced if a flush of that data was acknowledged.
+//! the writer reuses an area, it evicts every segment file that has entries there. Eviction drains the file's data from
+//! that area. It also syncs the segment file if a flush of that data was acknowledged.
 
 mod checksum;
 mod entry;
@@ -307,10 +307,10 @@ impl Journal {
 
     /// Prepares an area that contains invalidation entries for reuse.
     ///
-    /// A power loss must never remove an invalidation entry while keeping the entries that it invalidated, because they
-    /// would then be replayed. Those entries are either in areas that have since been overwritten, or earlier in this
-    /// area. So first sync the journal, which persists the overwrites. Then zero the magic bytes of this area's first
-    /// entry and sync again, which discards the whole area atomically.
+    /// An invalidation entry cancels a file's earlier data entries. If a power loss kept those data entries but removed
+    /// the invalidation entry, they would be replayed. The data entries are either earlier in this area, or in areas
+    /// that have since been overwritten. So first sync the journal, which persists the overwrites. Then zero the magic
+    /// bytes of this area's first entry and sync again, which discards the whole area atomically.
     fn erase_invalidations(&self, state: &mut State, area: usize) -> io::Result<()> {
         let Some(has_invalidation) = state.has_invalidation.get_mut(area).filter(|has_invalidation| **has_invalidation)
         else {
@@ -361,8 +361,8 @@ impl Journal {
         }
     }
 
-    /// Makes all of a file's entries durable. Does not wait for later entries of other files, which their own flushes
-    /// cover.
+    /// Makes all of a file's entries durable. Does not wait for the later entries of other files, because those files
+    /// are flushed separately.
     fn flush(&self, tail: &Tail) -> io::Result<()> {
         let journal = match &self.state.lock().lifecycle {
             Lifecycle::Ready(journal) => Arc::clone(journal),

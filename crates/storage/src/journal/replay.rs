@@ -1,9 +1,9 @@
 //! Replays the journal into the segment files after a crash.
 //!
 //! Replay is idempotent, so data that was already drained is simply written again. An entry torn by a power loss fails
-//! its checksum and is skipped; if its header is torn, the rest of its area is skipped too. This is safe, because no
-//! flush covered the skipped entries. Skipping an entry can leave a hole in the segment, and log recovery truncates the
-//! log there.
+//! its checksum and is skipped. If the entry's header is torn, the rest of the area is skipped too. This is safe,
+//! because no flush covered the skipped entries. Skipping an entry can leave a hole in the segment, and log recovery
+//! truncates the log there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IoSlice};

@@ -34,7 +34,7 @@ pub(crate) struct Tail {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Set while the journal has live entries for the file, that is, entries that are neither evicted nor invalidated.
+    /// Set while the journal has live entries for the file. An entry is live until it is evicted or invalidated.
     binding: Option<Binding>,
     /// The undrained data, contiguous and in order.
     extents: VecDeque<Extent>,

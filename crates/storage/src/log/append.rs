@@ -18,8 +18,8 @@ use crate::segment::{MAX_RELATIVE_OFFSET, Segment};
 impl Log {
     /// Appends batches atomically, with one write per segment.
     ///
-    /// After a disk-full error, the log rejects appends until [`Log::resume_appends`] is called. Otherwise the appends
-    /// that are already in flight, whose offsets follow those of the failed one, would leave a hole.
+    /// After a disk-full error, the log rejects appends until [`Log::resume_appends`] is called. Appends that are
+    /// already in flight have offsets beyond the failed append, so accepting them would leave a hole in the log.
     pub(crate) fn append(&self, write: &LogWrite) -> Result<AppendReport, StorageError> {
         let mut writer = self.writer.lock();
         if writer.rejects_appends {
@@ -97,8 +97,8 @@ impl Log {
         now: Timestamp,
     ) -> Result<bool, StorageError> {
         if overflows_relative_offset(active.base, batch) {
-            // Roll even if the segment is empty: if the leader's log is compacted, even the first batch that a follower
-            // receives may have an offset that overflows the indexes' 31-bit relative offsets.
+            // Roll even if the segment is empty. A compacted leader log can have large gaps, so a follower's first
+            // batch may already overflow the indexes' 31-bit relative offsets.
             return Ok(true);
         }
         let size = active.size_bytes();
@@ -153,8 +153,8 @@ impl Log {
         }
         active.close_indexes();
         let snapshot = FileKind::ProducerSnapshot.path(&self.dir, base);
-        // Recovery deletes the segments below the log start offset. If that includes all earlier segments, this
-        // snapshot is the only record of their producers.
+        // Recovery deletes the segments below the log start offset. If it would delete every segment before the new
+        // one, this snapshot is the only record of their producers and must be durable.
         let is_first = self.offsets().start >= base;
         let is_needed = is_checkpointed || is_first;
         Snapshot::from_state(self.derived()).write(self.disk(), &snapshot, is_needed).context("write", &snapshot)?;
@@ -213,8 +213,8 @@ pub(super) fn index_aborted(segment: &Segment, aborted: Option<AbortedEntry>) ->
     }
 }
 
-/// Returns a value below `segment.jitter.ms`, derived from the log's id and the segment's base offset, so that logs of
-/// the same age do not all roll together.
+/// Returns a jitter below `segment.jitter.ms`, so that logs of the same age do not all roll together. The jitter is
+/// derived from the log's id and the segment's base offset.
 fn jitter_ms(log: LogId, base: Offset, config: &LogConfig) -> i64 {
     let bound = config.segment_jitter_ms.min(config.segment_ms);
     if bound <= 0 {

@@ -22,8 +22,8 @@ const CHECKPOINT_INTERVAL_MS: i64 = 60_000;
 /// For a flushed log, the checkpoint also advances once the active segment has grown by this many bytes.
 const CHECKPOINT_INTERVAL_BYTES: u64 = 64 << 20;
 
-/// The point at which recovery starts. It trails the in-memory recovery point, which only guarantees that the batches
-/// are durable.
+/// The point at which recovery starts. It trails the in-memory recovery point, because the indexes, leader epochs and
+/// producer state must be durable too, not only the batches.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct RecoveryCheckpoint {
     /// Batches, indexes, leader epochs and producer state below this offset are durable.

@@ -61,7 +61,7 @@ pub(crate) struct Log {
     recovery_checkpoint: Mutex<flush::RecoveryCheckpoint>,
     /// Tracks unsynced directory entries and `partition.metadata`.
     dir_entries: DirtyTracker,
-    /// Tracks changes that the leader epoch checkpoint does not have yet.
+    /// Tracks leader epoch changes that are not yet written to the checkpoint file.
     epochs_file: DirtyTracker,
     /// Set once the log has been compacted, after which there may be offset gaps between batches.
     was_compacted: AtomicBool,

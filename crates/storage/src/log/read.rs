@@ -1,7 +1,8 @@
 //! Reads whole batches as ranges of a segment file.
 //!
-//! A read within the log (`start <= from < upper <= end`) never leaves the reader waiting for data that is missing.
-//! Unless the first batch exceeds the size limit and `at_least_one` is not set, the read returns one of:
+//! A read within the log (`start <= from < upper <= end`) never leaves the reader waiting for data that is missing. The
+//! result is empty if the first batch exceeds the size limit and `at_least_one` is false. Otherwise the read returns
+//! one of:
 //!
 //! - Batches that advance the reader. The first batch contains the offset, or follows it if compaction left a gap. If
 //!   the gap extends to `upper`, the read synthesizes an empty batch like those that compaction leaves. Such a gap
@@ -55,8 +56,8 @@ impl Log {
         // Take the batches and the aborted transactions from the same segments. Once retention or compaction has
         // removed aborted records, the log's current segments no longer list their transaction.
         let (offsets, segments) = self.offsets_and_segments_from(|_| read.from);
-        // If the offset was deleted after the read was issued, later batches would hide that from the reader. Its next
-        // fetch gets `OFFSET_OUT_OF_RANGE` instead.
+        // Return nothing if the offset was deleted after the read was issued. Returning later batches would hide the
+        // deletion from the reader. The reader's next fetch gets `OFFSET_OUT_OF_RANGE`.
         let is_deleted = read.from < offsets.start;
         let located = if is_deleted { Located::Nothing(None) } else { self.locate(read, offsets.end, &segments)? };
         let (segment, range) = match located {
@@ -173,8 +174,8 @@ impl Log {
         Ok(Some(range))
     }
 
-    /// Returns an error for `from`, an offset that no batch contains, unless compaction or retention may have removed
-    /// it.
+    /// Called when no batch contains `from`. Succeeds if compaction or retention may have removed that offset, and
+    /// reports corruption otherwise.
     fn check_gap(&self, from: Offset, message: &str) -> Result<(), StorageError> {
         if self.allows_gaps() || from < self.offsets().start {
             return Ok(());
@@ -187,8 +188,8 @@ impl Log {
         self.offsets_and_segments_from(|_| offset).1
     }
 
-    /// Like `segments_from`, but the callback picks the starting offset from the log's offsets, which are returned too.
-    /// The offsets and the segments are read atomically with respect to truncation.
+    /// Like `segments_from`, but also returns the log's offsets. The callback `offset` receives them and picks the
+    /// starting offset. The offsets and the segments are read atomically with respect to truncation.
     pub(super) fn offsets_and_segments_from(
         &self,
         offset: impl FnOnce(&LogOffsets) -> Offset,

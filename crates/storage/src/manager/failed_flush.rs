@@ -17,8 +17,8 @@ use crate::files::names::{DirName, FileKind, parse_dir, parse_segment_file};
 use crate::{Disk, FileMode};
 
 /// The name of the marker file, which tells the next startup that an fsync may have failed. The marker describes the
-/// state of the page cache and need not survive a reboot, so it is never synced. Without a sync, it can also be created
-/// on a failing disk.
+/// state of the page cache and need not survive a reboot, so it is never synced. Skipping the sync also makes it
+/// possible to create the marker on a failing disk.
 const NAME: &str = "ottla.flush.failed";
 const BUFFER_BYTES: usize = 1 << 20;
 

@@ -109,8 +109,8 @@ impl LogManager {
                 starts.remove(&key());
             }
         }
-        // Write the log start offsets last. If another write followed and failed, a caller that advances a log start
-        // offset would get an error although the new offset is already persisted.
+        // Write the log start offsets last. Otherwise a later write could fail after a new log start offset was already
+        // persisted, and the caller would wrongly conclude that the offset had not advanced.
         let files = [(RECOVERY_POINTS, recovery_points), (HIGH_WATERMARKS, high_watermarks), (LOG_STARTS, starts)];
         for (name, offsets) in files {
             let path = log_dir.path.join(name);

@@ -42,9 +42,9 @@ pub(super) struct Checkpoints {
 /// The names of removed partition directories.
 #[derive(Debug, Default)]
 struct StaleNames {
-    /// No checkpoint write has started since these were removed.
+    /// Directories that were removed after the last checkpoint write started.
     waiting: BTreeSet<String>,
-    /// The checkpoint write in progress drops the entries of these.
+    /// Directories whose entries the checkpoint write in progress is dropping.
     being_dropped: BTreeSet<String>,
 }
 
@@ -64,7 +64,7 @@ pub(super) struct LogDir {
     /// Partition directories found at startup that have not been opened yet.
     pub(super) unopened: Mutex<BTreeMap<String, ()>>,
     /// Held from reading the topic id of a directory in `unopened` until that directory has been renamed. Otherwise a
-    /// new log could take the directory's name in between, and be renamed in its place.
+    /// new log could take the directory's name in between, and the new log's directory would be renamed by mistake.
     pub(super) renaming: Mutex<()>,
     /// Present if the file system ignores case, as macOS does by default. Held while a log is created, because topics
     /// such as `Orders` and `orders` would map to the same directories.

@@ -204,8 +204,8 @@ impl LogManager {
     /// If syncing the journal is enough to flush this log, returns the id of the journal's log directory. Returns
     /// `None` if the log needs its own fsync.
     ///
-    /// One journal sync covers all logs that use the same journal, so once one of them has been flushed, the earlier
-    /// appends to the others need no further fsync.
+    /// One journal sync covers all logs that use the same journal. After that sync, the earlier appends to any of those
+    /// logs need no further fsync.
     #[must_use]
     pub fn journal_of(&self, log: LogId) -> Option<Uuid> {
         let (log_dir, log) = self.find(log).ok()?;

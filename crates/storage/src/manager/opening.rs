@@ -101,8 +101,8 @@ impl LogManager {
     /// If the log is already open, returns its current state and lets it accept appends again after a disk-full error.
     ///
     /// # Errors
-    /// Fails if the log directory is offline or full, or on an I/O error. Also fails if the log's assigned directory is
-    /// no longer in `log.dirs`, unless another node leads the partition and all log directories are online.
+    /// Fails if the log directory is offline or full, or on an I/O error. If the log's assigned directory is no longer
+    /// in `log.dirs`, the call succeeds only if another node leads the partition and all log directories are online.
     pub fn open(&self, open: &LogOpen) -> Result<LogState, StorageError> {
         if let Ok((log_dir, log)) = self.find(open.log) {
             // The log is already open, and creating it again would destroy it. After a disk-full error, the caller
@@ -124,7 +124,8 @@ impl LogManager {
         if self.logs.write().insert(open.log, (Arc::clone(&log_dir), log)).is_none() {
             log_dir.open_logs.fetch_add(1, Ordering::Relaxed);
         }
-        // Only now, because a concurrent checkpoint write omits a log that is neither open nor unopened.
+        // Remove the name only after adding the log to `logs`. A concurrent checkpoint write would omit a log that is
+        // in neither `logs` nor `unopened`.
         log_dir.unopened.lock().remove(&name);
         log_dir.mark_checkpoints_dirty();
         let is_stale = state.lost_below.is_some() || log_dir.has_stale_checkpoint(&name);
@@ -138,9 +139,9 @@ impl LogManager {
         Ok(state)
     }
 
-    /// Selects the log directory for a log, in this order of preference: the directory that has the log, the assigned
-    /// directory (`open.log_dir`), a directory that has another topic's log under the same name, and the online
-    /// directory with the fewest logs.
+    /// Selects the log directory for a log. The first choice is the directory that already has the log, and the second
+    /// is the assigned directory (`open.log_dir`). The third is a directory that has another topic's log under the same
+    /// name. The last is the online directory with the fewest logs.
     fn select_log_dir(&self, open: &LogOpen, name: &str) -> Result<Arc<LogDir>, StorageError> {
         if open.log == LogId::METADATA {
             return Ok(Arc::clone(self.metadata_log_dir()));

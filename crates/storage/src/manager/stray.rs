@@ -1,5 +1,5 @@
-//! Stray partition directories: those left by a deleted topic whose name has been reused, and those that belong to no
-//! replica on this node. They are renamed with the suffix `-stray` and never served.
+//! Stray partition directories. A directory is a stray if it belongs to no replica on this node, or if its topic was
+//! deleted and the name was reused. Strays are renamed with the suffix `-stray` and never served.
 
 use std::io;
 use std::path::{Path, PathBuf};

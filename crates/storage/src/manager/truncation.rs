@@ -15,9 +15,9 @@ impl LogManager {
     /// The batch that contains `to` is removed entirely, so the log may end below `to`. Nothing changes if `to` is at
     /// or above the log end offset. If `to` is below the log start offset, the log becomes empty and starts at `to`.
     ///
-    /// A crash during the truncation leaves a prefix of the log that includes all flushed data that the truncation
-    /// would have kept. Reads run concurrently. If an earlier read returned a file slice with data that the truncation
-    /// removes, that data may be truncated or overwritten before it is sent.
+    /// A crash during the truncation leaves a prefix of the log. That prefix includes all flushed data below the new
+    /// log end offset. Reads run concurrently. A file slice from an earlier read may refer to removed data, which may
+    /// then be truncated or overwritten before the slice is sent.
     ///
     /// # Errors
     /// After [`StorageErrorKind::Full`](ottla_protocol::log::StorageErrorKind::Full) the log is unchanged. It rejects

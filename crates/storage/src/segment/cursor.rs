@@ -91,8 +91,8 @@ impl BatchCursor<'_> {
         self.seek_to_position(by_position.min(by_offset), offset)
     }
 
-    /// Seeks forward to a position from the index. If no valid batch with a base offset at or below `max_base` starts
-    /// there, the index is corrupt and the cursor does not move.
+    /// Seeks forward to a position from the index. A valid batch must start there, with a base offset at or below
+    /// `max_base`. Otherwise the index is corrupt, and the cursor does not move.
     fn seek_to_position(&mut self, position: u64, max_base: Offset) -> Result<(), StorageError> {
         if position <= self.scanner.position() {
             return Ok(());

@@ -65,8 +65,8 @@ pub(crate) struct SegmentState {
     /// timestamps cannot be used.
     pub(crate) created_at: Option<Timestamp>,
     bytes_since_index_entry: u64,
-    /// The offset of the last offset index entry that `rewind` kept. Batches that end at or below it are not indexed
-    /// again when recovery re-adds them.
+    /// The highest offset left in the offset index after `rewind`. When recovery re-adds batches, it does not index
+    /// those that end at or below this offset.
     indexed_to: Option<Offset>,
 }
 
@@ -213,8 +213,8 @@ impl Segment {
 
     /// Appends batches with one vectored write, copying only the first 16 bytes of each.
     ///
-    /// If the write fails, any partially written data is truncated. If the write failed on a full disk and that
-    /// truncation also fails, the truncation's error, which is fatal, is returned instead.
+    /// If the write fails, any partially written data is truncated. If that truncation fails after a disk-full error,
+    /// this returns the truncation's error, which is fatal.
     pub(crate) fn append(&self, batches: &[PendingBatch], config: &LogConfig) -> Result<(), StorageError> {
         let file = self.file()?;
         // Load the largest timestamp from the index, because the new batches are compared with it.

@@ -38,8 +38,8 @@ impl Segment {
         }
     }
 
-    /// Finds the largest timestamp by taking the last time index entry and scanning the batches after it, of which
-    /// there are usually none. Scans the whole segment if the entry matches no batch.
+    /// Finds the largest timestamp from the last time index entry and the batches after it. Usually there are no such
+    /// batches. Scans the whole segment if the entry matches no batch.
     fn find_newest(&self) -> Result<Option<TimeEntry>, StorageError> {
         let last = self.time_index.last().context("read", self.time_index.file().path())?;
         let verified = match &last {

@@ -25,7 +25,8 @@ fn colliding_topic_does_not_overwrite_an_existing_log() {
     };
     add_alias("meta.properties");
     let node = harness.start();
-    // After the start, because such a file system lists a directory under one name only.
+    // Add this alias only after the node has started. Otherwise the startup scan would list the directory under two
+    // names, which a case-insensitive file system never does.
     add_alias("t-0");
     let colliding = open_request(LogId { topic_id: Uuid::from_u128(78), ..LOG }, "T", config());
     let open_colliding = || node.open(&colliding).map(drop).unwrap_err();

@@ -13,8 +13,8 @@ use ottla_storage::{CrashKind, Disk, DiskFile, DiskLock, DiskSpace, Entry, FileM
 
 use crate::support::*;
 
-/// Limits how long `SlowDisk` pauses a sync. The pause normally ends when the test's truncation is done, but the
-/// truncation may itself be waiting for the paused job.
+/// Limits how long `SlowDisk` pauses a sync. The pause normally ends when the test's truncation is done. Without a
+/// limit, the test would deadlock if the truncation waited for the paused job.
 const MAX_YIELDS: u32 = 20_000;
 
 /// A disk that pauses during the sync of a chosen file, so that another thread can run.
@@ -139,8 +139,8 @@ fn compacted() -> LogConfig {
     LogConfig { cleanup_policy, min_cleanable_dirty_ratio_ppm: 0, ..config() }
 }
 
-/// Fills a log and runs `job`. Calls `truncate` while the job is syncing a file that matches `name`. Returns nodes
-/// restarted after several simulated power losses.
+/// Fills a log and runs `job`. Calls `truncate` while the job is syncing a file that matches `name`. Then simulates
+/// several power losses, and returns one restarted node for each.
 fn truncate_during(
     name: &'static str,
     settings: &LogConfig,
@@ -237,7 +237,7 @@ fn concurrent_operations_are_unaffected_by_truncation() {
             let mut next = None;
             for header in headers(&bytes(&slice.records)) {
                 assert!(next.is_none_or(|next| header.base_offset == next) || is_compacted);
-                // A batch without a timestamp would be one that the read synthesized for a gap.
+                // The read must not find a gap. It would fill a gap with an empty batch, which has no timestamp.
                 assert!(header.max_timestamp.get() >= 0, "a gap at {}", header.base_offset);
                 next = Some(header.next_offset());
             }

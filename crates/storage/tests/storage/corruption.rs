@@ -116,8 +116,8 @@ fn read_error(node: &LogManager, from: i64) -> StorageErrorKind {
     node.read(&read).unwrap_err().kind
 }
 
-/// Returns two disks with a small multi-segment log: one after a clean shutdown, and one after a crash with a partially
-/// flushed log.
+/// Returns two disks that hold the same small multi-segment log. The first was shut down cleanly. The second crashed
+/// while the log was only partially flushed.
 fn crashed_and_stopped_disks() -> [MemDisk; 2] {
     let disk = MemDisk::new(1);
     let harness = Harness::on(&disk);

@@ -172,8 +172,8 @@ fn recreated_topic_keeps_its_records_at_any_journal_position() {
         }
         node.delete(LOG).unwrap();
         node.open(&open_request(recreated, "t", config())).unwrap();
-        // Match the size of the deleted log's first batch, so that the deleted log's later batches would look like a
-        // valid continuation if they were replayed.
+        // This batch has the same size as the deleted log's first batch. If the deleted log's later batches were
+        // replayed, they would therefore look like a valid continuation.
         append_to(&node, recreated, vec![batch(0, &[9, 9])]).unwrap();
         let after_crash = Harness::on(&disk.crash(CrashKind::Process)).start();
         let state = after_crash.open(&open_request(recreated, "t", config())).unwrap();
@@ -191,7 +191,8 @@ fn recreated_topic_keeps_its_records_at_any_journal_position() {
 }
 
 /// The kernel reports a failed fsync only once, possibly to the background job that evicts the next journal area. A
-/// retry would falsely succeed, and the area would be overwritten while it has the only durable copy of the records.
+/// retry would falsely succeed. The journal would then overwrite the area, which still holds the only durable copy of
+/// the records.
 #[test]
 fn failed_background_flush_is_not_retried() {
     let other = LogId { topic_id: Uuid::from_u128(79), partition: PartitionId::new(0) };

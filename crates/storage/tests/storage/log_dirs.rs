@@ -95,8 +95,8 @@ fn follower_recreates_log_whose_log_dir_is_not_configured() {
     assert_eq!((state.created, state.log_dir), (true, manager.describe_log_dirs()[0].id));
 }
 
-/// A log directory is absent while a topic is deleted and re-created, and comes back still holding the deleted topic's
-/// log.
+/// A topic is deleted and re-created while one log directory is absent. When that directory comes back, it still holds
+/// the deleted topic's log.
 fn deleted_topic_in_another_log_dir_is_not_mistaken_for_the_log(harness: &Harness) {
     // The order of `log.dirs` must not matter.
     for (at, order) in [["a", "b", "c"], ["a", "c", "b"], ["b", "a", "c"], ["c", "b", "a"]].into_iter().enumerate() {

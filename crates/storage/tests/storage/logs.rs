@@ -397,8 +397,6 @@ fn stray_log_is_renamed_and_not_loaded(harness: &Harness) {
     assert!(open(&node, config()).created);
 }
 
-/// A power loss can lose the topic id of an unflushed log. Its records could then belong to a deleted topic with the
-/// same name.
 fn dir_without_topic_id_does_not_prevent_a_clean_shutdown(harness: &Harness) {
     drop(harness.start());
     harness.disk.create_dir_all(&harness.root.join("d0/backup-1")).unwrap();
@@ -409,7 +407,8 @@ fn dir_without_topic_id_does_not_prevent_a_clean_shutdown(harness: &Harness) {
     assert_eq!(harness.start().scan().unwrap().clean_broker_epoch, Some(7));
 }
 
-/// A crash between the checkpoint writes can leave a deleted log in the last file only.
+/// The checkpoint files are written one after another. After a crash, only the last one, `log-start-offset-checkpoint`,
+/// may still list a deleted log.
 fn new_log_does_not_inherit_a_leftover_log_start_offset(harness: &Harness) {
     drop(harness.start());
     let path = harness.root.join("d0/log-start-offset-checkpoint");
@@ -424,6 +423,8 @@ fn new_log_does_not_inherit_a_leftover_log_start_offset(harness: &Harness) {
     assert_eq!((state.log_start_offset, state.log_end_offset), (at(0), at(end)));
 }
 
+/// A power loss can lose the topic id of an unflushed log. Its records could then belong to a deleted topic with the
+/// same name.
 fn dir_without_topic_id_is_never_served(harness: &Harness) {
     let strays = || harness.names("d0").into_iter().filter(|name| name.ends_with("-stray")).count();
     let lose_topic_id = || {

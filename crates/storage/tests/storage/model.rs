@@ -14,7 +14,7 @@ use crate::support::*;
 
 #[derive(Debug, Clone)]
 enum Step {
-    /// Each batch is a list of timestamp deltas, one per record, and a flag that enables compression.
+    /// Each batch is given as a pair: the timestamp deltas of its records, and whether to compress it.
     Append(Vec<(Vec<i64>, bool)>),
     Flush,
     UpdateHighWatermark,
@@ -157,7 +157,7 @@ impl Simulation {
                 match (is_truncated, is_full_truncation) {
                     (true, true) => self.model.truncate_fully(to),
                     (true, false) => self.model.truncate(to),
-                    // The truncation failed either without effect, or after removing all records.
+                    // The truncation failed. It either changed nothing or removed all records.
                     (false, _) if state.log_end_offset == at(end) => {}
                     (false, _) => self.model.truncate(self.model.start),
                 }

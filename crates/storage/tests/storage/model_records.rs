@@ -406,7 +406,8 @@ impl Model {
             prop_assert_eq!(last(found), last(expected));
         }
         if is_restored || self.live_batches().next().is_none() {
-            // The epoch cache may already be truncated to a log start offset that the crash rolled back.
+            // Skip the epoch comparison. The crash may have rolled back the log start offset without restoring the
+            // epochs that were removed with it.
             return Ok(());
         }
         let assigned = self.batches.iter().map(|stored| (stored.pending.leader_epoch, stored.base()));

@@ -29,7 +29,7 @@ const LARGE_BUFFER_BYTES: u64 = 1 << 20;
 /// Records by offset. A record is written `key=value`, or `key` if it is a tombstone.
 type Records = BTreeMap<i64, String>;
 
-/// A compacted log on an in-memory disk. Each batch has its base offset as its timestamp and its sequence.
+/// A compacted log on an in-memory disk. Each batch uses its base offset as both its timestamp and its base sequence.
 struct Fixture {
     disk: MemDisk,
     node: LogManager,

@@ -91,7 +91,10 @@ export function LiveCluster({ live, health, loss }: { live: Live; health: Health
   );
 }
 
-/** Lists unhealthy partitions and groups by lag, up to `MAX_LISTED` each. Clicking a name selects and shows it. */
+/**
+ * Lists the unhealthy partitions, then the groups sorted by lag. Each list has at most `MAX_LISTED` entries. Clicking a
+ * name selects and shows that entity.
+ */
 function ProblemList({ state, reveal }: { state: State; reveal(id: Id, place?: Id): void }) {
   const partitions = unhealthyPartitions(state).map(({ id, topic, partition, condition }): Fact => ({
     name: (

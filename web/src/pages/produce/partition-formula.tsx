@@ -21,8 +21,8 @@ export function Steps({ progress }: { progress: RecordProgress }) {
 }
 
 /**
- * Shows the key, its hash and the resulting partition. The last two come from the producer; the page does not compute
- * them.
+ * Shows the key, its hash and the resulting partition. The hash and the partition come from the producer; the page does
+ * not compute them.
  */
 export function PartitionFormula({ progress, partitions }: { progress: RecordProgress; partitions: number }) {
   const lines = [keyLine(progress), ...choiceLines(progress, partitions)];

@@ -50,8 +50,8 @@ const crash = (target: Id): Command => ({ type: "fault", fault: "crash", target 
 const cutOff = (target: Id): Command => ({ type: "fault", fault: "cut", target, from: "brokers" });
 
 /**
- * Followers replicate within milliseconds, too fast for a manual crash. So this partitions the leader from them just
- * before crashing it.
+ * Followers replicate within milliseconds, too fast for a manual crash. So this function first isolates the leader from
+ * its followers, and then crashes the leader.
  */
 function crashBeforeReplication(player: Player, leader: Id, prod: string): ActionResult {
   return firstError(

@@ -93,7 +93,9 @@ export function sandboxContextOf(player: Player): SandboxContext | null {
   };
 }
 
-/** Removes `enable.idempotence` if it has its default value, so that its value keeps depending on `acks`. */
+/**
+ * Removes `enable.idempotence` if it has its default value, so that the producer still derives the setting from `acks`.
+ */
 export function withoutDefaults(config: Config): Config {
   const { "enable.idempotence": idempotence, ...others } = config;
   return idempotence === String(config.acks === "all") ? others : config;

@@ -20,7 +20,7 @@ export const addLateGroup = (player: Player, spec: GroupSpec): ActionResult =>
     player.command({ type: "add", what: "group", spec }),
   );
 
-/** Narrates the late group for a while after it is added, unless a fault has been injected since. */
+/** Narrates the late group for a while after it is added. Injecting a fault ends this narration. */
 export function narrateLateGroup({ pastEvents, state, t_us }: View): Narration | null {
   const [skip, last] = [
     lastOf(pastEvents, "days.skipped"),

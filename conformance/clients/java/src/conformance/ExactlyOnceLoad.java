@@ -49,7 +49,7 @@ public final class ExactlyOnceLoad {
         readAll(bootstrap, isolationLevel);
     }
 
-    /** Extends the input streams to the record count given on each line of stdin, until stdin is closed. */
+    /** Reads record counts from stdin until it is closed, and extends every input stream to each count. */
     private static void produce(String bootstrap) throws Exception {
         BufferedReader stdin = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         // One request at a time avoids the out-of-sequence retries that Load.produce describes.

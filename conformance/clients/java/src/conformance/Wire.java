@@ -37,7 +37,7 @@ final class Wire {
      * the version does not support a field.
      *
      * <p>With "wait": false, returns without reading the response. A later call without "body", on the same
-     * "connection", reads it.
+     * "connection", reads the response.
      */
     JsonNode exchange(JsonNode request) throws Exception {
         ApiMessageType api = ApiMessageType.valueOf(request.get("api").asText());

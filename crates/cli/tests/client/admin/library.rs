@@ -9,7 +9,7 @@ use ottla_client::{Admin, AdminBuilder, ErrorCode, IsolationLevel, Offset, Topic
 use crate::harness::{Cluster, unique};
 
 /// Maximum API versions that emulate an old broker. They predate the protocol changes that `Admin` hides from its
-/// callers. -1 disables an API.
+/// callers. Version -1 disables an API.
 const OLD_VERSIONS: [(ApiKey, i16); 11] = [
     (ApiKey::Metadata, 3),
     (ApiKey::CreateTopics, 2),

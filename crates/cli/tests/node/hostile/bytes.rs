@@ -71,7 +71,7 @@ fn requests_truncated_at_every_byte() {
             let truncated = send_raw(harness.node.kafka, &frame[..end]);
             truncated.half_close();
             assert_eq!(truncated.wait_for_close(), 0, "{} truncated at {end}", body.api_key().name());
-            // The same truncation with a matching length prefix: a complete frame that holds a partial request.
+            // Send the same bytes with a matching length prefix, so that a complete frame holds a partial request.
             if end > 4 {
                 let length = i32::try_from(end - 4).unwrap().to_be_bytes();
                 let client = send_raw(harness.node.kafka, &[&length, &frame[4..end]].concat());

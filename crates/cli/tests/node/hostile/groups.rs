@@ -90,7 +90,7 @@ fn with_healthy_groups(address: SocketAddr, attack: impl FnOnce()) -> i64 {
     })
 }
 
-/// Returns one request for every group API, on behalf of the given member.
+/// Builds one request for each group API, as the given member would send it.
 fn requests(group: &str, member_id: &str, generation_id: i32) -> Vec<RequestBody> {
     let groups = || vec![group.to_owned()];
     let partitions = vec![OffsetDeleteRequestPartition::default()];

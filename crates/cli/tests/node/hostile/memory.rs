@@ -58,8 +58,8 @@ fn stalled_partial_requests_are_closed_under_memory_pressure() {
     harness.finish("half-sent requests", BASE_MIB + 32 + 16 + 10);
 }
 
-/// The node lets one large frame exceed the request memory limit, and keeps its connection open while bytes keep
-/// arriving. That frame must not use the memory reserved for small requests.
+/// The node lets one large frame exceed the request memory limit, and keeps that frame's connection open as long as
+/// bytes arrive. That frame must not use the memory reserved for small requests.
 #[test]
 fn slow_large_requests_do_not_starve_small_requests() {
     let harness = Harness::start(&["--set", "ottla.request.memory.max.bytes=33554432"]);
@@ -225,7 +225,8 @@ fn huge_metadata_requests() {
     harness.finish("huge metadata requests", BASE_MIB + 256);
 }
 
-/// Large requests are handled one at a time, so a large fetch must not hold up the others while it waits for records.
+/// Large requests are handled one at a time, so a large fetch must not block other large requests while it waits for
+/// records.
 #[test]
 fn waiting_large_fetch_does_not_block_other_large_requests() {
     let harness = Harness::start(&[]);

@@ -60,7 +60,8 @@ impl Sender {
         Self { transactional_id: transactional_id.into(), producer_id, producer_epoch }
     }
 
-    /// With a producer id, the request bumps the epoch only if the producer has not been fenced (KIP-360).
+    /// Builds an InitProducerId request. If it carries a producer id, the coordinator bumps the epoch only if the
+    /// producer has not been fenced (KIP-360).
     pub(super) fn init_producer_id(self, timeout_ms: u32) -> InitProducerIdRequest {
         InitProducerIdRequest {
             transactional_id: Some(self.transactional_id),

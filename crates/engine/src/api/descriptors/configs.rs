@@ -17,8 +17,8 @@ use crate::api::parts::{Budget, Plan};
 use crate::api::{Api, ApiError, ENTRIES_PER_STEP, Size};
 use crate::config;
 
-/// The number of config entries in one response after which further resources are rejected. The frame limit bounds the
-/// request, but the response can be hundreds of times larger. No tool requests this many entries at once.
+/// Once a response has this many config entries, the request's remaining resources are rejected. The frame limit bounds
+/// the request, but the response can be hundreds of times larger. No tool requests this many entries at once.
 pub(crate) const MAX_DESCRIBED_CONFIGS: usize = 100_000;
 
 /// The base cost of describing one resource. Each key in its `configuration_keys` adds 1.
@@ -57,8 +57,8 @@ fn resource_cost(resource: &DescribeConfigsResource) -> usize {
     ENTRIES_PER_RESOURCE + resource.configuration_keys.as_ref().map_or(0, Vec::len)
 }
 
-/// Shortens a long list of config keys by removing the unknown ones, which the response omits anyway. If all are
-/// unknown, keeps one, because an empty list would request all keys.
+/// Shortens a long list of config keys by removing the unknown ones, which the response omits anyway. If all keys are
+/// unknown, keeps one key, because an empty list would request all keys.
 fn drop_unknown_keys(resource: &mut DescribeConfigsResource) {
     let Some(keys) = resource.configuration_keys.as_mut().filter(|keys| keys.len() > ENTRIES_PER_STEP / 2) else {
         return;

@@ -15,8 +15,8 @@ use crate::api::{Api, ApiError, Size};
 /// session's partitions in one step.
 pub(crate) const MAX_SESSION_PARTITIONS: usize = 10_000;
 
-/// Caps the `max_wait_ms` of a split request, because the server serves only a limited number of split requests at a
-/// time, and a waiting Fetch would hold up the others.
+/// Caps the `max_wait_ms` of a split request. The server serves only a limited number of split requests at a time, so a
+/// long wait would delay other split requests.
 const MAX_WAIT_MS: i32 = 100;
 
 /// The first version with sessions and a top-level error code (KIP-227).
@@ -53,7 +53,7 @@ impl Api for FetchRequest {
 /// Splits a request into sessionless parts, because no session can hold this many partitions.
 fn split(mut request: FetchRequest, options: SplitOptions) -> Plan {
     if request.session_epoch > 0 {
-        // The error makes the client fall back from an incremental fetch to a full one, which can be split.
+        // The error makes the client fall back from an incremental fetch to a full fetch, which can be split.
         return Plan::reject(&request, options, &ErrorCode::FetchSessionIdNotFound.into());
     }
     let budget = Remaining {

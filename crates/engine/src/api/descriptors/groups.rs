@@ -91,7 +91,8 @@ impl Api for LeaveGroupRequest {
         },
     };
 
-    /// From version 3, `UNKNOWN_MEMBER_ID` (which an unknown group causes) is set on each member, not at the top level.
+    /// An unknown group causes `UNKNOWN_MEMBER_ID`. From version 3, that error is set on each member, not at the top
+    /// level.
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
         let error_code = error.code.code();
         if version < 3 || error.code != ErrorCode::UnknownMemberId {

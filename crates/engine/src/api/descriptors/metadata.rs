@@ -17,7 +17,7 @@ use crate::api::lists::by_item;
 use crate::api::parts::{Budget, Plan, SplitOptions};
 use crate::api::{Api, ApiError, ENTRIES_PER_STEP, Size};
 
-/// The maximum number of parts of a Metadata request that may auto-create topics. It is derived from the record limit
+/// When a Metadata request is split, only this many parts may auto-create topics. It is derived from the record limit
 /// of a controller operation; each topic needs at least two records.
 const MAX_AUTO_CREATE_PARTS: usize = MAX_RECORDS_PER_OPERATION / 2 / ENTRIES_PER_STEP;
 
@@ -56,7 +56,7 @@ pub(crate) fn is_invalid_metadata_request(request: &MetadataRequest, version: i1
     request.topics.iter().flatten().any(is_malformed)
 }
 
-/// Sorts and deduplicates the topics before splitting, because the response lists them sorted and once each.
+/// Sorts and deduplicates the topics before splitting, because the response must list each topic once, in sorted order.
 fn split_metadata(mut request: MetadataRequest, options: SplitOptions) -> Plan {
     if is_invalid_metadata_request(&request, options.version) {
         return Plan::reject(&request, options, &ErrorCode::InvalidRequest.into());

@@ -47,8 +47,8 @@ fn listed_changes(topic: &CreatableTopic) -> usize {
 }
 
 /// Splits a request by topic. A duplicated name must produce a single error, at its first position. The controller
-/// detects duplicates only within one part, so the part containing that position lists the name exactly twice, and the
-/// other parts omit it.
+/// detects duplicates only within one part. The part with the first occurrence therefore lists the name exactly twice,
+/// and the other parts omit the name.
 fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Plan {
     if nested(request.topics.iter().map(listed_changes)) > MAX_RECORDS_PER_OPERATION {
         return Plan::reject(&request, options, &too_many_changes());

@@ -24,7 +24,8 @@ use crate::api::lists::{append_topics, by_item, by_partition, limit_occurrences,
 use crate::api::parts::Plan;
 use crate::api::{Api, ApiError, Size};
 
-/// The first AddPartitionsToTxn version that has several transactions. Only brokers send it (KIP-890).
+/// The first AddPartitionsToTxn version that can carry several transactions. Only brokers send this version and later
+/// ones (KIP-890).
 pub(crate) const FIRST_BATCHED_ADD_PARTITIONS: i16 = 4;
 
 /// The maximum number of times that one response describes the same transactional id. Kafka has no such limit.
@@ -108,7 +109,7 @@ impl Api for TxnOffsetCommitRequest {
     }
 }
 
-/// Maps an error to one that clients of this TxnOffsetCommit version handle.
+/// Translates an error code so that a client of this TxnOffsetCommit version can handle it.
 #[expect(clippy::wildcard_enum_match_arm, reason = "all other errors are passed through")]
 pub(crate) const fn txn_offset_commit_error(code: ErrorCode, version: i16) -> ErrorCode {
     match code {
@@ -117,7 +118,7 @@ pub(crate) const fn txn_offset_commit_error(code: ErrorCode, version: i16) -> Er
             ErrorCode::CoordinatorNotAvailable
         }
         ErrorCode::ConcurrentTransactions => ErrorCode::CoordinatorLoadInProgress,
-        // KIP-1319.
+        // Clients expect these two codes only from version 6 on (KIP-1319).
         ErrorCode::StaleMemberEpoch | ErrorCode::GroupIdNotFound if version < 6 => ErrorCode::IllegalGeneration,
         code => code,
     }

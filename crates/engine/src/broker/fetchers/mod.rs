@@ -14,8 +14,8 @@
 //! | `OFFSET_OUT_OF_RANGE` | send ListOffsets for the leader's log end offset, then for its log start offset |
 //! | any other error | omit the partition from requests, with exponential backoff |
 //!
-//! The initial backoff is short because an Apache Kafka leader rejects fetches with a new leader epoch until it has
-//! learned of that epoch itself, which is usually moments later.
+//! The initial backoff is short because the first error is usually brief: an Apache Kafka leader rejects fetches with a
+//! new leader epoch until it has learned of that epoch itself.
 
 mod responses;
 mod session;
@@ -81,7 +81,8 @@ impl LogBound {
 struct BoundQuery {
     log: LogId,
     bound: LogBound,
-    /// The position of the failed fetch. The response applies only while its offset and leader epoch are current.
+    /// The position of the failed fetch. The response is ignored if the replica's fetch offset or leader epoch has
+    /// changed since.
     position: FetchPosition,
 }
 
@@ -166,8 +167,8 @@ impl Fetchers {
 }
 
 impl Broker {
-    /// Starts or stops fetching a partition. It is fetched while the local replica is an online follower that is not
-    /// waiting for disk space, and the broker is not stopping.
+    /// Starts or stops fetching a partition. The broker fetches it while the local replica is an online follower.
+    /// Fetching stops while the replica waits for disk space, and when the broker is stopping.
     pub(super) fn follow_leader(&mut self, log: LogId) {
         let replica = self.replicas.get(log).filter(|replica| replica.is_online() && !replica.is_leader());
         let leader = replica.and_then(|replica| replica.leader()).filter(|_| self.state != BrokerState::Stopping);

@@ -78,8 +78,8 @@ impl Broker {
         let Some(replica) = self.replicas.get_mut(log) else { return };
         // Discard stale data: the leader, its epoch or the local log end offset may have changed since the request.
         if !replica.fetch_position().is_some_and(|position| position.has_same_offset_and_epoch(&sent)) {
-            // Within a fetch session the leader resends records and errors, but sends each new high watermark or log
-            // start offset only once. A full fetch gets those two offsets again.
+            // Within a fetch session the leader resends records and errors, but it sends each new high watermark or log
+            // start offset only once. So send a full fetch to get those two offsets again.
             if data.error_code == 0 && data.records.as_ref().is_none_or(|records| records.size_bytes() == 0) {
                 fetcher.session.restart();
             }
@@ -128,8 +128,8 @@ impl Broker {
         }
     }
 
-    /// Resolves `OFFSET_OUT_OF_RANGE`. Truncates the local log if it extends past the leader's log end offset, or
-    /// resets it if it ends before the leader's log start offset.
+    /// Resolves `OFFSET_OUT_OF_RANGE`. If the local log extends past the leader's log end offset, it is truncated. If
+    /// the local log ends before the leader's log start offset, it is reset.
     fn on_list_offsets_response(
         &mut self,
         leader: NodeId,

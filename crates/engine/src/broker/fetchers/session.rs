@@ -23,7 +23,8 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// Discards the session because the leader has lost it or its state is unknown. The next request is a full fetch.
+    /// Discards the session, so that the next request is a full fetch. Called when the leader has lost the session, or
+    /// when the session's state is unknown.
     pub(super) fn reset(&mut self) {
         *self = Self::default();
     }

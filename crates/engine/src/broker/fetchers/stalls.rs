@@ -15,8 +15,9 @@ use crate::time::Mono;
 
 /// How long a fetch waits for the disk jobs triggered by the previous response.
 const GRACE_MS: i64 = 20;
-/// While partitions are stalled, a fetch's `MaxWaitMs` is at most the age of the newest stall (including the grace
-/// period) divided by this value. This bounds how long a partition waits to rejoin the session after its job ends.
+/// Limits a fetch's `MaxWaitMs` while partitions are stalled. The limit is the age of the newest stall, including the
+/// grace period, divided by this value. This bounds how long a partition waits to rejoin the session after its job
+/// ends.
 const POLL_DIVISOR: u64 = 8;
 
 /// The pending disk jobs among the partitions of one fetcher.
@@ -36,8 +37,8 @@ impl Stalls {
         now < *self.grace_deadline.get_or_insert(now.plus_ms(GRACE_MS))
     }
 
-    /// Returns the timer to set for the end of the grace period, or `None` if an earlier one is pending. A timer for
-    /// every fetch would wake the node thousands of times per second.
+    /// Returns the deadline of the timer to set for the end of the grace period, or `None` if an earlier timer is
+    /// pending. Setting a timer for every fetch would wake the node thousands of times per second.
     pub(super) fn next_timer(&mut self, now: Mono) -> Option<Mono> {
         self.timer = self.grace_deadline.filter(|_| self.timer <= now)?;
         Some(self.timer)

@@ -42,7 +42,7 @@ impl Loading {
         Self { cluster, log }
     }
 
-    /// Completes the oldest pending read. Returns whether there was one.
+    /// Completes the oldest pending read. Returns `false` if no read is pending.
     fn complete_read(&mut self) -> bool {
         let jobs = &mut self.cluster.node.jobs;
         let is_read = |job: &DiskJob| matches!(job, DiskJob::LoadRecords { log, .. } if *log == self.log);

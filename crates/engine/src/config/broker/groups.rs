@@ -260,7 +260,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide,
         Supported,
         "Default minimum time between two assignment computations for a consumer group. Unless this is set \
-         explicitly, Ottla uses 0.1 ms per group member.",
+         explicitly, Ottla uses 1 ms plus 0.1 ms per group member.",
     ),
     key(
         "group.consumer.min.assignment.interval.ms",

@@ -1,9 +1,10 @@
 //! Chooses the leader in an unclean recovery, based on the logs that the replicas have reported.
 //!
-//! The log with the highest leader epoch wins, then the longest one. However, a higher epoch does not prove that a log
-//! has every committed record: a later leader can commit records of an old epoch without writing any of its own (figure
-//! 8 of the Raft paper). Members of the last known ELR had every committed record when they crashed. So the best log
-//! among them takes precedence, and another replica's log wins only if it contains that whole log and more.
+//! The log with the highest leader epoch wins, and the longest log breaks a tie. However, a higher epoch does not prove
+//! that a log has every committed record: a later leader can commit records of an old epoch without writing any of its
+//! own (figure 8 of the Raft paper). Members of the last known ELR had every committed record when they crashed. So the
+//! best log among those members takes precedence. Another replica's log wins only if it contains that whole log and
+//! more.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -23,7 +24,8 @@ impl LogEnd {
     fn is_ahead_of(self, other: Self) -> bool {
         match (self.epoch, other.epoch) {
             (Some(own), Some(others)) => (own, self.offset) > (others, other.offset),
-            // Compare only the offsets: a log without records may still be up to date, because retention can empty it.
+            // Compare only the offsets. A log without records may still be up to date, because retention may have
+            // emptied it.
             (None, _) | (_, None) => self.offset > other.offset,
         }
     }

@@ -1,5 +1,5 @@
-//! Unclean recovery (modeled on KIP-966): elects a leader by comparing logs when no available replica is known to be
-//! complete.
+//! Unclean recovery (modeled on KIP-966). When no available replica is known to have every committed record, the
+//! controller elects a leader by comparing logs.
 //!
 //! A broker that restarts after a crash may have lost the unflushed end of its logs, so it leaves the ISR and the ELR.
 //! Once that has happened to every available replica, the metadata cannot identify a safe leader. The controller then
@@ -89,7 +89,7 @@ impl Recoveries {
     }
 }
 
-/// Returns whether a partition needs unclean recovery. A partition with one replica does not:
+/// Returns whether a partition needs unclean recovery. A partition with one replica never needs it:
 /// [`change`](super::partition_change::change) elects that replica directly if it is in the ELR or the last known ELR.
 fn needs_recovery(partition: &Partition) -> bool {
     partition.leader.is_none() && partition.isr.is_empty() && partition.replicas.len() > 1

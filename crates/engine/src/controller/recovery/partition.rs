@@ -33,7 +33,7 @@ pub(super) struct PartitionRecovery {
     reports: BTreeMap<NodeId, (BrokerEpoch, ReplicaLog)>,
     /// When the reports became sufficient for an election without the missing replicas.
     sufficient_since: Option<Mono>,
-    /// Since when at least one replica's broker has been available.
+    /// The time since which at least one replica's broker has been available.
     waiting_since: Option<Mono>,
     /// The operator has been warned that the recovery is waiting.
     pub(super) has_warned: bool,
@@ -128,8 +128,8 @@ impl PartitionRecovery {
     }
 }
 
-/// Returns the last leader if it is an Apache Kafka broker and the ELR is empty. Such a broker does not report its log,
-/// so it is elected without a comparison, as Apache Kafka's controller would do.
+/// Returns the last leader if it is an Apache Kafka broker and the ELR is empty. Such a broker does not report its log.
+/// So the controller elects it without comparing logs, as Apache Kafka's controller would.
 fn unreported_last_leader(partition: &Partition, candidates: &[Candidate]) -> Option<NodeId> {
     let leader = *partition.last_known_elr.first().filter(|_| partition.eligible_leader_replicas.is_empty())?;
     candidates.iter().any(|it| it.node == leader && it.log == ReplicaLog::Unreported).then_some(leader)

@@ -101,7 +101,7 @@ impl Cluster {
         response
     }
 
-    /// Registers a new incarnation of a broker. `is_clean` indicates whether the previous one shut down cleanly.
+    /// Registers a new incarnation of a broker. `is_clean` is whether the previous incarnation shut down cleanly.
     pub(crate) fn register_new_incarnation(&mut self, id: i32, is_clean: bool) -> BrokerRegistrationResponse {
         self.last_incarnation += 1;
         let previous = self.brokers.get(&id).map_or(-1, |broker| broker.epoch);

@@ -56,7 +56,8 @@ fn an_explicit_assignment_is_never_changed() {
     change_membership(&mut created);
     assert_eq!(replicas(&created), [[2, 1], [2, 1], [1, 2]]);
 
-    // The three cases: a no-op reassignment, one that reverts the automatic expansion, and one that cancels it.
+    // Three cases: the operator's reassignment changes nothing, reverts the automatic expansion, or cancels the
+    // expansion.
     for (brokers, target) in [(&[][..], Some([1].to_vec())), (&[2], Some([1].to_vec())), (&[2], None)] {
         let mut cluster = Cluster::new(&[]);
         create_offsets_topic(&mut cluster);

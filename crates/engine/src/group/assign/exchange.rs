@@ -6,16 +6,16 @@
 //!
 //! The algorithm searches for cycles of moves. A partition moves to a cohort where it is local, that cohort passes on
 //! another partition without losing locality, and so on, until the first cohort receives a partition. A step of the
-//! cycle may also be skipped, so that one cohort gains a partition and another loses one, provided that the balance
-//! does not get worse. Each cycle makes at least one more partition local, so the search terminates. If all members
-//! have the same subscription and the search stays within `MAX_STEPS`, the result is optimal.
+//! cycle may be skipped if the balance does not get worse. One cohort then gains a partition, and another cohort loses
+//! a partition. Each cycle makes at least one more partition local, so the search terminates. If all members have the
+//! same subscription and the search stays within `MAX_STEPS`, the result is optimal.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec;
 use alloc::vec::Vec;
 
 /// The maximum amount of work for the search, counted in cohorts and moves examined. Only groups with hundreds of
-/// members and as many different subscriptions exhaust it, and some partitions may then stay non-local.
+/// different subscriptions reach this limit. Some partitions may then stay non-local.
 const MAX_STEPS: usize = 500_000;
 
 /// A cohort that a partition may be assigned to.
@@ -214,8 +214,9 @@ impl Table {
 
     /// Finds the shortest cycle that starts by moving an item of `kind` from `first` to a cohort where it is local.
     ///
-    /// `dead_ends` marks cohorts from which an earlier search found no cycle, so that searches starting elsewhere can
-    /// skip them. Cycles applied since then may have opened new paths, which the next pass finds.
+    /// `dead_ends` marks the cohorts that an earlier search visited without finding a cycle. A search skips the marked
+    /// cohorts unless `first` is marked too. A mark can become outdated when a cycle is applied, so each call to
+    /// `improve_locality` starts without marks.
     fn find_cycle(
         &self,
         first: usize,

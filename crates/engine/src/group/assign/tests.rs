@@ -187,7 +187,7 @@ fn range_exchanges_partitions_for_locality() {
     );
 }
 
-/// Asserts that locality cannot be improved by a single move or swap that keeps the assignment as balanced.
+/// Asserts that locality cannot be improved by a single move or swap, unless the balance gets worse.
 fn check_racks(members: &[Subscriber], assigned: &[Partitions], racks: &Racks) {
     let all = || members.iter().zip(assigned);
     for (from, assignment) in all() {

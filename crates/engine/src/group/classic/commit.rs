@@ -37,8 +37,8 @@ impl ClassicGroup {
         Ok(())
     }
 
-    /// Validates the member in a TxnOffsetCommit (KIP-447). Unlike OffsetCommit, it is allowed while the group waits for
-    /// its assignment, and does not count as a heartbeat.
+    /// Validates the member in a TxnOffsetCommit (KIP-447). Unlike OffsetCommit, a TxnOffsetCommit is allowed while the
+    /// group waits for its assignment. It also does not count as a heartbeat.
     ///
     /// # Errors
     ///

@@ -223,7 +223,7 @@ impl ClassicGroup {
         let Some(member) = self.members.get_mut(key) else { return };
         let parked = Parked { request: caller.request, version: caller.version };
         if let Some(older) = member.join.replace(parked) {
-            // The client has abandoned the older request. This error code lets it keep its member id.
+            // The client has abandoned the older request. REBALANCE_IN_PROGRESS lets the client keep its member id.
             out.reply(older.request, join_error_response(older.version, &member.id, ErrorCode::RebalanceInProgress));
         }
         member.restart_session_timer(&mut self.timers, now);

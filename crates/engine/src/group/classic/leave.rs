@@ -39,7 +39,7 @@ impl ClassicGroup {
         if self.members.len() < before {
             self.on_membership_changed(Trigger::MemberLeft, now, out);
         } else {
-            // The join phase may have been waiting for a pending id that was just removed.
+            // The join phase may have been waiting for a pending member id that this request removed.
             self.try_complete_join(now, out);
         }
     }

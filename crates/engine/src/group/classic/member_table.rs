@@ -49,7 +49,7 @@ impl MemberTable {
         self.get(self.find(id)?)
     }
 
-    /// Adds a member. Neither its key nor its id may be in the table.
+    /// Adds a member. Its key and its id must both be new to the table.
     pub(super) fn insert(&mut self, member: Member) {
         self.index.insert((id_suffix(&member.id), member.key));
         let before = self.members.insert(member.key, Box::new(member));

@@ -149,8 +149,8 @@ enum Purpose {
 
 /// A group that uses the classic protocol.
 ///
-/// The caller checks authorization and that this node is the group's coordinator. It must call [`tick`](Self::tick) at
-/// [`next_deadline`](Self::next_deadline), and report the result of each [`Write`] in order.
+/// The caller checks authorization and that this node is the group's coordinator. The caller must also call
+/// [`tick`](Self::tick) at [`next_deadline`](Self::next_deadline), and report the result of each [`Write`] in order.
 #[derive(Debug)]
 pub struct ClassicGroup {
     id: String,
@@ -172,7 +172,7 @@ pub struct ClassicGroup {
     pending: BTreeSet<String>,
     /// The approximate memory used by members and pending ids, in bytes.
     held_bytes: usize,
-    /// The member that `have_all_joined` last found not to have rejoined. Its next search starts there.
+    /// Where `have_all_joined` starts its next search: the member that was still missing in the previous call.
     last_missing: MemberKey,
     /// Set during the initial rebalance.
     initial: Option<InitialDelay>,

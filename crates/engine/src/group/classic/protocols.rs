@@ -26,8 +26,8 @@ impl ClassicGroup {
         self.supported_protocols.get(name) == Some(&self.members.len())
     }
 
-    /// Returns the protocol with the most votes. Each member votes for its most preferred protocol that all members
-    /// support. The leader's preference breaks ties.
+    /// Returns the protocol with the most votes. The candidates are the protocols that all members support, and each
+    /// member votes for the candidate that it prefers. The leader's preference breaks ties.
     pub(super) fn select_protocol(&self) -> Option<String> {
         let leader = self.leader.as_ref().and_then(|id| self.members.by_id(id));
         let first = leader.or_else(|| self.members.iter().next())?;

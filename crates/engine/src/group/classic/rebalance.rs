@@ -66,8 +66,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Returns whether all members have rejoined. Every join calls this, so the search resumes at the member that was
-    /// missing last time, to stay cheap in large groups.
+    /// Returns whether all members have rejoined. This runs on every join, so it must be cheap in large groups. The
+    /// search therefore resumes at the member that was missing last time.
     fn have_all_joined(&mut self) -> bool {
         let mut all = self.members.range(self.last_missing..).chain(self.members.range(..self.last_missing));
         let missing = all.find(|member| member.join.is_none()).map(|member| member.key);
@@ -148,8 +148,8 @@ impl ClassicGroup {
             .or_else(|| self.members.iter().find(|member| member.join.is_some()).map(|member| member.id.clone()))
     }
 
-    /// Responds to all parked joins. The leader's response goes first, so that it can compute the assignment while the
-    /// rest are sent.
+    /// Responds to all parked joins. The leader's response goes first, so that the leader can compute the assignment
+    /// while the other responses are sent.
     fn send_join_responses(&mut self, now: Now, out: &mut Outcome) {
         let mut list = self.member_list();
         let (first, mut leader_at) = (out.replies.len(), out.replies.len());

@@ -176,8 +176,8 @@ impl Harness {
         ErrorCode::from_code(self.synced(request).error_code).unwrap()
     }
 
-    /// Creates a stable group with one member per instance id (`None` for a dynamic member), led by the first. Also
-    /// returns the member ids.
+    /// Creates a stable group with one member per instance id (`None` for a dynamic member). The first member is the
+    /// leader. Also returns the member ids.
     fn stable(instances: &[Option<&str>]) -> (Self, Vec<String>) {
         let mut harness = Self::new();
         let requests: Vec<_> = instances.iter().map(|instance| harness.join(3, "", *instance)).collect();

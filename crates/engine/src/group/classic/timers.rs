@@ -26,8 +26,9 @@ pub(super) enum Timer {
 }
 
 impl Member {
-    /// Restarts the member's session timer. A member with a parked request sends no heartbeats, so it is treated
-    /// differently: if it is new, it gets `NEW_MEMBER_JOIN_TIMEOUT_MS`; otherwise its timer is left unchanged.
+    /// Restarts the member's session timer. A member with a parked request is a special case, because it sends no
+    /// heartbeats. If such a member is new, its timeout is `NEW_MEMBER_JOIN_TIMEOUT_MS`. Otherwise its timer is left
+    /// unchanged.
     pub(super) fn restart_session_timer(&self, timers: &mut Deadlines<Timer>, now: Now) {
         let timeout_ms = if self.is_new && self.is_waiting() {
             NEW_MEMBER_JOIN_TIMEOUT_MS

@@ -51,8 +51,8 @@ impl ConsumerGroup {
         let member_id = generated_id.as_deref().unwrap_or(&request.member_id);
         let holder = request.instance_id.as_ref().and_then(|id| self.durable.static_members.get(id));
         match (holder, self.durable.members.get_key_value(member_id)) {
-            // Only a different member id counts as a replacement, so a static member that missed the response to its
-            // join may retry it. Apache Kafka rejects such a retry, which is fatal for the client.
+            // Only a different member id counts as a replacement. A static member can therefore retry its join if it
+            // missed the response. Apache Kafka rejects such a retry with an error that is fatal for the client.
             (Some(holder), _) if **holder != *member_id => self.replace_static(holder, member_id, request),
             (_, Some((member_id, _))) => Ok(Sender::Existing(member_id.clone())),
             (_, None) => Ok(Sender::New(member_id.into())),
@@ -77,8 +77,8 @@ impl ConsumerGroup {
         Err(ApiError::new(ErrorCode::GroupMaxSizeReached, message))
     }
 
-    /// Admits the replacement of a static member. The old member must have left temporarily (KIP-848), unless it is a
-    /// classic member, because the classic protocol has no temporary leave.
+    /// Admits the replacement of a static member. The old member must have left temporarily (KIP-848). A classic member
+    /// is exempt, because the classic protocol has no temporary leave.
     fn replace_static(
         &self,
         holder: &Arc<str>,

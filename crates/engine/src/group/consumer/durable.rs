@@ -26,7 +26,7 @@ pub(super) struct DurableState {
     pub(super) metadata_hash: i64,
     pub(super) assignment_epoch: i32,
     pub(super) members: BTreeMap<Arc<str>, Member>,
-    /// The target assignment of each member. Members without an entry have an empty one.
+    /// The target assignment of each member. A member without an entry has an empty target assignment.
     pub(super) targets: BTreeMap<Arc<str>, Partitions>,
     /// The topics that each pattern matches.
     pub(super) resolved: BTreeMap<String, BTreeSet<String>>,

@@ -61,8 +61,8 @@ pub(super) fn encode_assignment(partitions: &Partitions, topics: &Topics, versio
     Some(w.into_bytes())
 }
 
-/// Decodes a classic member's subscription or assignment, and returns it with its version, capped at the latest
-/// supported one. Returns `None` if it is malformed.
+/// Decodes a classic member's subscription or assignment, and returns it with its version. The version is capped at the
+/// latest supported version. Returns `None` if the bytes are malformed.
 #[must_use]
 pub fn decode<M: Message>(bytes: &Bytes) -> Option<(i16, M)> {
     let mut reader = Reader::new(bytes.clone());

@@ -19,7 +19,8 @@ use super::{Caller, Change, ConsumerGroup, Context, LeaveReason, Outcome, Settin
 use crate::api::ApiError;
 use crate::group::assign::Partitions;
 
-/// The period after an epoch bump during which another bump is likely, since members often join or leave in bursts.
+/// How long after an epoch bump members keep the shorter heartbeat interval. Members often join or leave in bursts, so
+/// another bump is likely during this time.
 const REBALANCE_WINDOW_MS: i64 = 3_000;
 
 impl ConsumerGroup {
@@ -178,8 +179,8 @@ impl ConsumerGroup {
     }
 
     /// Builds the heartbeat response. It includes the assignment if the member is joining, if the assignment changed,
-    /// or if the request has its timeout, subscription and owned partitions all set. A member sends such a full request
-    /// when it may have missed a response.
+    /// or if the request is a full request. A full request sets the rebalance timeout, the subscription and the owned
+    /// partitions. A member sends a full request when it may have missed a response.
     fn heartbeat_response(
         &self,
         member_id: &Arc<str>,

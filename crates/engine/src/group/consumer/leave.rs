@@ -37,8 +37,8 @@ impl ConsumerGroup {
         })
     }
 
-    /// Marks a static member as temporarily gone. It releases its partitions pending revocation, and keeps the others
-    /// until it is replaced or its session times out.
+    /// Marks a static member as temporarily gone. Partitions that are pending revocation are released. The member keeps
+    /// its other partitions until it is replaced or its session times out.
     fn leave_temporarily(&mut self, member_id: &Arc<str>, out: &mut Outcome) {
         let Some(member) = self.durable.members.get(member_id) else { return };
         let mut current = CurrentAssignment {
@@ -47,7 +47,7 @@ impl ConsumerGroup {
             ..member.current.clone()
         };
         // A commit with a stale epoch is accepted only for partitions that were assigned at or before that epoch
-        // (KIP-1251). The member that replaces this one starts at epoch 0, so record its partitions as assigned at 0.
+        // (KIP-1251). The replacement member starts at epoch 0, so record the partitions as assigned at epoch 0.
         current.assigned.values_mut().flat_map(|partitions| partitions.values_mut()).for_each(|epoch| *epoch = 0);
         self.write_current(member_id, Some(&current), out);
         self.timers.cancel(&Timer::Revocation(member_id.clone()));

@@ -187,7 +187,7 @@ fn to_wire(held: &PartitionsWithEpochs) -> Vec<TopicPartitions> {
 }
 
 /// Converts the partitions of a record. Records from before KIP-1251 have no per-partition epochs, so each partition
-/// gets the member epoch, which is the latest epoch at which it can have been assigned.
+/// gets the member epoch. No partition can have been assigned later than that epoch.
 fn from_wire(topics: &[TopicPartitions], member_epoch: i32) -> PartitionsWithEpochs {
     let mut held = PartitionsWithEpochs::new();
     for topic in topics {

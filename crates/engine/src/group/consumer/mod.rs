@@ -14,7 +14,7 @@
 //!
 //! A member moves between states as follows:
 //!
-//! - If the target takes away partitions that it still owns, the member enters `UnrevokedPartitions` and keeps its old
+//! - If the member still owns partitions that are not in its target, it enters `UnrevokedPartitions` and keeps its old
 //!   epoch until it confirms the revocation.
 //! - If it has nothing to revoke but other members own part of its target, it enters `UnreleasedPartitions` at the
 //!   assignment epoch, and receives the partitions that are free.
@@ -104,7 +104,7 @@ pub struct Context<'a> {
     /// The cluster's brokers, for their racks.
     pub brokers: &'a BTreeMap<NodeId, Broker>,
     /// The version of the metadata image (not Kafka's `metadata.version`). It changes whenever a topic or broker may
-    /// have changed, so heartbeats can skip checking the subscribed topics while it stays the same.
+    /// have changed. While the version stays the same, heartbeats skip checking the subscribed topics.
     pub version: u64,
     /// The group's effective settings.
     pub settings: &'a Settings,
@@ -131,9 +131,9 @@ impl Outcome {
 
 /// A group that uses the consumer protocol.
 ///
-/// The caller checks authorization and that this node is the group's coordinator. It must call [`tick`](Self::tick) at
-/// [`next_deadline`](Self::next_deadline), and may drop the group if [`is_dead`](Self::is_dead) returns `true` after a
-/// step.
+/// The caller checks authorization and that this node is the group's coordinator. The caller must also call
+/// [`tick`](Self::tick) at [`next_deadline`](Self::next_deadline). It may drop the group if [`is_dead`](Self::is_dead)
+/// returns `true` after a step.
 #[derive(Debug)]
 pub struct ConsumerGroup {
     id: String,
@@ -254,8 +254,8 @@ impl ConsumerGroup {
         (self.state() == State::Stable).then_some(self.durable.assignment_epoch)
     }
 
-    /// Reports `Change::Stable` if this step completed a rebalance, which it may also have begun. `before` is the
-    /// stable epoch before the step.
+    /// Reports `Change::Stable` if this step completed a rebalance, even if the rebalance began in the same step.
+    /// `before` is the stable epoch before the step.
     fn report_if_stable(&self, before: Option<i32>, out: &mut Outcome) {
         if let Some(epoch) = self.stable_epoch().filter(|epoch| before != Some(*epoch)) {
             out.changes.push(Change::Stable { epoch });

@@ -16,14 +16,14 @@ use crate::time::Mono;
 /// The minimum time between two rounds of matching all of a group's patterns against all topics.
 const REFRESH_INTERVAL_MS: i64 = 10_000;
 
-/// The cost of compiling a pattern. Costs in this module estimate CPU time, and one unit is the time that it takes to
-/// grow the regex engine's DFA by one byte. The DFA is built lazily, and building it dominates the matching time.
+/// The cost of compiling a pattern. Costs in this module are estimates of CPU time. One unit is the time needed to grow
+/// the regex engine's DFA by one byte. The DFA is built lazily, and building it dominates the matching time.
 const COMPILE_COST_BYTES: usize = GROWTH_LIMIT_BYTES / 8;
 
 /// Scanning this many bytes of topic names costs as much as growing the DFA by one byte.
 const NAME_BYTES_PER_COST: usize = 4;
 
-/// How long a round pauses once its cost in one step has reached `GROWTH_LIMIT_BYTES`.
+/// The length of a pause in a round of matching. A round pauses when its cost in one step reaches `GROWTH_LIMIT_BYTES`.
 const PAUSE_MS: i64 = 50;
 
 /// The state of matching a group's patterns against the topics.
@@ -42,7 +42,7 @@ impl Resolution {
         self.round.is_some()
     }
 
-    /// Records that the group's first pattern has been added and matched, which counts as a round.
+    /// Called after the group's first pattern is added and matched. That match counts as a full round.
     pub(super) const fn begin(&mut self, cx: &Context<'_>) {
         (self.version, self.at) = (Some(cx.version), Some(cx.now.mono));
     }
@@ -129,9 +129,10 @@ impl ConsumerGroup {
         while let Some(pattern) = self.pattern_after(&round.last) {
             if cost_bytes >= GROWTH_LIMIT_BYTES {
                 round.next_at = cx.now.mono.plus_ms(PAUSE_MS);
-                // A round writes new matches as it goes, but the epoch is bumped only when it ends. The previous
-                // coordinator may have stopped during a pause, and this round would then find those matches unchanged.
-                // So if the first round after loading needs a pause, assume that matches changed.
+                // A round writes new matches as it goes, but the epoch is bumped only when the round ends. If the
+                // previous coordinator stopped during a pause, it may have written matches without bumping the epoch.
+                // This round would see no change in those matches. So if the first round after loading needs a pause,
+                // assume that matches changed.
                 round.has_changed |= round.is_first;
                 self.patterns.round = Some(round);
                 return false;

@@ -13,14 +13,14 @@ use crate::metadata::image::{Partition, Topic};
 impl ConsumerGroup {
     /// Returns whether a change to a member's rack requires a new assignment. That is the case if racks affect the
     /// assignment now, or if they have just stopped affecting it. The metadata hash covers racks only while they affect
-    /// the assignment, so it changes in the second case.
+    /// the assignment, so a changed hash reveals the second case.
     pub(super) fn is_rack_aware(&self, cx: &Context<'_>) -> bool {
         !self.racks(&self.subscribed(cx), cx).is_empty() || self.metadata_hash(cx) != self.durable.metadata_hash
     }
 
     /// Returns the racks that host a replica of each partition of `topics`. Only racks that contain both a member and a
-    /// broker count. The result is empty if racks cannot affect the assignment: either there is no such rack, or every
-    /// partition has a replica in all of them.
+    /// broker count. The result is empty if racks cannot affect the assignment: either no rack counts, or every
+    /// partition has a replica in every rack that counts.
     ///
     /// Offline brokers count too, so that partitions do not move when a broker restarts.
     pub(super) fn racks(&self, topics: &[&Arc<Topic>], cx: &Context<'_>) -> Racks {

@@ -18,9 +18,9 @@ pub(super) struct Reconciliation<'a> {
     pub(super) owned: Option<&'a Partitions>,
     /// Whether this heartbeat changed the member's subscription.
     pub(super) has_resubscribed: bool,
-    /// Returns whether the member subscribes to a topic. The target may predate the subscription.
+    /// Returns whether the member subscribes to a topic. The target may have been computed for an older subscription.
     pub(super) is_subscribed: &'a dyn Fn(TopicId) -> bool,
-    /// Returns whether another member owns a partition, including one pending revocation.
+    /// Returns whether another member owns a partition. A partition that is pending revocation still counts as owned.
     pub(super) is_owned_by_other: &'a dyn Fn(TopicId, PartitionId) -> bool,
 }
 

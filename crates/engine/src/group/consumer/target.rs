@@ -49,14 +49,14 @@ impl ConsumerGroup {
     }
 
     /// Returns the default minimum interval between assignments. Computing an assignment takes a few microseconds per
-    /// member, so the interval grows with the group: small groups are assigned almost immediately, while in large
-    /// groups one assignment covers many joins.
+    /// member, so the interval grows with the group size. A small group gets its assignment almost immediately. In a
+    /// large group, one assignment covers many joins.
     fn default_assignment_interval_ms(&self) -> i64 {
         i64::try_from(self.len()).unwrap_or(i64::MAX).saturating_add(10) / 10
     }
 
-    /// Computes the target assignment for the group epoch, unless it already exists or the last assignment is too
-    /// recent.
+    /// Computes the target assignment for the group epoch, unless that assignment already exists or the assignment
+    /// interval has not elapsed.
     pub(super) fn maybe_update_target_assignment(&mut self, cx: &Context<'_>, out: &mut Outcome) {
         let interval_ms =
             cx.settings.assignment_interval_ms.map_or_else(|| self.default_assignment_interval_ms(), i64::from);

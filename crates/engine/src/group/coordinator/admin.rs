@@ -32,8 +32,8 @@ pub(super) const ALL_OPERATIONS: i32 = 0b1101_0100_1000;
 const FIRST_VERSION_WITH_NOT_FOUND: i16 = 6;
 
 impl Group {
-    /// Returns the tombstones that delete an empty group, excluding those for its offsets. A consumer group applies its
-    /// tombstones immediately, but a classic group is unchanged until its tombstone is committed.
+    /// Returns the tombstones that delete an empty group. Tombstones for its offsets are not included. A consumer group
+    /// applies its tombstones immediately, but a classic group is unchanged until its tombstone is committed.
     pub(super) fn delete(&mut self, id: &str) -> Vec<GroupRecord> {
         match &mut self.members {
             Members::Classic(_) => {

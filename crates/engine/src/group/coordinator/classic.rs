@@ -33,7 +33,7 @@ pub(super) fn join(
 ) -> Result<(), ErrorCode> {
     let settings = cx.config.groups.classic;
     let is_known = groups.state.groups.contains_key(body.group_id.as_str());
-    // Checked first, so that the request cannot replace an empty consumer group.
+    // Check the timeout first. Otherwise an invalid request could turn an empty consumer group into a classic group.
     if !settings.allows_session_timeout(body.session_timeout_ms) {
         return Err(ErrorCode::InvalidSessionTimeout);
     }
@@ -153,8 +153,8 @@ impl Groups<'_> {
         Ok(())
     }
 
-    /// Remembers that `request` is parked in group `id`, so that it can be cancelled if its client disconnects. Does
-    /// nothing if `replies` already contains its response.
+    /// Remembers that `request` is parked in group `id`, so that the request can be cancelled if its client
+    /// disconnects. Does nothing if `replies` already contains its response.
     fn park<'a>(
         &mut self,
         request: RequestId,

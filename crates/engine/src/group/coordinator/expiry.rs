@@ -43,8 +43,8 @@ impl Groups<'_> {
     /// Removes the offsets of topics that were deleted while the shard was not active on any node. Must be called after
     /// the shard is loaded.
     ///
-    /// This node's metadata image is at least as recent as the previous coordinator's, because it includes the record
-    /// that moved the leadership. A topic that is missing from the image has therefore been deleted.
+    /// This node's metadata image is at least as recent as the previous coordinator's, because the image includes the
+    /// record that made this node the leader. A topic that is missing from the image has therefore been deleted.
     pub(super) fn remove_orphaned_offsets(&mut self, cx: &Context<'_>) {
         let exists = |topic_id| cx.image.topics.by_id(topic_id).is_some();
         self.write_tombstones(|id, group| group.offsets.orphan_tombstones(id, exists), cx);
@@ -70,8 +70,8 @@ impl Groups<'_> {
     }
 }
 
-/// Returns tombstones for a group's expired offsets, and for the group itself if it is left with neither members nor
-/// offsets. A group at generation 0 has no record of its own, so it needs no tombstone.
+/// Returns tombstones for a group's expired offsets, and also for the group itself if no members or offsets remain. A
+/// group at generation 0 has no record of its own, so it needs no tombstone.
 fn expired(id: &str, group: &mut Group, retention_ms: i64, now: Timestamp) -> Vec<GroupRecord> {
     // A pending commit may refresh an offset that looks expired, so skip the group until the next check.
     if group.pending_commits > 0 || group.offsets.has_open_transaction() {

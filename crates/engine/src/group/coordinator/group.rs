@@ -14,8 +14,8 @@ pub(super) struct Group {
     pub(super) pending_commits: u32,
     /// The number of records that the consumer group has applied, but that are not yet committed to the log.
     pub(super) uncommitted_changes: u32,
-    /// The group's ListGroups entry as of its last committed state, used while it has uncommitted changes. `None` if
-    /// the group's creation is not committed yet.
+    /// The ListGroups entry for the group's last committed state. ListGroups returns this entry while the group has
+    /// uncommitted changes. `None` if the group's creation is not committed yet.
     pub(super) committed_listing: Option<Listing>,
     /// The owner of each partition after the last classic rebalance, used to count the partitions that the next
     /// rebalance moves.

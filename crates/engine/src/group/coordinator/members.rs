@@ -33,7 +33,7 @@ pub(super) struct Listing {
 }
 
 impl Members {
-    /// Returns the members of a group that only stores offsets so far.
+    /// Creates an empty classic group, which is how every group starts.
     pub(super) fn empty(id: &str, now: Now) -> Self {
         Self::Classic(Box::new(ClassicGroup::new(id.to_string(), now)))
     }
@@ -84,7 +84,7 @@ impl Members {
         }
     }
 
-    /// Returns whether the group has no group metadata in `__consumer_offsets` and no member that is still joining.
+    /// Returns `true` if the group has neither a metadata record in `__consumer_offsets` nor a joining member.
     pub(super) fn is_unused(&self) -> bool {
         match self {
             Self::Classic(group) => {

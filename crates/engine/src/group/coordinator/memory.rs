@@ -1,7 +1,7 @@
 //! The memory budget for group members (`ottla.group.memory.max.bytes`).
 //!
-//! A member stays until its session times out, by default up to half an hour after its client disconnects, and one
-//! client can create any number of members. Member memory is therefore limited:
+//! One client can create any number of members. Each member stays until its session times out, which by default can be
+//! up to half an hour after the client disconnects. Member memory is therefore limited:
 //!
 //! | memory in use | accepted joins |
 //! |---|---|
@@ -9,9 +9,9 @@
 //! | above three quarters | existing members only, so that groups can complete rebalances |
 //! | the whole budget | existing members whose request needs no additional memory |
 //!
-//! The assignments sent by a group leader count too, but a group may always use as much memory for assignments as for
-//! its members, so that a rebalance can finish. A rejected client gets COORDINATOR_NOT_AVAILABLE and retries. Groups
-//! loaded from the log are never rejected.
+//! The assignments that a group leader sends also count towards the budget. So that a rebalance can finish, a group may
+//! always use as much memory for assignments as for its members. A rejected client gets COORDINATOR_NOT_AVAILABLE and
+//! retries. Groups loaded from the log are never rejected.
 
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, JoinGroupRequest, SyncGroupRequest};
@@ -46,8 +46,8 @@ impl MemoryBudget {
 }
 
 impl Group {
-    /// Returns the bytes to charge to the budget. An empty group is not charged if it is at generation 0, or if it is
-    /// kept for its offsets, which the budget does not limit.
+    /// Returns the bytes to charge to the budget. The charge is 0 for an empty group at generation 0. It is also 0 for
+    /// an empty group that has offsets, because the budget does not cover offsets.
     pub(super) fn memory_bytes(&self, id: &str) -> usize {
         let members = self.members.held_bytes();
         if members == 0 && (self.members.generation() == 0 || !self.offsets.is_empty()) {
@@ -59,9 +59,9 @@ impl Group {
 }
 
 impl Members {
-    /// Returns how many of the request's bytes do not count as growth, normally because they replace the sender's
-    /// earlier data. Returns `None` if the sender is not a member, or if the request sends assignments to a consumer
-    /// group.
+    /// Returns how many bytes to deduct from the request's size when computing memory growth. Normally this is the size
+    /// of the sender's earlier data, which the request replaces. Returns `None` if the sender is not a member, or if
+    /// the request sends assignments to a consumer group.
     fn bytes_replaced_by(&self, request: &MemberRequest<'_>) -> Option<usize> {
         match (self, request) {
             (Self::Classic(group), MemberRequest::Join(it)) => {
@@ -150,7 +150,7 @@ impl Groups<'_> {
         let group = self.state.groups.get(sent.group_id());
         let replaced_bytes = group.and_then(|group| group.members.bytes_replaced_by(sent));
         let grows_by = replaced_bytes.map(|replaced_bytes| sent_bytes.saturating_sub(replaced_bytes));
-        // A request from a non-member needs no memory unless it is a join, because the group will reject it.
+        // The group rejects every request from a non-member except a join, so such a request needs no memory.
         let grows_by = grows_by.or((!sent.is_join()).then_some(0));
         let is_allowed = grows_by.is_some_and(|more| more == 0 || held_bytes + more <= max_bytes);
         // With at most half of the budget in use, a rejection means that this one request is too large. Do not report

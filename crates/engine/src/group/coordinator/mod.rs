@@ -3,7 +3,7 @@
 //!
 //! An offset commit takes effect once its record is replicated. A consumer group (KIP-848) applies its records before
 //! replication, because each heartbeat depends on the previous one's result. Clients never see that uncommitted state
-//! ([`reads`]), and if the write fails, the shard is loaded again.
+//! ([`reads`]). If the write fails, the shard is reloaded.
 
 mod admin;
 mod classic;
@@ -112,7 +112,7 @@ impl GroupCoordinator {
         }
     }
 
-    /// Runs a handler on the shard of one group, and sends the error response if it fails.
+    /// Runs a handler on the shard of one group, and sends an error response if the handler fails.
     fn serve<A: Api>(
         &mut self,
         request: &Request,

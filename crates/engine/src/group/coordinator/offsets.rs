@@ -40,7 +40,8 @@ impl GroupCoordinator {
             offsets::fetch_response(body.clone(), request.version, cx.image, offsets).into()
         };
         // The returned offsets always come from replicated records, but the rejection of a member may be based on
-        // records that are still in flight. So the response has to wait only for the groups that reject the request.
+        // records that are still in flight. The response therefore waits for pending writes only in the groups that
+        // reject the request.
         let rejected = body.groups.iter().filter(|group| self.offsets_of(group, Visibility::Latest, cx.image).is_err());
         let rejected: Vec<&str> = rejected.map(|group| group.group_id.as_str()).collect();
         self.respond_when_committed(request.id, rejected, build, cx);

@@ -58,7 +58,7 @@ impl Groups<'_> {
     }
 }
 
-/// Counts the partitions in `after` that had a different owner, or none, in `before`.
+/// Counts the partitions in `after` that had a different owner or no owner in `before`.
 fn count_moved(before: &Owners, after: &Owners) -> usize {
     let of_topic = |(topic, after): (&Arc<str>, &BTreeMap<PartitionId, Arc<str>>)| {
         let mut before = before.get(topic).into_iter().flatten().peekable();

@@ -44,9 +44,9 @@ impl GroupCoordinator {
         Ok(group)
     }
 
-    /// Builds a response now, and sends it once the current state of `groups` is committed. If any of them has
-    /// uncommitted changes, `build` is also called with `Visibility::Committed`, for the response to send if a write
-    /// fails.
+    /// Builds a response now, and sends it once the current state of `groups` is committed. If any of the groups has
+    /// uncommitted changes, `build` is called a second time with `Visibility::Committed`. That second response is the
+    /// fallback in case a write fails.
     pub(super) fn respond_when_committed<'a>(
         &mut self,
         request: RequestId,
@@ -70,8 +70,8 @@ impl GroupCoordinator {
         }
     }
 
-    /// Fails a request with `code` once the group's current state is committed, because the error may result from
-    /// uncommitted changes.
+    /// Fails a request with `code`. The error may result from uncommitted changes, so the response waits until the
+    /// group's current state is committed.
     pub(super) fn reject<A: Api>(
         &mut self,
         request: &Request,
@@ -89,7 +89,7 @@ impl GroupCoordinator {
 }
 
 impl Shared {
-    /// Handles the result of the writes that a deferred response waits for in one shard.
+    /// Called for a deferred response when the pending writes of one shard have been committed or have failed.
     pub(super) fn on_read_confirmed(
         &mut self,
         request: RequestId,

@@ -55,7 +55,8 @@ impl GroupShard {
         }
     }
 
-    /// Applies an offset record at log offset `offset`. In a transaction, the offset stays pending until the marker.
+    /// Applies an offset record at log offset `offset`. If the record is part of a transaction, the consumer offset
+    /// stays pending until the transaction's marker is applied.
     pub(super) fn apply_offset(
         &mut self,
         key: &OffsetCommitKey,

@@ -1,4 +1,4 @@
-//! Offset commits inside a producer's transaction (TxnOffsetCommit; KIP-98, KIP-447), and the markers that end it.
+//! Offset commits inside a producer's transaction (TxnOffsetCommit; KIP-98, KIP-447), and the transaction's markers.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -27,8 +27,8 @@ use crate::input::{Request, RequestId};
 use crate::replica::{Guard, Marker, MarkerSlot, Replicas, TransactionCheck};
 use crate::verifier::{ClientProtocol, Requester, Verdicts, Verification, VerificationError, Verifier};
 
-/// The first TxnOffsetCommit version with which the group coordinator, instead of the producer, adds the group's
-/// `__consumer_offsets` partition to the transaction (KIP-890).
+/// From this TxnOffsetCommit version on, the group coordinator adds the group's `__consumer_offsets` partition to the
+/// transaction (KIP-890). With earlier versions, the producer adds the partition.
 const FIRST_VERSION_WITH_IMPLICIT_ADD: i16 = 5;
 /// The first TxnOffsetCommit version that identifies topics by id (KIP-1319).
 const FIRST_VERSION_WITH_IDS: i16 = 6;
@@ -157,8 +157,8 @@ impl Groups<'_> {
         Ok(())
     }
 
-    /// Fences a producer whose consumer has lost its partitions (KIP-447). A request is not checked if it has no member
-    /// id, no instance id and no generation.
+    /// Fences a producer whose consumer has lost its partitions (KIP-447). Skips the check if the request omits all of
+    /// the member id, the instance id and the generation.
     fn check_transactional_commit(
         &self,
         commit: &OffsetCommitRequest,

@@ -30,20 +30,20 @@ pub(crate) enum Completion {
     TxnOffsetCommit(RequestId, i16, Box<OffsetCommitResponse>),
     Marker(MarkerSlot),
     OffsetDelete(RequestId, Box<OffsetDeleteResponse>),
-    /// A DeleteGroups request, the index of one group in that request, and the code to return for the group once the
-    /// write is committed.
+    /// One group of a DeleteGroups request. The fields are the request id, the group's index in the request, and the
+    /// error code to return once the write is committed.
     DeleteGroup(RequestId, usize, ErrorCode),
     /// A response that was built from uncommitted state ([`reads`](super::reads)).
     Read(RequestId),
     /// The responses of a consumer group.
     Responses(Vec<(RequestId, ResponseBody)>),
-    /// A classic group that waits for its record.
+    /// A classic group that waits for its record to be committed.
     Classic(Arc<str>, WriteToken),
 }
 
 impl Group {
-    /// Returns the counter that counts `record` while it is pending. Returns `None` for a classic group's metadata
-    /// record, because a classic group tracks its own writes.
+    /// Returns the group's counter of pending records of the same kind as `record`. Returns `None` for a classic
+    /// group's metadata record, because a classic group tracks its own writes.
     #[expect(clippy::wildcard_enum_match_arm, reason = "all other records belong to consumer groups")]
     const fn pending_records(&mut self, record: &GroupRecord) -> Option<&mut u32> {
         match record {
@@ -105,7 +105,8 @@ impl Groups<'_> {
                         it.record_deleted();
                     }
                     // Replace a deleted consumer group with an empty classic group. An offset commit may be queued
-                    // behind the tombstones, and replaying the log would put that offset in a new classic group too.
+                    // behind the tombstones. A log replay would put that offset in a new classic group, and the state
+                    // in memory must match.
                     if group.existing_members().is_none() {
                         group.members = Members::empty(&id, now);
                     }

@@ -74,9 +74,9 @@ impl Offsets {
         selected.map(|(topic, partition)| tombstone(group, topic, partition.get())).collect()
     }
 
-    /// Returns whether a partition's committed offset and all its pending offsets satisfy `is_selected`. Only then is a
-    /// tombstone safe: it identifies the topic by name and removes all of these offsets, including any that belongs to
-    /// a re-created topic.
+    /// Returns whether a partition's committed offset and all its pending offsets satisfy `is_selected`. A tombstone is
+    /// safe only in that case. It identifies the topic by name, so it would also remove the offsets of a re-created
+    /// topic.
     fn has_only(&self, topic: &str, partition: PartitionId, is_selected: impl Fn(&Committed) -> bool) -> bool {
         self.tables().filter_map(|table| table.get(topic)?.get(&partition)).all(is_selected)
     }

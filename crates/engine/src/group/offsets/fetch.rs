@@ -7,8 +7,8 @@
 //! | 8+ | many (KIP-709) | on the group |
 //!
 //! A partition without a committed offset is not an error. It gets offset -1, and the consumer applies
-//! `auto.offset.reset`. With `require_stable`, a partition whose offset an open transaction may still change gets
-//! UNSTABLE_OFFSET_COMMIT, and the consumer retries (KIP-447).
+//! `auto.offset.reset`. If the request sets `require_stable`, a partition with a pending transactional offset gets
+//! UNSTABLE_OFFSET_COMMIT. The consumer then retries (KIP-447).
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -66,7 +66,7 @@ pub fn fetch_response<'a>(
     single_group_offsets(&group, response, version)
 }
 
-/// Replaces the offsets that an open transaction may still change with UNSTABLE_OFFSET_COMMIT.
+/// Sets UNSTABLE_OFFSET_COMMIT on each partition that has a pending transactional offset, and clears its offset.
 fn withhold_unstable(topic: &mut OffsetFetchResponseTopics, image: &Image, offsets: &Offsets) {
     let name = image.topics.by_id(topic.topic_id).map_or(topic.name.as_str(), |known| &known.name);
     for partition in &mut topic.partitions {
@@ -76,8 +76,8 @@ fn withhold_unstable(topic: &mut OffsetFetchResponseTopics, image: &Image, offse
     }
 }
 
-/// Subtracts the size of a group's response from `left`, the remaining response budget in bytes. Returns `false` if it
-/// does not fit.
+/// Subtracts the size of a group's response from `left`, the remaining response budget in bytes. Returns `false` if the
+/// group's response does not fit.
 fn reserve(
     group: &OffsetFetchRequestGroup,
     version: i16,

@@ -37,7 +37,8 @@ pub struct Committed {
     pub expires_at: Option<Timestamp>,
     /// The topic id; zero if unknown.
     pub topic_id: TopicId,
-    /// The offset of the commit's record in `__consumer_offsets`. Of two commits, the later record wins.
+    /// The offset of the commit's record in `__consumer_offsets`. If two commits conflict, the commit with the higher
+    /// record offset wins.
     pub record_offset: Offset,
 }
 
@@ -111,8 +112,8 @@ impl Offsets {
 
     /// Applies a producer's transaction marker. Calls `on_commit` for each offset that takes effect.
     ///
-    /// A pending offset does not replace one whose record is later in the log. Compaction keeps the later record, so
-    /// any other rule would give different offsets after a reload.
+    /// A pending offset is dropped if the partition's committed offset comes from a later record in the log. Compaction
+    /// keeps the later record, so any other rule would give different offsets after a reload.
     pub fn end_transaction(
         &mut self,
         producer_id: ProducerId,

@@ -77,16 +77,17 @@ impl View<'_> {
         let endpoint = broker.endpoints.get(&*self.request.origin.listener)?;
         let own = self.config.listeners.iter().find(|listener| listener.name == *self.request.origin.listener);
         if node == self.config.node_id && own.is_some_and(|listener| listener.advertised.is_none()) {
-            // With no advertised address, return the one that the client connected to, which is known to work.
+            // The listener has no advertised address. Return the address that the client connected to, which is known
+            // to work.
             let (host, port) = &self.request.origin.dialled;
             return Some((host.to_string(), i32::from(*port)));
         }
         Some((endpoint.host.clone(), i32::from(endpoint.port)))
     }
 
-    /// Returns an active broker to report as the controller, since every broker accepts controller requests. This node
-    /// is preferred because the client has already reached it. Another broker may be dead and still look active, since
-    /// no broker is fenced while the quorum has no leader.
+    /// Returns an active broker to report as the controller. Any broker will do, because every broker accepts
+    /// controller requests. This node is preferred because the client has already reached it. Another broker may be
+    /// dead and still look active, because brokers cannot be fenced while the quorum has no leader.
     fn any_live_broker(&self) -> i32 {
         let own = self.image.brokers.get_key_value(&self.config.node_id);
         let mut active = own.into_iter().chain(&self.image.brokers).filter(|(_, broker)| broker.is_active());

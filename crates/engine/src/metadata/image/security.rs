@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use ottla_protocol::messages::{ClientQuotaRecord, MetadataRecord};
 
-/// The cluster's ACLs, credentials and quotas, as a map from id to a description for the operator. A node stops if any
-/// exist, because ignoring them would be unsafe.
+/// The cluster's ACLs, credentials and quotas, as a map from id to a description for the operator. A node stops if the
+/// map has any entries, because ignoring them would be unsafe.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct SecurityMetadata(BTreeMap<String, String>);
 

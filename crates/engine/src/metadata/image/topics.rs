@@ -39,8 +39,8 @@ pub struct Partition {
     pub partition_epoch: PartitionEpoch,
     /// Replicas outside the ISR that are safe to elect (KIP-966).
     pub eligible_leader_replicas: Vec<NodeId>,
-    /// The last known eligible leader replicas (ELR). They may have lost records in an unclean shutdown, and are
-    /// preferred when an unclean election is needed (KIP-966). While the ISR is empty, the last leader comes first.
+    /// The last known eligible leader replicas (ELR). These replicas may have lost records in an unclean shutdown, but
+    /// an unclean election prefers them (KIP-966). While the ISR is empty, the last leader comes first in this list.
     pub last_known_elr: Vec<NodeId>,
 }
 

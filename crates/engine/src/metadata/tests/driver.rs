@@ -55,7 +55,7 @@ pub(crate) struct Node {
     held_logs: Vec<Input>,
     /// Delays the `Appended` reports of partition logs until [`Node::release_appends`].
     pub(crate) holds_appends: bool,
-    /// Leaves it to the test to report the deletion of a partition log.
+    /// Suppresses the `Deleted` reports of partition logs. The test must supply them.
     pub(crate) holds_deletions: bool,
     held_appends: Vec<Input>,
     millis: u64,

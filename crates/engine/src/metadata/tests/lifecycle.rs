@@ -90,8 +90,8 @@ fn restart_replays_the_log_and_bumps_epochs() {
     };
     let (id, isr) = (leader(&before).0, vec![NodeId::new(1)]);
     assert_eq!(leader(&before), (id, Some(NodeId::new(1)), LeaderEpoch::new(0), isr.clone()));
-    // The leader epoch is bumped when the old incarnation loses leadership and again when the new one is elected, so no
-    // epoch is reused.
+    // The leader epoch is bumped twice: when the old incarnation loses leadership, and when the new incarnation is
+    // elected. So no epoch is reused.
     assert_eq!(leader(&after), (id, Some(NodeId::new(1)), LeaderEpoch::new(2), isr));
     let hosted = node.hosted();
     assert_eq!(hosted.len(), 3);

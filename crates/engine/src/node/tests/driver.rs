@@ -151,7 +151,7 @@ pub(super) struct TestNode {
     pub(super) disk: Disk,
     config: NodeConfig,
     jobs: Vec<Effect>,
-    /// The jobs for which this returns `true` do not run until `release`.
+    /// Jobs that match this predicate do not run until `release` is called.
     held: Option<fn(&Effect) -> bool>,
     responses: BTreeMap<RequestId, Response>,
     versions: BTreeMap<RequestId, i16>,
@@ -218,8 +218,8 @@ impl TestNode {
         self.restart_holding(|_| false);
     }
 
-    /// Like `restart`, but the jobs for which `kind` returns `true`, including those issued during startup, do not run
-    /// until `release`.
+    /// Like `restart`, but holds the jobs that match `kind` until `release` is called. This includes jobs issued during
+    /// startup.
     pub(super) fn restart_holding(&mut self, kind: fn(&Effect) -> bool) {
         self.incarnation += 1;
         self.node = node(&self.config, self.incarnation);
@@ -271,7 +271,7 @@ impl TestNode {
         self.micros = self.micros.max(until);
     }
 
-    /// Keeps the jobs for which `kind` returns `true` from running until `release`.
+    /// Holds the jobs that match `kind` until `release` is called.
     pub(super) fn hold(&mut self, kind: fn(&Effect) -> bool) {
         self.held = Some(kind);
     }

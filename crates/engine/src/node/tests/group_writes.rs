@@ -145,8 +145,8 @@ fn send_heartbeat(m: &mut TestNode, request: ConsumerGroupHeartbeatRequest) -> E
     code(response.error_code)
 }
 
-/// If a group applies records that then cannot be written, every group in its shard (its `__consumer_offsets`
-/// partition) is reloaded. A client request must not be able to trigger that.
+/// If a group applies records and the write then fails, the coordinator reloads every group in that shard (the
+/// `__consumer_offsets` partition). A client request must not be able to trigger such a reload.
 #[test]
 fn oversized_request_is_rejected_before_it_changes_the_group() {
     let mut m = test_node(&[]);
@@ -221,8 +221,8 @@ fn regex_matching_too_many_topics_leaves_the_group_unchanged() {
     assert!(m.events.iter().any(|event| event.kind.name() == "pattern.failed"));
 }
 
-/// Reloading a shard fails its pending writes. The groups that issued them must not stay charged to the memory budget,
-/// or they would be counted twice once they are loaded again.
+/// Reloading a shard fails its pending writes. The groups that issued those writes must release their share of the
+/// memory budget. Otherwise the groups would be counted twice after the reload.
 #[test]
 fn group_reloaded_during_a_write_is_counted_once() {
     let mut m = test_node(&[]);
@@ -254,7 +254,7 @@ fn group_reloaded_during_a_write_is_counted_once() {
     assert_eq!(m.node.groups().iter().filter(|group| group.members > 0).count(), 1);
 }
 
-/// The 50 member ids add up to more than the size limit of one batch, and each id is repeated in several records, so
+/// The 50 member ids add up to more than the size limit of one batch, and each id is repeated in several records. So
 /// the group's records must be spread over several batches.
 #[test]
 fn group_with_very_long_member_ids_survives_restart() {

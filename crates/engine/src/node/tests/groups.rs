@@ -1,5 +1,4 @@
-//! Node-level tests of groups. An offset commit takes effect once it is written to `__consumer_offsets`, and not
-//! before.
+//! Node-level tests of groups. An offset commit takes effect only once it is written to `__consumer_offsets`.
 
 use alloc::string::String;
 use alloc::vec;

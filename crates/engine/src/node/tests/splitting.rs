@@ -1,6 +1,6 @@
-//! Tests that a large request is split into parts of bounded size, one per step, and that the merged response equals
-//! the response to the unsplit request. Also tests the exceptions, such as fetch sessions and requests that are too
-//! large to serve.
+//! Tests that a large request is split into parts of bounded size, and that each part is served in its own step. The
+//! merged response must equal the response to the unsplit request. Also tests the exceptions, such as fetch sessions
+//! and requests that are too large to serve.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -346,8 +346,8 @@ fn create_topics_request_is_split() {
         let of = |name: &str| response.iter().find(|topic| topic.0 == name).unwrap().1;
         assert_eq!(["new-0", "new-3000", "orders"].map(of), [ErrorCode::InvalidRequest.code(); 3]);
         assert_eq!(of("new-1"), 0);
-        // Topic `wide` is not compared: whether it is created depends on the limit on metadata records per request,
-        // which `create_topics_is_limited_across_parts` covers.
+        // Topic `wide` is not compared, because the limit on metadata records per request decides whether it is
+        // created. The test `create_topics_is_limited_across_parts` covers that limit.
         assert_eq!(
             response.into_iter().filter(|topic| topic.0 != "wide").collect::<Vec<_>>(),
             whole.into_iter().filter(|topic| topic.0 != "wide").collect::<Vec<_>>()

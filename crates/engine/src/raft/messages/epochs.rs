@@ -74,8 +74,8 @@ pub(in crate::raft) fn build_begin_epoch_response(
     response!(BeginQuorumEpochResponse, begin_quorum_epoch_response, partition, leader_and_epoch)
 }
 
-/// Builds an EndQuorumEpoch request. `candidates` lists the preferred successors in order. The first one starts an
-/// election immediately.
+/// Builds an EndQuorumEpoch request. `candidates` lists the preferred successors in order. The first successor starts
+/// an election immediately.
 pub(in crate::raft) fn build_end_epoch_request(
     cluster_id: &str,
     leader: NodeId,

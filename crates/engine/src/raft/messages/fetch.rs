@@ -16,7 +16,7 @@ use crate::raft::snapshot_file::SnapshotId;
 /// The parameters of a metadata Fetch request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::raft) struct FetchPosition {
-    /// `None` for an anonymous fetch (replica id -1), whose progress the leader does not track.
+    /// `None` for an anonymous fetch (replica id -1). The leader does not track the progress of an anonymous replica.
     pub(in crate::raft) replica: Option<ReplicaKey>,
     pub(in crate::raft) epoch: i32,
     /// The replica's last fetched epoch and log end offset.

@@ -111,8 +111,8 @@ impl LeaderAndEpoch {
     }
 }
 
-/// Returns an `INCONSISTENT_CLUSTER_ID` response if the request is for another cluster. A request without a cluster id,
-/// as older Kafka versions send, is accepted.
+/// Returns an `INCONSISTENT_CLUSTER_ID` response if the request is for another cluster. A request without a cluster id
+/// is accepted, because older Kafka versions do not send the id.
 ///
 /// The response omits this cluster's leader and epoch, because the requester would adopt them.
 #[expect(clippy::wildcard_enum_match_arm, reason = "only Raft requests reach this function")]

@@ -14,8 +14,8 @@ use crate::raft::peers::ReplicaKey;
 use crate::raft::voter_changes::VoterChange;
 
 /// Builds the AddRaftVoter request with which a controller adds itself as a voter. The leader responds as soon as it
-/// has appended the change (KIP-1186), because committing the change may require the new voter. The new voter reads the
-/// outcome from the log.
+/// has appended the change (KIP-1186), because it may need the new voter in order to commit the change. The new voter
+/// reads the outcome from the log.
 pub(in crate::raft) fn build_add_voter_request(cluster_id: &str, voter: Voter, timeout_ms: i64) -> AddRaftVoterRequest {
     let listener = |it: voters_record::Endpoint| add_raft_voter_request::Listener {
         name: it.name,

@@ -34,7 +34,7 @@ pub(super) struct Member {
     pub(super) disk: Disk,
     /// Incremented on each start, so that events for an earlier incarnation are dropped.
     incarnation: u32,
-    /// The epoch from the last `Elected` event, while the member is the leader.
+    /// The epoch from the last `Elected` event, or `None` if the member is not the leader.
     pub(super) leader_epoch: Option<i32>,
     /// The delivered metadata records, by offset.
     pub(super) applied: BTreeMap<Offset, MetadataRecord>,
@@ -69,7 +69,7 @@ pub(super) struct Cluster {
     pub(super) blocked_links: BTreeSet<(i32, i32)>,
     /// One in this many messages is lost; 0 disables loss.
     pub(super) loss: u64,
-    /// Whether the leader rejects voter changes, as it does until its controller is active.
+    /// Whether the leader rejects voter changes. A real leader rejects them until its controller is active.
     pub(super) rejects_voter_changes: bool,
     /// One in this many disk jobs stalls for up to four seconds; 0 disables stalls.
     pub(super) stalls: u64,

@@ -151,8 +151,8 @@ fn leader_with_failed_log_dir_resigns() {
     assert!(member.calls.iter().any(|call| matches!(call.body, RequestBody::EndQuorumEpoch(_))));
 }
 
-/// The preferred successor starts a pre-vote as soon as the leader resigns. It would lose if the other followers still
-/// rejected pre-votes.
+/// The preferred successor starts a pre-vote as soon as the leader resigns. The successor would lose if the other
+/// followers still rejected pre-votes.
 #[test]
 fn follower_grants_pre_votes_after_end_quorum_epoch() {
     let mut member = Member::new(Disk { quorum_state: state(4, Some(2), None), ..Disk::default() });
@@ -197,7 +197,7 @@ fn standalone_leader_includes_its_endpoint_in_fetch_responses() {
     assert_eq!(LeaderAndEpoch::from_response(&responses[0]), Some(led_by(1, member.raft.epoch())));
 }
 
-/// Apache Kafka nodes cannot follow a leader unless its listener name matches theirs.
+/// An Apache Kafka node can follow a leader only if the leader's listener name matches its own.
 #[test]
 fn begin_quorum_epoch_includes_the_listener_name() {
     let member = leader(Disk::default());

@@ -44,7 +44,8 @@ fn follower_with_fetched_snapshot(records: i64) -> Member {
     member
 }
 
-/// If the log were reset first, a disk-full error on the snapshot would leave a gap before the log start offset.
+/// If the log were reset first and the snapshot write then failed on a full disk, nothing would cover the offsets below
+/// the log start offset.
 #[test]
 fn log_is_retained_until_the_snapshot_is_durable() {
     let mut member = follower_with_fetched_snapshot(2);

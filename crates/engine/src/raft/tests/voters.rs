@@ -119,7 +119,8 @@ fn static_quorum_can_change_voters_after_kraft_version_upgrade() {
     }
 }
 
-/// A new leader serves fetches before its controller is active.
+/// A new leader serves fetches before its controller is active, so it may reject a follower's first UpdateRaftVoter
+/// request.
 #[test]
 fn static_voter_repeats_a_rejected_update() {
     let mut cluster = Cluster::new(0, 0);

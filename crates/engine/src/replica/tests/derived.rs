@@ -52,7 +52,7 @@ impl Harness {
     }
 }
 
-/// How far the disk has got with the first two appends of the test below, when the third batch arrives.
+/// How far the disk has processed the first two appends when the third batch arrives. Used by the test below.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Disk {
     Idle,

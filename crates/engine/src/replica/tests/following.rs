@@ -166,8 +166,8 @@ fn empty_log_starting_within_a_batch_accepts_the_whole_batch() {
     assert!(!b.names().contains(&"loss.detected"), "the log was empty");
 }
 
-/// A deposed leader validates a fetch, but truncates its log and appends records of the next epoch before the read
-/// runs.
+/// A leader validates a fetch and is then deposed. Before the read runs, it truncates its log and appends records of
+/// the next epoch.
 #[test]
 fn batches_from_a_later_leader_epoch_are_dropped() {
     let mut b = follower(empty_log());

@@ -128,8 +128,8 @@ fn idle_follower_at_log_end_stays_in_isr() {
     assert_eq!(b.proposed(after(1_000_000)), None);
 }
 
-/// Under load a follower is never at the log end offset when it fetches. It counts as caught up if it has reached the
-/// offset at which the leader's log ended during its previous fetch.
+/// Under load, a follower is never at the leader's log end offset when it fetches. It counts as caught up if it has
+/// reached the log end offset that the leader had at the follower's previous fetch.
 #[test]
 fn a_follower_that_keeps_up_with_a_busy_leader_is_in_sync() {
     let mut b = leader(&[1, 2], 1);
@@ -301,7 +301,8 @@ fn sole_isr_member_commits_nothing_under_min_isr() {
 }
 
 /// The Java producer sends later batches to the new leader while an earlier batch still waits on the unresponsive old
-/// leader. When it retries that batch, the batch may no longer be among the last five that the leader remembers.
+/// leader. When the producer retries the earlier batch, that batch may no longer be among the last five batches that
+/// the leader remembers.
 #[test]
 fn late_retry_after_leader_change_is_a_duplicate() {
     let batch = |sequence| {

@@ -23,8 +23,8 @@ use crate::records::{BatchSummary, ProducerBatch};
 /// The number of batches retained per producer for duplicate detection, which also limits in-flight requests (KIP-185).
 pub const NUM_BATCHES_TO_RETAIN: usize = 5;
 
-/// The upper bound for [`ProducerState::earlier_sequences`]. Sequences wrap at 2^31, so only half of that range can be
-/// treated as preceding a given sequence.
+/// The upper bound for [`ProducerState::earlier_sequences`]. Sequences wrap at 2^31. To tell earlier sequences from
+/// later ones, only half of that range may count as earlier.
 const MAX_EARLIER_SEQUENCES: u32 = 1 << 30;
 
 /// A batch that a producer appended.
@@ -199,8 +199,8 @@ impl ProducerState {
         if let Some(found) = self.batches.iter().find(|it| it.base_sequence() == base && it.last_sequence == last) {
             return Some(SequenceCheck::Duplicate { base_offset: found.base_offset(), timestamp: found.timestamp });
         }
-        // A low sequence alone does not prove a duplicate. An unknown producer may start at any sequence, so its later
-        // batches may have been accepted although this one was never appended.
+        // A low sequence alone does not prove a duplicate. An unknown producer may start at any sequence. The leader
+        // may therefore have accepted the producer's later batches without ever appending `batch`.
         let oldest = self.batches.first()?;
         let distance = (oldest.base_sequence().get().wrapping_sub(base.get()) & i32::MAX).unsigned_abs();
         let is_appended = (batch.offset_count..=self.earlier_sequences).contains(&distance);

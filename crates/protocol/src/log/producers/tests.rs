@@ -229,8 +229,8 @@ fn a_snapshot_restores_the_table() {
 }
 
 proptest! {
-    /// Whatever was appended before, an immediate retry of an accepted batch is a duplicate with the same offset, and a
-    /// batch with the next sequence is accepted.
+    /// An immediate retry of an accepted batch is always a duplicate with the same offset. A batch with the next
+    /// sequence is always accepted.
     #[test]
     fn a_repeated_batch_is_a_duplicate(steps in proptest::collection::vec((0i16..3, 0i32..40, 1u32..6), 1..60)) {
         let mut producers = ProducerTable::default();

@@ -30,7 +30,7 @@ pub(super) struct Membership {
     /// The last assignment received under the consumer protocol.
     assigned: BTreeSet<(TopicId, i32)>,
     /// If a revocation is still unacknowledged, the earliest time at which the coordinator may have started waiting for
-    /// it.
+    /// the acknowledgement.
     revoking_since: Option<u64>,
 }
 

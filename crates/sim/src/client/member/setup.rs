@@ -91,7 +91,8 @@ impl MemberSetup {
             fetch_max_wait_ms: *io.random.pick(&[300, 1_000]),
             fetch_max_bytes: 1 << io.random.between(13, 22),
             max_partition_fetch_bytes: 1 << io.random.between(12, 20),
-            // The history attributes each record to its partition's latest fetch, which must list the partition.
+            // Disable prefetching and fetch sessions. The history attributes each record to its partition's latest
+            // fetch, and that fetch must list the partition explicitly.
             prefetch_depth: 0,
             enable_fetch_sessions: false,
             ..ConsumerConfig::default()

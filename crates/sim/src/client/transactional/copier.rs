@@ -6,7 +6,8 @@
 //! or crashes.
 //!
 //! In the simulation's final (drain) phase, the copier restarts and only fetches the committed offsets of its
-//! partitions. OffsetFetch waits for pending transactional commits, so success shows that no commit is pending forever.
+//! partitions. OffsetFetch waits for pending transactional commits, so a successful response proves that they have all
+//! ended.
 
 use std::sync::Arc;
 

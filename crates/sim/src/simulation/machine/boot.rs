@@ -128,7 +128,7 @@ impl Machine {
             set("transaction.partition.verification.enable", "false");
         }
         if self.seed.is_multiple_of(4) {
-            // The buffer holds only some of the keys, so cleaning rounds stop short of the end of the dirty range.
+            // Make the buffer too small for all keys, so that cleaning rounds stop before the end of the dirty range.
             set("log.cleaner.dedupe.buffer.size", "1000");
         }
         if self.plan.is_cluster() {

@@ -38,7 +38,7 @@ pub(super) struct LogHistory {
 }
 
 impl LogHistory {
-    /// Records a reported flush.
+    /// Records that the storage reported a flush up to `up_to`.
     pub(super) fn flushed(&mut self, log: LogId, up_to: Offset) {
         self.flushed.insert(log, up_to);
     }
@@ -68,7 +68,7 @@ impl LogHistory {
     }
 
     /// Records that a log was recovered and now ends at `end`. `first_lost` is the first offset that the last crash
-    /// lost to a dropped fsync. Returns the first offset that need not have survived the restart.
+    /// lost to a dropped fsync. Returns the first offset that the log is allowed to have lost in the restart.
     ///
     /// Recovery trusts the batches below the recovery point, so it can miss what a dropped fsync has corrupted. A later
     /// recovery from a lower recovery point finds the corrupt batch and truncates the log there, as in Kafka. Such a

@@ -143,7 +143,7 @@ impl Simulation {
     }
 }
 
-/// Runs a scenario with one voter and with three.
+/// Runs a scenario on quorums of one voter and of three voters.
 fn for_each_quorum_size(scenario: impl Fn(Simulation)) {
     for (seed, voters) in [(0, 1), (1, 3), (2, 3)] {
         scenario(Simulation::under_load(seed, MACHINES, voters));

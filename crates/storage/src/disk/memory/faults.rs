@@ -37,7 +37,8 @@ pub enum CrashKind {
     Process,
     /// A power loss. Synced data survives, and so does an arbitrary subset of the unsynced data.
     Power {
-        /// If `true`, any subset of a directory's unsynced changes may survive. Otherwise a prefix survives.
+        /// If `true`, any subset of a directory's unsynced changes may survive. Otherwise the changes survive in order,
+        /// up to a random point.
         reorders_dir_entries: bool,
     },
 }

@@ -18,8 +18,7 @@ pub(super) struct Inode {
     /// Ranges that a failed sync did not persist. Later syncs skip them, because the kernel reports the error once and
     /// marks the pages clean.
     failed: Vec<Range<usize>>,
-    /// Unflushed ranges that were reported as durable by a lying sync, that is, one that succeeded without persisting
-    /// anything.
+    /// Unflushed ranges that a lying sync reported as durable. A lying sync succeeds without persisting anything.
     falsely_synced: Vec<Range<usize>>,
     /// Falsely synced ranges that the last power loss destroyed, in ascending order.
     lost: Vec<Range<usize>>,

@@ -130,8 +130,8 @@ impl<'a> RecordFilter<'a> {
 
     /// Returns whether a leader epoch starts in this batch. A follower learns the epochs from the batches that it
     /// fetches. Without this batch's header, the follower would record too high a start offset for the epoch, or miss
-    /// the epoch. If it later became the leader, it would make other replicas keep diverged records or truncate
-    /// committed ones. Apache Kafka drops such a batch.
+    /// the epoch. If that follower later became the leader, it would make other replicas keep diverged records or
+    /// truncate committed ones. Ottla therefore keeps the header, whereas Apache Kafka drops the whole batch.
     fn starts_epoch(&self, header: &BatchHeader) -> bool {
         self.epoch_starts.range(header.base_offset..).next().is_some_and(|start| *start < header.next_offset())
     }

@@ -1,29 +1,30 @@
 //! Log compaction (KIP-58, KIP-534): retains the latest record of each key, preserving order and offsets.
 //!
-//! A cleaning round covers the sealed segments from the log start offset up to the last stable offset. It stops earlier
-//! at the recovery checkpoint, at a dirty segment with records newer than `min.compaction.lag.ms`, or where the offset
-//! map fills up. It builds an offset map from the committed records of the dirty segments, rewrites all covered
-//! segments without the superseded records, and swaps in the results ([`swap`]). Small adjacent segments are merged.
-//! Readers that hold an old segment can continue to read it.
+//! A cleaning round covers the sealed segments from the log start offset up to the last stable offset. The range ends
+//! earlier if it reaches the recovery checkpoint or a dirty segment with records newer than `min.compaction.lag.ms`, or
+//! if the offset map fills up. The round builds an offset map from the committed records of the dirty segments,
+//! rewrites all covered segments without the superseded records, and swaps in the results ([`swap`]). Small adjacent
+//! segments are merged. Readers that hold an old segment can continue to read it.
 //!
 //! Within the covered segments:
 //!
 //! - A record with a value is retained unless the offset map has a later offset for its key.
-//! - A tombstone follows the same rule, but is also removed at its batch's delete horizon, which is
-//!   `delete.retention.ms` after the first round that it survived.
-//! - A record without a key, or of an aborted transaction, is always removed.
-//! - A transaction marker, and the index entry of an abort marker, are retained while the transaction has a batch in
-//!   the log ([`transactions`]). The first round that finds no such batch gives the marker a delete horizon.
+//! - A tombstone follows the same rule, but is also removed at its batch's delete horizon. The horizon is
+//!   `delete.retention.ms` after the first round that retained the tombstone.
+//! - Records without a key and records of aborted transactions are always removed.
+//! - A transaction marker is retained while its transaction has a batch in the log ([`transactions`]). The first round
+//!   that finds no such batch gives the marker a delete horizon. If the marker is an abort marker, that round also
+//!   removes its index entry.
 //!
 //! A batch that loses all its records is dropped. However, its header is retained if it holds a producer's last
-//! sequence number, starts a leader epoch, or marks the end of a segment or of the offset map. A marker in such a
-//! position, and a producer's last marker, are retained whole.
+//! sequence number, starts a leader epoch, or marks the end of a segment or of the offset map. If such a batch is a
+//! marker, it is retained whole. A producer's last marker is also retained whole.
 //!
 //! A round runs when the dirty ratio exceeds `min.cleanable.dirty.ratio`, or a dirty record is older than
 //! `max.compaction.lag.ms` ([`range`]).
 //!
 //! As in Apache Kafka, each replica compacts on its own. A replica that lags by more than `delete.retention.ms` can
-//! therefore miss a tombstone, or the marker of a transaction whose records it has.
+//! therefore miss a tombstone. It can also receive a transaction's records but miss the marker.
 
 mod filter;
 mod offset_map;

@@ -7,7 +7,7 @@
 //!
 //! Only the segment's `.log` file and, if it has aborted transactions, its transaction index take these suffixes. The
 //! other indexes are built after the swap. Apache Kafka uses the same sequence for all indexes. This module also
-//! recovers swaps that were interrupted while Apache Kafka used the directory.
+//! recovers swaps that Apache Kafka began and did not finish.
 
 use std::io;
 use std::path::Path;
@@ -139,8 +139,9 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
     Ok(())
 }
 
-/// Deletes the source segments and renames the `.log.swap` file. Rename the `.txnindex.swap` file only afterwards: if a
-/// crash made recovery repeat this step, it would delete the renamed index along with the source segments' files.
+/// Deletes the source segments and renames the `.log.swap` file. The caller must rename the `.txnindex.swap` file only
+/// afterwards. Otherwise, recovery could repeat this step after a crash and delete the renamed index along with the
+/// source segments' files.
 ///
 /// Every error is fatal, including a full disk: the swap cannot be rolled back, and only the next startup completes it.
 fn complete(disk: &dyn Disk, dir: &Path, base: Offset, sources: &[Offset]) -> Result<(), StorageError> {

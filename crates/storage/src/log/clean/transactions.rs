@@ -1,7 +1,7 @@
 //! Tracks transactions while compaction scans the log (KIP-98).
 //!
-//! A round covers only transactions that have ended, so the transaction indexes tell which batches are aborted before
-//! the scan reaches their marker.
+//! A round covers only transactions that have ended. The scan can therefore look up in the transaction indexes whether
+//! a batch is aborted, without waiting to reach its marker.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,8 @@ pub(super) enum BatchKind {
     OtherControl,
 }
 
-/// The state of one scan. It must see every batch in order, across segments and groups (KAFKA-8351).
+/// The transaction state of one scan. The tracker must see every batch in order, across segments and groups
+/// (KAFKA-8351).
 #[derive(Debug, Default)]
 pub(super) struct TransactionTracker {
     /// The aborted transactions that overlap the current segment, by producer and marker offset.

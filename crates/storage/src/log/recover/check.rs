@@ -28,8 +28,8 @@ impl Recovery<'_> {
             replay(&mut self.producers, segments, snapshot_at..first.base)?;
             self.producers_at = first.base;
         }
-        // Below the recovery point, keep the epochs from the leader epoch checkpoint, which was written before the
-        // recovery point advanced. It is more reliable than the batches, because the CRC does not cover a batch's
+        // Below the recovery point, keep the epochs from the leader epoch checkpoint. That file was written before the
+        // recovery point advanced. The file is more reliable than the batches, because the CRC does not cover a batch's
         // leader epoch.
         self.epochs.truncate_end(recovery_point);
         let mut end = self.check_recovery_point_segment(first)?;
@@ -65,8 +65,8 @@ impl Recovery<'_> {
     /// Returns whether `segment` may start after `end`, the end of the previous segment.
     ///
     /// A gap indicates lost batches, with two exceptions. Either compaction removed the missing offsets, or the
-    /// segment's first batch is valid and ends more than `MAX_RELATIVE_OFFSET` past `end`. Such a segment could not
-    /// have started at `end`, because indexes store offsets relative to the segment's base.
+    /// segment's first batch is valid and ends more than `MAX_RELATIVE_OFFSET` past `end`. In the second case the
+    /// segment could not have started at `end`, because the batch's relative offset would not fit in an index entry.
     fn is_gap_allowed(&self, end: Offset, segment: &Segment) -> Result<bool, StorageError> {
         if segment.base < end || self.checkpointed.cleaned_to.is_some_and(|to| segment.base <= to) {
             return Ok(segment.base > end);

@@ -18,8 +18,8 @@ impl Recovery<'_> {
             segments.push(segment);
             if !is_indexed && self.recovery_point() > *base {
                 // A lost transaction index looks like a segment without aborts, so rebuild it whenever another index is
-                // missing. Rebuild it before the other indexes: once they exist, recovery after another crash would
-                // trust the transaction index.
+                // missing. Rebuild the transaction index first. If the node crashed again after rebuilding only the
+                // other indexes, the next recovery would trust the incomplete transaction index.
                 let end = next.map_or(self.recovery_point(), |next| next.min(self.recovery_point()));
                 self.rebuild_txn_index(&segments, end, &mut replayed)?;
             }

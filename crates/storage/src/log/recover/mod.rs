@@ -5,9 +5,9 @@
 //! | clean | trusted | trusted; the index locates the end of the last segment |
 //! | unclean | trusted | every batch is validated, and the log is truncated at the first invalid one |
 //!
-//! A clean shutdown is treated as unclean if the log no longer ends at its recovery point, or has no producer snapshot
-//! there. This keeps recovery idempotent: two startups on the same files produce the same log, even if the files are
-//! corrupt.
+//! A clean shutdown is treated as unclean if the log no longer ends at its recovery point, or if there is no producer
+//! snapshot at that offset. This keeps recovery idempotent: two startups on the same files produce the same log, even
+//! if the files are corrupt.
 //!
 //! Producer state is rebuilt from the latest snapshot and the batch headers after it. Checkpointing a recovery point
 //! takes a snapshot and syncs the indexes ([`Log::advance_checkpoint`](super::Log::advance_checkpoint)), so recovery
@@ -125,8 +125,8 @@ impl Recovery<'_> {
         self.checkpointed.recovery_point.unwrap_or(Offset::ZERO)
     }
 
-    /// Deletes segments newest first, syncing the directory after each one. This way a crash can neither leave a hole
-    /// nor bring the segments back after later appends.
+    /// Deletes segments newest first, syncing the directory after each one. This way a crash cannot leave a hole in the
+    /// log. The deleted segments also cannot reappear after later appends.
     fn remove_last(&self, removed: &[Segment]) -> Result<(), StorageError> {
         let disk = self.shared.disk.as_ref();
         for segment in removed.iter().rev() {

@@ -12,7 +12,7 @@ use crate::error::{IoResultExt, into_fatal};
 use crate::log::append::index_aborted;
 use crate::segment::Segment;
 
-/// The number of offsets that the search for the start of a transaction covers at first.
+/// The initial size, in offsets, of the backward search for the start of a transaction.
 const FIRST_LOOKBACK_OFFSETS: i64 = 64;
 /// The factor by which that search widens in each step.
 const LOOKBACK_GROWTH: i64 = 8;
@@ -48,8 +48,8 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// Returns the offset and producer state at which to start a replay. The replay must start early enough to see the
-    /// first batch of each transaction that the producers `ids` have open at `offset`.
+    /// Returns the offset and producer state at which to start a replay. The producers in `ids` may have transactions
+    /// open at `offset`. The replay must start early enough to see the first batch of each one.
     ///
     /// The last snapshot at or below `offset` is always early enough, but may be a whole segment away. So first search
     /// backwards from `offset` until the searched range contains a marker of every producer in `ids`. The start of that

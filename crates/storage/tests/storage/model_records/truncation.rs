@@ -71,8 +71,8 @@ impl Model {
         prop_assert!(state.high_watermark <= self.checkpointed.max(self.start));
         self.high_watermark = state.high_watermark;
         self.compare(&state, true)?;
-        // Append and flush now. Until the next flush, a power loss could restore files that were deleted just before
-        // the crash.
+        // Append and flush now, to make the deletions from just before the crash durable. Otherwise a later power loss
+        // could restore the deleted files.
         self.append(&[plain(&[0], 0)])?;
         self.run(&Op::Flush)
     }

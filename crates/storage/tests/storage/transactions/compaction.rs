@@ -90,8 +90,8 @@ fn marker_is_retained_if_its_data_is_in_an_earlier_group() {
     }
 }
 
-/// Returns a log with two sealed segments, in which a round with a minimal offset map ends before two aborted
-/// transactions.
+/// Returns a log with two sealed segments and two aborted transactions. A cleaning round with a minimal offset map
+/// stops before it reaches those transactions.
 fn log_with_aborts_beyond_a_small_offset_map() -> Fixture {
     let log = Fixture::new();
     log.plain("a=0 a=1");

@@ -13,7 +13,7 @@ const IDEMPOTENT: i64 = 3;
 
 #[derive(Debug, Clone)]
 enum Step {
-    /// Writes a batch. Each record is a key, and whether it has a value.
+    /// Writes a batch. Each record is given as its key and a flag that is false for a tombstone.
     Write {
         producer: Option<i64>,
         records: Vec<(u8, bool)>,
@@ -88,8 +88,8 @@ struct Model {
     now: i64,
     /// A round that crashed may have cleaned up to this offset without recording it.
     interrupted_end: i64,
-    /// Whether a producer's last batch was lost or its state expired, after which replicas may disagree about that
-    /// producer's state.
+    /// Whether a producer's last batch was lost or its state expired. After either event, replicas may disagree about
+    /// that producer's state.
     has_forgotten: bool,
 }
 
@@ -182,7 +182,7 @@ impl Model {
             }
             Step::ExpireProducers => {
                 // In production, a producer expires long after its markers are replicated and the high watermark is
-                // checkpointed. Do both first.
+                // checkpointed. So replicate and checkpoint before expiring the producers.
                 log.replicate();
                 log.node.flush(LOG, at(offset)).unwrap();
                 assert_eq!(log.node.run_housekeeping(Timestamp::new(self.now)), []);

@@ -185,8 +185,8 @@ impl TransactionManager {
     }
 }
 
-/// Returns whether an abort cannot clear the error. A partition leader's `INVALID_PRODUCER_EPOCH` is not fatal, because
-/// only the coordinator knows whether the producer is fenced (KIP-588).
+/// Returns whether the error is permanent, so that aborting the transaction does not help. A partition leader's
+/// `INVALID_PRODUCER_EPOCH` is not fatal, because only the coordinator knows whether the producer is fenced (KIP-588).
 const fn is_fatal(cause: ProduceError) -> bool {
     matches!(
         cause,

@@ -46,7 +46,7 @@ pub(in crate::producer) enum Step {
 
 impl TransactionManager {
     /// Sends the next request, if one is due. `batched` lists the partitions that have batches, in sorted order.
-    /// `has_records` is whether any record is neither acknowledged nor failed.
+    /// `has_records` is true if any record is still buffered or in flight.
     pub(in super::super) fn advance(
         &mut self,
         network: &mut Network<Request>,

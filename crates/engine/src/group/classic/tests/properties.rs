@@ -165,7 +165,7 @@ impl Simulation {
     fn join(&mut self, client: usize) {
         let Client { member_id, subscription, .. } = &self.clients[client];
         let metadata = subscription.to_string();
-        // All members support all protocols, in different orders. The group record stores only the selected one.
+        // All members support all protocols, in different orders. The group record stores only the selected protocol.
         let mut protocols = [("a", ""), ("range", metadata.as_str()), ("b", "")];
         protocols.rotate_left(client % 3);
         let request = join_request(member_id, CLIENTS[client].1, &protocols);

@@ -16,12 +16,12 @@ impl ConsumerGroup {
     /// Downgrades the group if only classic members remain and the migration policy allows it. The group must also be
     /// within `group.max.size`, and its members must fit in one classic group record.
     ///
-    /// Must be called after any step in which members may have left. On a downgrade, this returns the classic group's
-    /// record, and adds it to `out` along with the consumer group's tombstones; afterwards this group
+    /// Must be called after any step in which members may have left. On a downgrade, this method adds the consumer
+    /// group's tombstones and the classic group's record to `out`. It also returns that record. Afterwards this group
     /// [`is_dead`](Self::is_dead).
     ///
     /// The classic group must rebalance, because the partitions of the departed members have no owner. Its record
-    /// therefore has no leader, which makes any coordinator that loads it start a rebalance.
+    /// therefore names no leader. A coordinator starts a rebalance when it loads a record without a leader.
     pub fn downgrade(&mut self, cx: &Context<'_>, out: &mut Outcome) -> Option<GroupMetadataValue> {
         let is_due = !self.is_empty()
             && self.durable.classic_members == self.len()

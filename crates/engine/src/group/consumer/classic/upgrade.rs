@@ -35,7 +35,7 @@ impl ConsumerGroup {
     /// # Errors
     ///
     /// Returns the heartbeat's error response if the request is not a join or the group cannot be converted. While the
-    /// classic group is rebalancing, partition ownership is unknown, so the error is COORDINATOR_LOAD_IN_PROGRESS,
+    /// classic group is rebalancing, partition ownership is unknown. The error is then COORDINATOR_LOAD_IN_PROGRESS,
     /// which makes the client retry.
     pub fn upgrade(
         id: &str,

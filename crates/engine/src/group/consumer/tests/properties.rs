@@ -106,8 +106,8 @@ struct Client {
     owns: BTreeSet<TopicIdPartition>,
     /// The assignment from the last response.
     assigned: BTreeSet<TopicIdPartition>,
-    /// The owned partitions in the last acknowledged heartbeat. `None` after a lost response, which makes the next
-    /// heartbeat a full one.
+    /// The owned partitions in the last acknowledged heartbeat. `None` after a lost response, so that the next
+    /// heartbeat sets all fields.
     reported: Option<BTreeSet<TopicIdPartition>>,
     /// The next request, if the client uses the classic protocol.
     next: Next,
@@ -127,8 +127,8 @@ struct Simulation {
     topics: [(u128, i32); 3],
     clients: Vec<Client>,
     log: Vec<GroupRecord>,
-    /// The partitions that each member may consider its own: from the time a response assigns them until the member
-    /// confirms their revocation or leaves.
+    /// The partitions that each member may consider its own. A partition is added when a response assigns it. It is
+    /// removed when the member confirms the revocation or leaves.
     may_own: BTreeMap<String, BTreeSet<TopicIdPartition>>,
     epoch: i32,
 }

@@ -125,7 +125,7 @@ impl Producer {
         produce_code(m.request(self.produce_version(), request))
     }
 
-    /// Writes a record to each partition, as the producer's protocol requires.
+    /// Writes a record to each partition. With the original protocol, first adds the partitions to the transaction.
     fn write(&mut self, m: &mut TestNode, partitions: &[i32]) {
         if self.protocol == Protocol::Original {
             assert!(self.add(m, partitions).iter().all(|code| *code == ErrorCode::None));
@@ -169,7 +169,8 @@ fn state(m: &mut TestNode) -> Result<String, ErrorCode> {
     if described.error_code == 0 { Ok(described.transaction_state) } else { Err(code(described.error_code)) }
 }
 
-/// Describes a partition's log with one letter per batch: `d` for data, `C` for a commit and `A` for an abort marker.
+/// Describes a partition's log with one letter per batch: `d` for data, `C` for a commit marker and `A` for an abort
+/// marker.
 fn log(m: &TestNode, topic: &str, partition: i32) -> String {
     let letter = |bytes: &bytes::Bytes| {
         let batch = BatchView::parse(bytes).unwrap();

@@ -31,7 +31,7 @@ fn send(m: &mut TestNode, version: i16, request: TxnOffsetCommitRequest) -> Erro
     code(response.topics[0].partitions[0].error_code)
 }
 
-/// Adds an offset to the producer's transaction, as its protocol requires.
+/// Commits an offset in the producer's transaction. With the original protocol, first sends AddOffsetsToTxn.
 fn send_offset(m: &mut TestNode, producer: &Producer, offset: i64) {
     if producer.protocol == Protocol::Original {
         let TxnOffsetCommitRequest { transactional_id, producer_id, producer_epoch, group_id, .. } =

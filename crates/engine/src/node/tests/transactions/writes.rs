@@ -125,8 +125,8 @@ fn stale_markers_are_rejected() {
     for (request, expected) in [
         (abort_marker(&first, 0, 0), ErrorCode::InvalidProducerEpoch),
         (abort_marker(&producer, -1, 0), ErrorCode::TransactionCoordinatorFenced),
-        // A late retry of the first transaction's marker. Its bumped epoch equals the epoch of the second transaction,
-        // which it must not end (KIP-1228).
+        // A late retry of the first transaction's marker. The marker's bumped epoch equals the epoch of the second
+        // transaction, but the marker must not end that transaction (KIP-1228).
         (abort_marker(&producer, 0, 2), ErrorCode::InvalidProducerEpoch),
         (abort_marker(&Producer { id: -1, ..producer }, 0, 0), ErrorCode::InvalidProducerIdMapping),
     ] {
@@ -162,7 +162,7 @@ fn a_marker_that_is_not_committed_times_out() {
 }
 
 /// With overlapping transactions, the last stable offset advances without reaching the high watermark. A parked fetch
-/// must wake up all the same.
+/// must still wake up.
 #[test]
 fn a_read_committed_fetch_wakes_when_the_oldest_transaction_ends() {
     let mut m = test_node(&[]);
