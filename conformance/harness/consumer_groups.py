@@ -103,7 +103,7 @@ class Group(Scenario):
         Assignment sizes may differ by at most one.
 
         With the consumer protocol, the assignment depends on IDs that differ between runs. The trace then holds only
-        the assignment sizes. If `compare` is "unnamed", the trace holds the assignments, without member names.
+        the assignment sizes or, if `compare` is "unnamed", the assignments without the member names.
         """
 
         def is_stable():

@@ -45,8 +45,8 @@ class ReplicatedBroker:
     `topics.create` puts a replica on every node. The cases connect to node 1, which is restarted once before they run.
     Another node is then the active controller, so admin requests are forwarded.
 
-    Node 1 coordinates all groups and transactions until the cluster is killed, because the `wire/*` cases do not look
-    up coordinators.
+    The `wire/*` cases do not look up coordinators, so node 1 is made the coordinator of all groups and transactions. It
+    keeps that role until the cluster is killed.
     """
 
     name = "ottla"

@@ -135,7 +135,8 @@ def committed_offset(broker, group, name):
 
 def await_markers(broker, transactional_id):
     """Waits until a transaction is complete. EndTxn returns before the markers are written."""
-    # This API uses the flexible encoding. Each zero is an empty list of tagged fields, and a length N is N + 1.
+    # This API uses the flexible encoding. Each zero byte is an empty list of tagged fields, and a length N is encoded
+    # as N + 1.
     body = bytes([0, 2, len(transactional_id) + 1]) + transactional_id.encode() + b"\0"
 
     def is_complete(port):

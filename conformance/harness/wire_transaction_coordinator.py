@@ -16,8 +16,8 @@ from .wire_transactions import (
     trace,
 )
 
-# A transaction stays in each of these states until the next request. A client cannot hold a transaction in
-# PrepareCommit or PrepareAbort.
+# A transaction stays in each of these states until the next request. PrepareCommit and PrepareAbort are not listed,
+# because a client cannot hold a transaction in them.
 STATES = ("Empty", "Ongoing", "CompleteCommit", "CompleteAbort")
 EPOCH_DELTAS = {"previous": -1, "current": 0, "next": 1}
 

@@ -66,7 +66,7 @@ def txn_offset_commit(s):
 
 
 def txn_offset_commit_members(s):
-    """Commits for members of classic and consumer protocol groups, which the coordinator fences (KIP-447)."""
+    """Checks how TxnOffsetCommit fences group members (KIP-447), under both the classic and the consumer protocol."""
     set_up(s)
     producer = Producer(s)
 

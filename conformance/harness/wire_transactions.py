@@ -8,7 +8,7 @@ from .wire import batch, produce_body
 from .wire_groups import NOT_READY, topic_of, wait_until
 
 NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS = 19, 51
-# Errors that depend on timing. Produce reports a coordinator that is not ready as NOT_ENOUGH_REPLICAS.
+# Errors that depend on timing. Produce returns NOT_ENOUGH_REPLICAS if the coordinator is not ready.
 TRANSIENT_ERRORS = {*NOT_READY, NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS}
 TRANSACTION_KEY_TYPE = 1
 TIMEOUT_MS = 600_000  # no transaction times out during its case

@@ -57,8 +57,8 @@ test("an evicted simulation is restored with the same digest", async ({ page }) 
   await choose(page, "Break something", "Stop Broker 2");
   await advance(page, 1);
   const before = await moment(page);
-  // The node evicts the least recently used simulation, so it evicts the page's simulation before any simulation opened
-  // here.
+  // Open simulations until the node evicts one of them. The node evicts the least recently used simulation first, so by
+  // then it has also evicted the page's simulation.
   await page.evaluate(async () => {
     const sockets: WebSocket[] = [];
     while (sockets.every((socket) => socket.readyState === WebSocket.OPEN)) {

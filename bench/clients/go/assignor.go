@@ -68,8 +68,8 @@ func heartbeatRequest(group, id string, generation int32) *kmsg.HeartbeatRequest
 	return request
 }
 
-// assignPartitions computes the assignment. A partition that must be revoked first stays unassigned until the next
-// rebalance (KIP-429).
+// assignPartitions computes the assignment. If a partition's current owner has to revoke it, the partition stays
+// unassigned until the next rebalance (KIP-429).
 func assignPartitions(
 	members []kmsg.JoinGroupResponseMember,
 	topic string,

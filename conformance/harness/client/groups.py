@@ -1,7 +1,8 @@
 """Checks that `ottla consume --group` shares a group with a Java consumer and a librdkafka consumer.
 
 The members join one at a time, and then `ottla consume` leaves. After each change, every partition receives new
-records. A member that resumes at a wrong offset therefore skips a record, or repeats one before it reads the new ones.
+records. This exposes a member that resumes at a wrong offset: it either skips a new record, or repeats an old record
+before it reaches the new ones.
 """
 
 import collections
@@ -19,9 +20,10 @@ PARTITIONS = 6  # divisible by every group size
 RECORDS_PER_ROUND = 5  # in each partition
 EXIT_TIMEOUT = 60  # seconds
 AGENTS = ["java", "confluent-kafka"]
-# The first member of a classic group remains its leader, so each client computes assignments for the other two.
+# The first member of a classic group remains its leader. Each client joins first in one of these orders, so each gets
+# to compute the assignments for the other two.
 JOIN_ORDERS = [["ottla", *AGENTS], ["java", "ottla", "confluent-kafka"], ["confluent-kafka", "java", "ottla"]]
-# No strategy means the consumer protocol (KIP-848), which has no leader.
+# A strategy of `None` selects the consumer protocol (KIP-848), which has no leader.
 CASES = [
     *((strategy, order) for strategy in ("range", "roundrobin", "cooperative-sticky") for order in JOIN_ORDERS),
     (None, JOIN_ORDERS[0]),
@@ -41,7 +43,7 @@ class MixedGroups:
         self.runner = runner
 
     def run(self):
-        """Returns the violations. Stops at the first one, because the members of its group are still running."""
+        """Returns the violations. Stops at the first group that fails, because its members are left running."""
         runner = self.runner
         with contextlib.ExitStack() as stack:
             clients = {}

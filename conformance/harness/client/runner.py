@@ -12,7 +12,7 @@ from ..cluster.nodes import ENVIRONMENT, Cluster, ClusterFailure
 from ..paths import ROOT, HarnessError, run
 from .groups import MixedGroups
 
-# Without --workspace, Cargo would resolve other features and build everything again.
+# Without --workspace, Cargo would resolve a different set of features and build everything again.
 CARGO_TEST = ["cargo", "test", "--workspace", "--test", "client", "--"]
 QUICK_SETTINGS = ROOT / "crates" / "cli" / "tests" / "client" / "quick.properties"
 EXCLUSIVE = "::exclusive_"
@@ -47,7 +47,7 @@ def list_tests(filters):
 
 
 class ControlHandler(socketserver.StreamRequestHandler):
-    """Reads one command. Once it is complete, responds with `ok` or with the reason why it failed."""
+    """Reads and executes one command, then responds with `ok` or with the reason why it failed."""
 
     def handle(self):
         try:

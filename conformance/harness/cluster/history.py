@@ -1,4 +1,4 @@
-"""Checks the events that the load clients report for consistency violations. See load.py for the event format."""
+"""Finds consistency violations in the events that the load clients report. See load.py for the event format."""
 
 import threading
 from collections import Counter, defaultdict

@@ -36,7 +36,8 @@ TOPICS = {"plain": 3, "compacted": 3, "flushed": 3}
 # One group for each group protocol.
 GROUPS = {"classic-group": "classic", "consumer-group": "consumer"}
 CLIENTS = ["java", "confluent-kafka", "franz-go"]
-# A producer sends up to `burst` records per partition every `pause_ms`. `timeout_ms` is the request timeout.
+# A producer repeatedly sends up to `burst` records per partition, and then waits for `pause_ms` milliseconds.
+# `timeout_ms` is the request timeout.
 TIMING = {"pause_ms": 200, "burst": 8, "timeout_ms": 5000, "delivery_timeout_ms": 60_000}
 # For clusters with short failover timeouts.
 FAST_TIMING = {"pause_ms": 50, "burst": 2, "timeout_ms": 1000, "delivery_timeout_ms": 10_000}

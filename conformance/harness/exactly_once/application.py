@@ -29,7 +29,7 @@ class Application:
     """One or more JVMs that turn the input streams into the topic `output`, using transactions."""
 
     expected = staticmethod(output.copied)
-    # The number of input records per stream that must be ready ahead of the output.
+    # The minimum number of records by which each input stream must stay ahead of its output.
     backlog = 0
 
     def __init__(self, runner):

@@ -34,7 +34,8 @@ CONNECTOR_SETTINGS = {
     "transaction.boundary": "interval",
     "transaction.boundary.interval.ms": "1500",
     # Small batches spread a transaction over the partitions. A round-robin partitioner would do so too, but it would
-    # also scatter the records that store the source's offsets. The worker would then resume from a stale offset.
+    # also scatter a source's offset records over the partitions of `connect-offsets`. The worker could then read them
+    # out of order and resume from a stale offset.
     "producer.override.batch.size": "512",
 }
 

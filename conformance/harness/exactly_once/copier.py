@@ -14,7 +14,7 @@ MAX_CANDIDATE_KEYS = 100
 
 
 class Copier(Application):
-    """Copier S has the name and transactional ID `ids[S]`, and commits its offsets for the group `groups[S]`.
+    """The copier of stream S uses `ids[S]` as its name and transactional ID, and `groups[S]` as its group ID.
 
     With several brokers, the IDs are chosen so that a copier's output partition and group coordinator are on one
     broker, and its transaction coordinator is on the next broker. All markers then cross the network. In a mixed
@@ -103,8 +103,9 @@ class Copier(Application):
     def find_key(self, key_type, prefix, node):
         """Returns a group ID or transactional ID that `node` coordinates."""
         # The first request creates the internal topic.
-        self.runner.wait(lambda: not self.coordinator(key_type, prefix) and f"{prefix} has none", "for a coordinator")
-        self.runner.wait(self.runner.cluster.check_balanced, "for a coordinator")
+        context = "while waiting for a coordinator"
+        self.runner.wait(lambda: not self.coordinator(key_type, prefix) and f"{prefix} has none", context)
+        self.runner.wait(self.runner.cluster.check_balanced, context)
         for key in (f"{prefix}-{i}" for i in range(MAX_CANDIDATE_KEYS)):
             if self.coordinator(key_type, key) is node:
                 return key

@@ -23,8 +23,8 @@ const NO_NODE_ADVICE: &str = "Check --join; a node responds once a majority of i
 /// Queries the `--join` nodes and returns the configuration for a member of their cluster.
 ///
 /// # Errors
-/// Fails if this node cannot join the cluster. Also fails if the `--join` nodes cannot describe the cluster. In that
-/// case, a restarting node falls back to the controllers known from its previous run, if there are any.
+/// Fails if this node cannot join the cluster. Also fails if the `--join` nodes cannot describe the cluster, unless
+/// this node is restarting and can fall back to the controllers known from its previous run.
 pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> anyhow::Result<NodeConfig> {
     if let Some(own) = node.quorum.bootstrap.iter().find(|named| is_own_address(&named.host, named.port, node)) {
         bail!(

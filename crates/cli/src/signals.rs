@@ -65,7 +65,8 @@ impl Signals {
     }
 
     /// Waits for a second Ctrl-C at a terminal. If neither standard input nor standard error is a terminal, this never
-    /// returns. A process supervisor may send a signal repeatedly, and that must not force an exit.
+    /// returns, because the signals may then come from a process supervisor. A supervisor may send a signal repeatedly,
+    /// and that must not force an exit.
     pub(crate) async fn second_interrupt(&mut self) {
         if !io::stdin().is_terminal() && !io::stderr().is_terminal() {
             return std::future::pending().await;

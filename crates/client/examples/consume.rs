@@ -32,6 +32,6 @@ async fn main() -> ottla_client::Result<()> {
         let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
         println!("{} at offset {}: {value}", record.partition, record.offset);
     }
-    // Commits the printed records and leaves the group, so that the other members take over at once.
+    // Commits the offsets of the printed records and leaves the group, so that the other members take over at once.
     consumer.close().await
 }

@@ -39,7 +39,8 @@ async fn main() -> Result<()> {
             Err(error) if error.is_abortable() => {
                 println!("aborting: {error}");
                 producer.abort_transaction().await?;
-                // Read the input again. In reverse order, the first record of each partition sets its position last.
+                // Rewind to read the input again. Iterate in reverse, so that the final seek on each partition goes to
+                // its earliest record.
                 for record in records.iter().rev() {
                     consumer.seek(&record.partition, SeekTo::Offset(record.offset))?;
                 }

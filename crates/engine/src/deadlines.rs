@@ -10,7 +10,8 @@ use crate::time::Mono;
 /// A set of timers with at most one deadline per purpose.
 #[derive(Debug)]
 pub(crate) struct Deadlines<T> {
-    /// One entry per timer in the table, queued at or before its deadline.
+    /// One entry for each timer in `table`. An entry's time is the timer's deadline, or an earlier time if the timer
+    /// has been postponed.
     queue: BTreeSet<(Mono, T)>,
     table: BTreeMap<T, Deadline>,
 }

@@ -2,7 +2,7 @@
 //!
 //! Each remote broker has at most one call in flight, and the items that arrive meanwhile share the next call. If an
 //! item's partition gets a new leader, the item is sent to the new leader without waiting for the call in flight. The
-//! old leader may have failed without closing its connections, so that call could last until its timeout.
+//! old leader may have failed without closing its connections, in which case the call ends only when it times out.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;

@@ -41,7 +41,7 @@ pub enum Link {
     Quorum,
     /// Between the voters of the quorum: Vote, BeginQuorumEpoch, EndQuorumEpoch.
     Elections,
-    /// Between the quorum leader and current or prospective voters: AddRaftVoter and related requests.
+    /// Between the quorum leader and current or joining voters: AddRaftVoter and related requests.
     Voters,
     /// To the controller: BrokerRegistration and BrokerHeartbeat.
     Lifecycle,

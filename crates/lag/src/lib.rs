@@ -60,8 +60,8 @@ pub struct PartitionLag {
     /// respond.
     pub bounds: Option<LogBounds>,
     /// The number of offsets from the committed offset to the high watermark, excluding deleted ones. It is 0 if only
-    /// markers and aborted records are left, and `None` if unknown. For example, if a partition has records but no
-    /// committed offset, the lag depends on the client's `auto.offset.reset`.
+    /// markers and aborted records are left, and `None` if unknown. For example, the lag is unknown if a partition has
+    /// records but no committed offset, because it then depends on the client's `auto.offset.reset`.
     pub records: Option<u64>,
     /// The time lag: the age in ms of the next record to consume. It is 0 if there is no such record, and `None` if
     /// unknown. If the group is behind, the tracker leaves this `None`, and the driver fills it in from the timestamp

@@ -36,8 +36,8 @@ impl Scan {
     /// Advances through the complete batches of the response to a fetch at `self.offset`.
     #[must_use]
     pub fn advance(mut self, data: &PartitionData) -> Self {
-        // Every aborted transaction in the response ends at or after the fetch offset. It therefore covers its
-        // producer's batches from its first offset up to the next marker.
+        // The response lists only aborted transactions that end at or after the fetch offset. So once the scan reaches
+        // such a transaction's first offset, the producer's batches are aborted up to that producer's next marker.
         let mut aborted: Vec<_> = data.aborted_transactions.iter().flatten().collect();
         let records = data.records.as_ref().and_then(Records::in_memory).map_or(&[][..], |bytes| bytes);
         for batch in batches(records).map_while(Result::ok) {

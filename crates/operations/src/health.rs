@@ -50,7 +50,8 @@ struct Snapshot {
     min_isr: BTreeMap<String, usize>,
 }
 
-/// Runs all checks. A check that the cluster does not support or permit is omitted or incomplete, with a warning.
+/// Runs all checks. If the cluster does not support or permit a request that a check needs, that check is omitted or
+/// incomplete. A warning gives the reason, except for unsupported quorum, reassignment and config requests.
 ///
 /// # Errors
 /// Fails if no broker returns the metadata.

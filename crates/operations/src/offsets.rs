@@ -68,8 +68,8 @@ pub async fn locate(
     partitions: &[TopicPartition],
     position: Position,
 ) -> Results<TopicPartition, Located> {
-    // Read the bounds first. If no record is at or after the time, the position is the end of the log, and an end that
-    // was read after the lookup could skip matching records that arrived in between.
+    // Read the bounds first. If the timestamp lookup finds no record, the position is the end of the log. If that end
+    // were read after the lookup, the position could skip matching records that arrived between the two requests.
     let (bounds, mut found) = (bounds(admin, partitions).await, Results::new());
     if let Position::Time(timestamp_ms) = position {
         let spec = OffsetSpec::Timestamp(Timestamp::new(timestamp_ms));

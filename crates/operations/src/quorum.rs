@@ -52,7 +52,8 @@ pub enum Role {
 impl From<&Quorum> for QuorumStatus {
     fn from(quorum: &Quorum) -> Self {
         let leader = quorum.voters.iter().find(|it| it.id == quorum.leader);
-        // The leader reports the current time as its own last fetch, so the client's clock does not matter.
+        // The leader's own `last_fetch` is the current time on its clock. Use that as `now`, so that the client's clock
+        // does not matter.
         let (end, now) = leader.map_or((None, None), |it| (it.log_end_offset, it.last_fetch));
         let ago = |time: Option<Timestamp>| Some(now?.get().saturating_sub(time?.get()).try_into().unwrap_or(0));
         let status = |it: &QuorumReplica, role| ReplicaStatus {

@@ -21,7 +21,8 @@ pub struct Seek {
     pub new_offset: i64,
     /// The number of offsets that the group will consume again.
     pub replayed_records: u64,
-    /// The number of offsets that the group will never consume. Both counts are 0 without a committed offset.
+    /// The number of offsets that the group will never consume. This and `replayed_records` are 0 if there is no
+    /// committed offset.
     pub skipped_records: u64,
     /// The group's lag afterwards.
     pub lag_records: u64,

@@ -94,7 +94,7 @@ pub async fn list(admin: &Admin) -> Result<Listing<Transaction>> {
 ///
 /// A transaction counts as hanging if no coordinator lists it and it is still open in its partition after the
 /// coordinators have responded. A live transaction can be misclassified, because a coordinator omits two kinds of
-/// transactional ids: ids that the client is not authorized to describe, and ids that are just moving to that
+/// transactional ids: ids that the client is not authorized to describe, and ids that are still being moved to that
 /// coordinator. Check the age of a hanging transaction before aborting it.
 ///
 /// # Errors

@@ -81,8 +81,9 @@ async fn advertise(config: &mut NodeConfig) {
 }
 
 /// Determines the IP address to advertise. Retries after an error, unless this node is the only voter. On a machine
-/// without a default route, the node can choose an interface only by resolving a controller's address. Falling back to
-/// `localhost` because DNS is not ready yet would leave the node unreachable until its next restart.
+/// without a default route, the node can choose an interface only by resolving a controller's address. That lookup
+/// fails while DNS is not ready. If the node then fell back to `localhost`, it would be unreachable until its next
+/// restart.
 async fn wait_for_own_address(config: &NodeConfig) -> Option<IpAddr> {
     let controllers: Vec<_> = config.quorum.endpoints().cloned().collect();
     let is_sole_voter = config.is_controller && config.quorum.voters.len() == 1;
@@ -91,7 +92,7 @@ async fn wait_for_own_address(config: &NodeConfig) -> Option<IpAddr> {
         match own_address(&controllers).await {
             Ok(own) => return own,
             Err(_) if is_sole_voter => return None,
-            Err(error) => retry.back_off(format!("{error}. Set advertised.listeners to start without it")).await,
+            Err(error) => retry.back_off(format!("{error}. Set advertised.listeners to skip this lookup")).await,
         }
     }
 }

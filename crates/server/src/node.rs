@@ -197,9 +197,9 @@ pub struct RunningNode {
 impl RunningNode {
     /// Starts a node, which serves clients once it is [ready](Self::ready).
     ///
-    /// The ports are bound first, so that a port conflict is reported before log recovery. A node that joins a cluster
-    /// with new log directories and no configured cluster id then waits to learn that id from a controller. For
-    /// `routes`, see [`PreparedNode::start`].
+    /// The ports are bound first, so that a port conflict is reported before log recovery. If a joining node has new
+    /// log directories and no configured cluster id, it then waits to learn that id from a controller. For `routes`,
+    /// see [`PreparedNode::start`].
     ///
     /// # Errors
     /// [`NodeError`].

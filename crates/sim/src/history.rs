@@ -210,7 +210,8 @@ pub enum OpKind {
         /// The returned offset; -1 if nothing is committed.
         offset: Option<i64>,
     },
-    /// Continue reading at another offset. Only copiers record this operation, because they record no `Own` operations.
+    /// Continue reading at another offset. Only copiers record this operation. For other group members, an `Own`
+    /// operation marks where the position may jump, but copiers do not record `Own`.
     Seek {
         /// The partition.
         tp: Tp,
@@ -296,10 +297,10 @@ pub struct History {
 /// truncated, and earlier responses about those offsets are invalid.
 ///
 /// As in Kafka, recovery trusts the batches below the recovery point, so the log may instead keep a hole that the
-/// replica does not know of. Later responses about those offsets are then unreliable too, for two reasons. The replica
-/// acknowledges a retried batch from its producer state, without reading the batch. The replica can also become the
-/// leader after an intact replica has served the lost records. The durability guarantees assume a disk that honors
-/// fsync.
+/// replica does not know of. Later responses about the offsets in the hole are then unreliable too, for two reasons.
+/// First, the replica may acknowledge a retry of a lost batch, because it detects duplicates from its producer state
+/// without reading the log. Second, an intact replica may serve the lost records, and the replica with the hole may
+/// then become the leader. The durability guarantees assume a disk that honors fsync.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FsyncLoss {
     /// The partition.
@@ -424,8 +425,8 @@ impl History {
         self.final_logs.iter().find(|(at, _)| at == tp).map(|(_, final_log)| final_log)
     }
 
-    /// Returns all polled records, except decodable ones that a dropped fsync invalidated, followed by the records of
-    /// the final logs.
+    /// Returns all polled records, followed by the records of the final logs. A polled record is omitted if a dropped
+    /// fsync invalidated it, unless its value could not be decoded.
     pub fn observed_records(&self) -> impl Iterator<Item = (&Tp, &ReadRecord)> {
         let polled = self.polls().flat_map(|(op, tp, _, response)| {
             let valid = response

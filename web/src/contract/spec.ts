@@ -25,7 +25,7 @@ export interface Spec {
   expect?: { that: string; description: string; only?: string[] }[];
   /** Values reported at the end, for comparing variants. */
   results?: { label: string; value: string }[];
-  /** Versions of the scenario with different settings. `set` maps JSON pointers into the spec to new values. */
+  /** Versions of the scenario with different settings. `set` overrides values in the spec, keyed by JSON pointer. */
   variants?: { id: string; name: string; set?: Record<string, unknown> }[];
 }
 

@@ -208,7 +208,7 @@ export interface Group {
   /** Records that were processed after a later record from another partition, which Kafka allows. */
   overtaken: number;
   rebalances: number;
-  /** The latest rebalance. `paused_us` is the time without an owner, summed over all partitions. */
+  /** The latest rebalance. `paused_us` is the total time that the partitions spent without an owner. */
   rebalance: { began_us: number; ended_us: number | null; reason: string; moved: Move[]; paused_us: number } | null;
 }
 

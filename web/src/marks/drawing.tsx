@@ -14,7 +14,8 @@ export function useWidth<E extends Element>() {
   useLayoutEffect(() => {
     const element = ref.current;
     if (!element) return;
-    // Measure immediately: the observer first fires two frames later, and animations started before then would be lost.
+    // Measure immediately, because the observer takes two frames to report the first width. `Sized` draws nothing until
+    // it has a width, so it would miss the animations for events in those frames.
     const { paddingLeft, paddingRight } = getComputedStyle(element);
     setWidth(
       Math.max(

@@ -210,7 +210,7 @@ export class Player {
     return this.updateWatch({ list });
   }
 
-  /** Compares the run with another variant in `view.comparison`, for as long as that variant is available. */
+  /** Compares the run with another variant for as long as that variant is available. Sets `view.comparison`. */
   compare(otherVariantId: string | null): ActionResult {
     return this.runAction(async () => {
       this.otherVariantId = otherVariantId;

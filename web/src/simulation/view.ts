@@ -23,8 +23,8 @@ export interface PlaybackConfig {
    */
   narrationSteps?(view: View): Filter[];
   /**
-   * How long to hold at `view.event`, in real milliseconds. Default: 2,400. With 0, both playback and stepping skip the
-   * event. Stepping still stops there if `manualSteps` or the filter passed to `Player.step` selected it.
+   * How long to hold at `view.event`, in real milliseconds. Default: 2,400. With 0, playback does not hold there.
+   * Stepping then skips the event too, unless `manualSteps` or the filter passed to `Player.step` selected it.
    */
   hold?(view: View): number;
   /** The playback speed between narration steps. Default: 1. */

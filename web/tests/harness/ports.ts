@@ -1,8 +1,9 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 
-// The kernel can reassign an ephemeral port while its node is down, so test nodes listen below the ephemeral range. The
-// Rust tests use the ports from 10000 to 18999, and the conformance tests use the ports from 20000 upward.
+// Test nodes listen below the ephemeral port range, because the kernel could give a stopped node's ephemeral port to
+// another socket before the node restarts. The Rust tests use the ports from 10000 to 18999, and the conformance tests
+// use the ports from 20000 upward.
 const FIRST_PORT = 19_100;
 const PORTS_PER_WORKER = 108;
 /** The number of ports that three nodes need: one Kafka port and one HTTP port each. */

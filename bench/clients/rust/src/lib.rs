@@ -117,7 +117,8 @@ where
     let mut context = Context::from_waker(Waker::noop());
     let mut count = 0;
     while let Some(delivery) = pending.front_mut() {
-        // Otherwise a completed tokio channel would appear pending once the task has used up its budget.
+        // Without `unconstrained`, a completed delivery would appear pending once the task has used up its tokio
+        // scheduling budget.
         let poll = pin!(unconstrained(delivery)).poll(&mut context);
         let Poll::Ready(result) = poll else { break };
         result?;

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// openTransactional returns a group session if the request names a group, because franz-go can add offsets to a
-// transaction only by consuming the records.
+// openTransactional returns a group session if the request names a group, because franz-go cannot add arbitrary offsets
+// to a transaction. It adds only the offsets of records that the session has consumed.
 func openTransactional(r *conformance.Request) (conformance.TransactionalProducer, error) {
 	options := []kgo.Opt{
 		kgo.SeedBrokers(os.Args[1]),
@@ -57,7 +57,7 @@ func (t transactional) SendOffsets(string, string, int64) error {
 
 type groupSession struct{ *kgo.GroupTransactSession }
 
-// SendOffsets consumes the records below offset. The session sends its position when it commits.
+// SendOffsets consumes the records below offset. On commit, the session adds its position to the transaction.
 func (s groupSession) SendOffsets(_, _ string, offset int64) error {
 	ctx, stop := context.WithTimeout(context.Background(), 30*time.Second)
 	defer stop()

@@ -2,8 +2,7 @@
 //!
 //! These addresses let the broker restart while its `--join` nodes are down. The metadata log is not enough, because it
 //! lists the voters only if the quorum is dynamic (KIP-853). The file is a cache: without it the broker waits for a
-//! `--join`
-//! node.
+//! `--join` node.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};

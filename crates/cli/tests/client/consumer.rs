@@ -68,7 +68,7 @@ async fn group_resumes_after_the_last_received_record() {
         let record = in_time(second.recv()).await.unwrap();
         assert_eq!(read(&mut second, 2).await, [4, 5]);
         second.commit_offsets([record.next_offset()]).await.unwrap();
-        // Dropping leaves the group without committing 4 and 5.
+        // A dropped consumer leaves the group and does not commit records 4 and 5.
         drop(second);
         assert_eq!(read(&mut subscribed(member, &topic), 1).await, [4]);
     }

@@ -154,7 +154,8 @@ impl Cluster {
     }
 
     /// Waits for the brokers to apply all earlier metadata changes, so that it does not matter which broker the next
-    /// command asks. They apply changes in order, and creating or deleting a topic waits for all of them.
+    /// command queries. A marker topic is enough for this: brokers apply changes in order, and `topic create` and
+    /// `topic delete` wait until every broker has applied their change.
     pub(crate) fn await_metadata(&self) {
         let marker = unique("marker");
         self.ottla(&["topic", "create", &marker, "--partitions", "1", "--replication-factor", "1"]).success();

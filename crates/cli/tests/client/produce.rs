@@ -128,7 +128,7 @@ fn signal_ends_the_input_and_reports_what_was_delivered() {
 
 #[test]
 fn lost_cluster_fails_the_command_while_its_input_is_open() {
-    // The test loses its whole cluster.
+    // The test stops the whole cluster, so it cannot use a shared one.
     let cluster = Cluster::own(1);
     let topic = cluster.create_topic(1);
     let mut produce = cluster.spawn(&["produce", &topic, "-X", "delivery.timeout.ms=3000"]);

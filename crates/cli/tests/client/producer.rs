@@ -244,7 +244,7 @@ async fn exclusive_killed_leader_causes_no_loss_duplicate_or_reordering() {
 
 #[tokio::test]
 async fn delivery_timeout_reports_why_the_broker_is_unreachable() {
-    // The test loses its whole cluster.
+    // The test stops the whole cluster, so it cannot use a shared one.
     let cluster = Cluster::own(1);
     let topic = create(&cluster, |it| it).await;
     let producer = builder(&cluster).delivery_timeout(Duration::from_secs(1)).build().unwrap();

@@ -26,7 +26,8 @@ pub(crate) fn free_port() -> u32 {
         .expect("a free port below 19000")
 }
 
-/// Replaces the `0` in arguments such as `--port 0` with a free port. `--port=0` is passed on unchanged.
+/// Replaces the `0` in arguments such as `--port 0` with a free port. The single-argument form `--port=0` is left
+/// unchanged.
 pub(crate) fn assign(args: &[&str]) -> Vec<String> {
     let previous = [""].iter().chain(args);
     let assign = |(flag, arg): (&&str, &&str)| {

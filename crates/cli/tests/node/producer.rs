@@ -17,7 +17,7 @@ use super::process::TEST_TIMEOUT;
 /// The version of all requests to the transaction coordinator. In each of the coordinator's APIs, this version predates
 /// KIP-890.
 const VERSION: i16 = 3;
-/// The last Produce version with which a broker does not add the partition to the transaction.
+/// The last Produce version at which the broker does not implicitly add the partition to the transaction.
 const PRODUCE_VERSION: i16 = 11;
 /// The `key_type` of FindCoordinator for a transactional id.
 const TRANSACTION_KEY: i8 = 1;

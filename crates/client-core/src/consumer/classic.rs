@@ -55,8 +55,8 @@ impl Consumer {
     }
 
     /// Triggers a rebalance when a topic that the group consumes has been created, deleted or expanded. The group
-    /// leader tracks the partition counts for this. So does a static member, from its first join until the next
-    /// rebalance.
+    /// leader tracks the partition counts to detect such changes. A static member also tracks them, from its first join
+    /// until the next rebalance.
     pub(super) fn rejoin_if_partition_counts_changed(&mut self) {
         let has_changed = |(topic, count): (&Arc<str>, &u32)| self.network.metadata.partition_count(topic) != *count;
         self.member.needs_join |= self.member.is_stable() && self.member.partition_counts.iter().any(has_changed);

@@ -102,8 +102,8 @@ impl Consumer {
     pub(super) fn auto_commit_if_due(&mut self) {
         let clock = &self.network.clock;
         let interval_us = add_ms(0, self.config.auto_commit_interval_ms.max(1));
-        // The deadline may have passed long ago, because it does not wake the client while there is nothing to commit.
-        // Advance it by a whole number of intervals, so that commits keep their original schedule.
+        // While there is nothing to commit, no step is scheduled for the auto-commit deadline, so it may have passed
+        // long ago. Advance it by a whole number of intervals, so that commits keep their original schedule.
         let next_us = match clock.now_us().checked_sub(self.auto_commit_us) {
             Some(late_us) => clock.now_us().saturating_add(interval_us - late_us % interval_us),
             None => self.auto_commit_us,

@@ -53,9 +53,9 @@ settings! {
         /// Maximum bytes per partition in a fetch response. The first batch may exceed the limit.
         "max.partition.fetch.bytes" max_partition_fetch_bytes: u32 = 1_048_576;
         /// How many responses the consumer fetches ahead from each broker while the application processes an earlier
-        /// response. It buffers at most `(1 + depth) × fetch.max.bytes` per broker, not counting paused partitions.
-        /// With 0 it fetches from a broker only after the application has consumed all records buffered from that
-        /// broker, like the Java consumer. Not a Kafka setting.
+        /// response. The consumer buffers at most `(1 + depth) × fetch.max.bytes` per broker, not counting paused
+        /// partitions. With a depth of 0, it fetches from a broker only after the application has consumed all records
+        /// buffered from that broker, like the Java consumer. Not a Kafka setting.
         "fetch.prefetch.depth" prefetch_depth: u32 = 1;
         /// Whether fetches list only the partitions that changed (KIP-227). Not a Kafka setting.
         "enable.fetch.sessions" enable_fetch_sessions: bool = true;

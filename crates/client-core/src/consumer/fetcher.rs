@@ -35,9 +35,10 @@ enum Need {
 struct Demand {
     due: BTreeMap<(Peer, ApiKey), Vec<Slot>>,
     /// The brokers with a partition that is about to become fetchable. The next fetch from such a broker waits for that
-    /// partition. A fetch sent without it could block at the broker, and the partition could not be fetched meanwhile.
+    /// partition. A fetch that omits the partition could block at the broker, and only one fetch per broker can be in
+    /// flight, so the partition would be delayed.
     held_back: BTreeSet<Peer>,
-    /// The ids of each broker's fetches whose records are still buffered.
+    /// For each broker, the ids of the fetches whose records are still buffered.
     buffered: BTreeMap<Peer, BTreeSet<u64>>,
     /// Whether a partition needs a request that must wait until its buffer is empty.
     awaits_drain: bool,

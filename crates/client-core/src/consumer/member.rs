@@ -72,8 +72,9 @@ pub(super) struct Member {
 
     /// Classic protocol: the last assignment and its generation.
     pub(super) last_assignment: (Assignment, Option<i32>),
-    /// Classic protocol: each topic's partition count in the whole group's assignment. If the metadata has a different
-    /// count, the member rejoins. Set only on the group leader, and on a static member after DescribeGroups.
+    /// Classic protocol: for each topic, the number of partitions assigned across the whole group. If the metadata has
+    /// a different count, the member rejoins. Set only on the group leader, and on a static member after
+    /// DescribeGroups.
     /// Without a group: the partition counts from which the last target assignment was built.
     pub(super) partition_counts: PartitionCounts,
     /// Classic protocol: DescribeGroups is needed, because this static member may have received its assignment without

@@ -78,7 +78,7 @@ pub struct Consumer {
     selection: Selection,
     /// The topics to which the selection currently resolves.
     subscription: BTreeSet<Arc<str>>,
-    /// The errors of subscribed topics that have been reported.
+    /// For each subscribed topic that has an error, the error last reported to the application.
     topic_errors: BTreeMap<Arc<str>, ErrorCode>,
     member: Member,
     leave: Option<Leave>,
@@ -174,9 +174,9 @@ impl Consumer {
         self.member.is_lost
     }
 
-    /// Returns the consumer's current membership, with which the group coordinator fences transactional offset commits
-    /// (KIP-447). Returns `None` if the consumer must not commit offsets: it has no `group.id`, or it gets its
-    /// partitions from the group but is not currently a member.
+    /// Returns the consumer's current membership. The group coordinator uses it to reject transactional offset commits
+    /// from former members (KIP-447). Returns `None` if the consumer must not commit offsets: it has no `group.id`, or
+    /// it gets its partitions from the group but is not currently a member.
     #[must_use]
     pub fn group_metadata(&self) -> Option<GroupMetadata> {
         let group_id = self.config.has_group().then(|| self.config.group_id.clone())?;

@@ -87,7 +87,8 @@ pub(super) struct Partition {
     pub(super) end_offset: Option<Offset>,
     /// The position at which the end of the partition was last reported.
     pub(super) reported_end: Option<Offset>,
-    /// The fetches whose records the application has not received yet, oldest first. None of them is exhausted.
+    /// The fetches whose records the application has not received yet, oldest first. A fetch is removed as soon as it
+    /// has no records left.
     buffer: VecDeque<CompletedFetch>,
 }
 

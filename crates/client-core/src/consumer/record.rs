@@ -85,8 +85,8 @@ pub(super) struct CompletedFetch {
 }
 
 impl CompletedFetch {
-    /// Verifies and keeps the batches before the first corrupt one. A corrupt batch is an error only if no batch before
-    /// it has advanced the position past `from`.
+    /// Verifies and keeps the batches before the first corrupt one. If those batches advance the position past `from`,
+    /// the corrupt batch is ignored for now. Otherwise it is an error.
     pub(super) fn new(
         bytes: &Bytes,
         mut aborted: AbortedTransactions,

@@ -51,8 +51,8 @@ impl Consumer {
         true
     }
 
-    /// Like [`Self::subscribe`], for all topics whose name `matches` accepts, except internal topics. The consumer
-    /// lists the cluster's topics every `metadata.max.age.ms`, with either group protocol.
+    /// Like [`Self::subscribe`], for all non-internal topics for which `matches(name)` returns true. The consumer lists
+    /// the cluster's topics every `metadata.max.age.ms`, with either group protocol.
     pub fn subscribe_matching(&mut self, now: Now, matches: impl Fn(&str) -> bool + Send + Sync + 'static) -> bool {
         if matches!(self.selection, Selection::Partitions) {
             return false;
@@ -86,7 +86,7 @@ impl Consumer {
         self.config.has_group() && !matches!(self.selection, Selection::Partitions)
     }
 
-    /// Without a group, makes all partitions of the subscribed topics the target assignment.
+    /// If the consumer has no group, sets the target assignment to all partitions of the subscribed topics.
     pub(super) fn target_all_partitions(&mut self) {
         if self.config.has_group() || matches!(self.selection, Selection::Partitions) {
             return;

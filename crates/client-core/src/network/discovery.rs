@@ -75,8 +75,8 @@ impl<T> Network<T> {
         self.refresh = Refresh { requested_us, not_before_us, unchanged };
         if unchanged >= UNCHANGED_RESPONSES_MAX {
             let brokers = self.metadata.brokers.keys().copied().map(Peer::Broker);
-            // Skip failing brokers: each failure requests a metadata update, so retrying a dead one here would loop
-            // forever.
+            // Skip failing brokers. Each failed connection triggers a metadata update, whose response leads back here,
+            // so the client would reconnect to a dead broker forever.
             self.connect_one(brokers.filter(|peer| !self.is_failing(*peer)).collect());
         }
     }

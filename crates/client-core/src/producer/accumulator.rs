@@ -19,7 +19,7 @@ use crate::clock::add_ms;
 use crate::driver::Now;
 use crate::network::Network;
 
-/// The most memory that a new batch allocates ahead of its records. `buffer.memory` does not account for it.
+/// Maximum memory that a new batch preallocates for later records. `buffer.memory` does not account for it.
 const PREALLOCATED_BYTES_MAX: usize = 64 * 1024;
 
 /// The place of a record in its batch.
@@ -48,8 +48,9 @@ pub enum AppendError {
 impl Producer {
     /// Copies a record into a batch. The cost does not depend on the number of partitions or buffered records.
     ///
-    /// Unlike the other calls, this one does not step the producer. It only brings [`Client::next_deadline`] forward
-    /// if a batch needs attention, and that deadline may already have passed. The record gets no events of its own.
+    /// Unlike the other calls, this one does not step the producer. If a batch needs a step, this call moves
+    /// [`Client::next_deadline`] earlier instead. The resulting deadline may already have passed. The record gets no
+    /// events of its own.
     ///
     /// # Errors
     /// See [`AppendError`].
@@ -69,9 +70,9 @@ impl Producer {
         if is_exhausted && !self.is_exhausted {
             self.network.clock.request_step(0);
         }
-        // Only an accepted record clears the flag. Otherwise two blocked callers could make the producer spin. A caller
-        // that waits for metadata would clear the flag. A caller that waits for memory would then set it again and
-        // request another step.
+        // Only an accepted record clears the flag. Otherwise two blocked callers could make the producer spin: after
+        // every step, a caller that waits for metadata would clear the flag, and a caller that waits for memory would
+        // set it again and request another step.
         self.is_exhausted = is_exhausted || (self.is_exhausted && result.is_err());
         if let Err(AppendError::Failed(error)) = result {
             self.give_up(error);

@@ -53,7 +53,7 @@ enum Request {
 ///
 /// There are two ways to pass it a record, and mixing them can reorder records. [`Producer::append`] takes constant
 /// time and reports only on whole batches. [`Producer::send`] steps the producer and reports every stage of the record,
-/// for a driver that displays or checks them.
+/// for a driver that displays or checks those stages.
 ///
 /// Differences from the Java producer:
 ///
@@ -68,8 +68,8 @@ enum Request {
 ///
 /// A producer with a `transactional.id` writes only in transactions. [`TransactionState`] describes the sequence of
 /// calls. A call that needs the coordinator returns at once, and a [`ProducerEvent::Transaction`] reports its outcome.
-/// The producer retries until it has that outcome. An application that cannot wait any longer must replace the
-/// producer: the successor's `init_transactions` completes or aborts the transaction.
+/// The producer retries until it has that outcome. An application that cannot wait any longer must create a new
+/// producer, whose `init_transactions` completes or aborts the transaction.
 #[derive(Debug, Clone)]
 pub struct Producer {
     config: ProducerConfig,
@@ -126,8 +126,8 @@ impl Producer {
     }
 
     /// Enables the Java producer's behavior: when one batch's `linger.ms` has elapsed, all other lingering batches for
-    /// the same broker are sent with it. With many partitions, the producer then sends one request per `linger.ms`
-    /// instead of one request per batch.
+    /// the same broker are sent with it. With many partitions, the producer then sends each broker one request per
+    /// linger interval instead of one request per batch.
     pub const fn combine_lingering_batches(&mut self) {
         self.combines_batches = true;
     }

@@ -214,7 +214,7 @@ impl Producer {
         queue.last_error = queue.last_error.filter(|_| is_gap).or(Some(error));
         batch.may_be_stored |= !is_gap && error != ErrorCode::NotEnoughReplicas;
         let needs_new_sequence = is_gap && !batch.is_pipelined;
-        // A new sequence needs a new producer id or epoch, which a transaction cannot get while it is open.
+        // New sequence numbers need a new producer id or epoch, which the producer cannot get during a transaction.
         let is_stuck = needs_new_sequence && (batch.may_be_stored || self.transactions.is_some());
         if !(error.is_retriable() || is_gap) || is_stuck || batch.attempts > self.config.retries {
             return self.fail_batch(batch, ProduceError::Request(error));

@@ -99,7 +99,7 @@ impl Machine for Calls {
     }
 }
 
-/// Converts the reason that a request has no response.
+/// Builds the `Error` for a request that got no response.
 #[allow(clippy::wildcard_enum_match_arm, reason = "`AdminEvent` lists the possible codes")]
 fn explain(code: ErrorCode, status: &Status) -> Error {
     let connection = status.connection_error();

@@ -1,4 +1,4 @@
-//! Calls on the logs of partitions, which their leaders serve.
+//! Admin calls that operate on partition logs. They are sent to the partition leaders.
 
 use std::collections::BTreeMap;
 

@@ -154,8 +154,9 @@ impl Operation<'_> {
         Ok(topics)
     }
 
-    /// Waits briefly until `is_applied` accepts every broker's view of a topic. The view is `None` if the broker does
-    /// not know the topic. The caller's next request then sees the change, whichever broker it goes to.
+    /// Waits briefly until every broker has applied a change to a topic, so that the caller's next request sees the
+    /// change on any broker. `is_applied` receives one broker's description of the topic, or `None` if that broker does
+    /// not know the topic.
     pub(super) async fn await_propagation(self, name: &str, is_applied: impl Fn(Option<&TopicDescription>) -> bool) {
         let (operation, is_applied) = (self.limited_to(PROPAGATION_LIMIT), &is_applied);
         // The change is committed, so an error here must not fail the call.

@@ -1,8 +1,8 @@
 //! The admin client, and the arguments and results of its calls.
 //!
-//! A typed call finds the brokers that serve it, uses the newest request version that they support, and retries
-//! transient errors until `default.api.timeout.ms` has passed. It then fails with the last error. A call for several
-//! items returns [`Results`], so that one offline partition does not hide the others.
+//! A typed call, such as [`Admin::create_topic`], finds the brokers that serve it, uses the newest request version that
+//! they support, and retries transient errors until `default.api.timeout.ms` has passed. It then fails with the last
+//! error. A call for several items returns [`Results`], so that one offline partition does not fail the whole call.
 //!
 //! ```no_run
 //! # async fn example() -> ottla_client::Result<()> {
@@ -134,7 +134,7 @@ impl Admin {
     /// | error | meaning |
     /// |---|---|
     /// | [`Error::Connection`] | Not sent: an attempt to connect to the target failed. |
-    /// | [`Error::TimedOut`] | Not sent: the target was unknown or not ready for `request.timeout.ms`. |
+    /// | [`Error::TimedOut`] | Not sent: the target was still unknown or not ready after `request.timeout.ms`. |
     /// | `UNSUPPORTED_VERSION` | Not sent: no common version, or the request cannot be encoded in the highest one. |
     /// | [`Error::NoResponse`] | Sent. The broker may have executed it. |
     pub async fn call<R: Request>(&self, target: Target, request: R) -> Result<R::Response> {

@@ -16,7 +16,7 @@ pub type Results<K, V> = BTreeMap<K, Result<V>>;
 
 /// Bounds how long one request occupies a broker.
 pub(super) const ITEMS_PER_REQUEST: usize = 1_000;
-/// Bounds the requests of one call that are in flight.
+/// Maximum number of in-flight requests per call.
 pub(super) const CONCURRENT_REQUESTS: usize = 32;
 /// The first retry is early, because most transient errors end as soon as a broker has applied a metadata change.
 const FIRST_BACKOFF: Duration = Duration::from_millis(10);

@@ -44,8 +44,8 @@ impl Operation<'_> {
             let response = send(target, items);
             async move {
                 let mut results = response.await?;
-                // A leader may learn of a new partition later than the broker that served the metadata, so replace this
-                // error with one that is retried.
+                // The leader may not know a new partition yet, even though the broker that served the metadata does. So
+                // replace UNKNOWN_TOPIC_OR_PARTITION, which is not retried, with an error that is.
                 for error in results.values_mut().filter_map(|result| result.as_mut().err()) {
                     if error.code() == Some(ErrorCode::UnknownTopicOrPartition) {
                         *error = ErrorCode::NotLeaderOrFollower.into();
@@ -104,9 +104,9 @@ impl Operation<'_> {
         self.retry(|failures| async move { send(self.controller(failures).await?).await }).await
     }
 
-    /// Like [`Self::on_controller`], for a change that fails with the error `repeated` if it has already been made. If
-    /// an earlier attempt timed out or lost its connection, the controller may have executed that attempt. `repeated`
-    /// then counts as success.
+    /// Like [`Self::on_controller`], for a change that cannot be made twice. `repeated` is the error that the
+    /// controller returns if the change has already been made. That error counts as success if an earlier attempt timed
+    /// out or lost its connection, because the controller may have executed that attempt.
     pub(super) async fn change_once<S: Future<Output = Result<()>>>(
         self,
         repeated: ErrorCode,

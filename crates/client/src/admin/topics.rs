@@ -23,9 +23,10 @@ pub struct NewTopic(CreatableTopic);
 /// A topic that was created.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CreatedTopic {
-    /// The topic id; `None` before Kafka 2.8, and if the topic was only validated.
+    /// The topic id; `None` before Kafka 2.8, or if the topic was only validated.
     pub id: Option<TopicId>,
-    /// The number of partitions; `None` before Kafka 2.4, and without permission to describe the topic's configs.
+    /// The number of partitions; `None` before Kafka 2.4, or if the client is not authorized to describe the topic's
+    /// configs.
     pub partitions: Option<i32>,
     /// The replication factor; `None` in the same cases.
     pub replication_factor: Option<i16>,
@@ -63,8 +64,9 @@ impl NewTopic {
 impl Admin {
     /// Creates a topic, and waits up to 2 s for all brokers to apply the creation.
     ///
-    /// # Errors TOPIC_ALREADY_EXISTS if the topic exists, even if this call created it in an attempt whose response was
-    /// lost. The controller can also return other errors, such as INVALID_REPLICATION_FACTOR or INVALID_CONFIG.
+    /// # Errors
+    /// TOPIC_ALREADY_EXISTS if the topic exists, even if this call created it in an attempt whose response was lost.
+    /// The controller can also return other errors, such as INVALID_REPLICATION_FACTOR or INVALID_CONFIG.
     pub async fn create_topic(&self, topic: NewTopic) -> Result<CreatedTopic> {
         let operation = self.operation("creating the topic");
         let created = operation.create_topic(&topic, false).await?;
@@ -83,8 +85,9 @@ impl Admin {
 
     /// Deletes a topic with its records, and waits up to 2 s for all brokers to apply the deletion.
     ///
-    /// # Errors UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. If an earlier attempt got no response, that
-    /// attempt may have deleted the topic, so the call succeeds instead.
+    /// # Errors
+    /// UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. The call succeeds despite this error if an earlier
+    /// attempt got no response, because that attempt may have deleted the topic.
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
         let operation = self.operation("deleting the topic");
         let send = |target| async move {
@@ -109,8 +112,9 @@ impl Admin {
     /// Increases a topic's partition count to `total`, and waits up to 2 s for all brokers to apply the change. Most
     /// keys map to a different partition afterwards.
     ///
-    /// # Errors INVALID_PARTITIONS if the topic already has `total` partitions or more. If an earlier attempt got no
-    /// response, that attempt may have added the partitions, so the call succeeds instead.
+    /// # Errors
+    /// INVALID_PARTITIONS if the topic already has `total` partitions or more. The call succeeds despite this error if
+    /// an earlier attempt got no response, because that attempt may have added the partitions.
     pub async fn create_partitions(&self, name: &str, total: i32) -> Result<()> {
         let operation = self.operation("adding partitions");
         let send = |target| async move {

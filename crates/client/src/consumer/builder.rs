@@ -51,8 +51,8 @@ impl ConsumerBuilder {
         self.edit(|config| config.enable_auto_commit = is_enabled)
     }
 
-    /// Sets `auto.commit.interval.ms`. After a crash, the group receives the records of about one interval again. The
-    /// default is 5 seconds.
+    /// Sets `auto.commit.interval.ms`. After a crash, the records consumed since the last commit, up to about one
+    /// interval's worth, are delivered again. The default is 5 seconds.
     pub fn auto_commit_interval(self, interval: Duration) -> Self {
         self.set_ms("auto.commit.interval.ms", interval)
     }

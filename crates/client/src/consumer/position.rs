@@ -58,7 +58,8 @@ impl Consumer {
     /// that offset up, waits for it. Cancel-safe.
     ///
     /// # Errors
-    /// Fails if the partition is not assigned or needs a seek, and after `default.api.timeout.ms`.
+    /// Fails if the partition is not assigned or needs a seek, or if the lookup takes longer than
+    /// `default.api.timeout.ms`.
     pub async fn position(&mut self, partition: &TopicPartition) -> Result<Offset> {
         let position = self.driver.until(|state, _| {
             if !state.core.is_assigned(partition) {

@@ -130,7 +130,7 @@ impl Consumer {
     }
 }
 
-/// Yields the results of [`Consumer::recv`]. The stream ends when the consumer is closed, after a fatal error.
+/// Yields the results of [`Consumer::recv`]. A fatal error closes the consumer, which ends the stream.
 impl Stream for Consumer {
     type Item = Result<ConsumerRecord>;
 

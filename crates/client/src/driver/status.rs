@@ -43,12 +43,13 @@ impl Status {
         self.connection_error_since(0)
     }
 
-    /// Like [`Self::connection_error`], if the failure occurred after [`Self::failure_count`] was `since`.
+    /// Like [`Self::connection_error`], but ignores old failures. `since` is an earlier value of
+    /// [`Self::failure_count`], and only failures that occurred after that value was read count.
     pub(crate) fn connection_error_since(&self, since: u64) -> Option<ConnectionError> {
         self.failures.last().filter(|(number, _)| *number >= since).map(|(_, error)| error.clone())
     }
 
-    /// Returns the address's failure, if it occurred after [`Self::failure_count`] was `since`.
+    /// Returns the address's last failure, unless it is old. For `since`, see [`Self::connection_error_since`].
     pub(crate) fn failure_of(&self, address: &Address, since: u64) -> Option<&ConnectionError> {
         self.failures.iter().find(|(number, error)| *number >= since && error.address == *address).map(|it| &it.1)
     }

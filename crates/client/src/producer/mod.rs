@@ -115,10 +115,11 @@ impl Producer {
     /// takes at most `delivery.timeout.ms`. With `acks=0`, it also waits until the records are written to their
     /// connections, and gives up on a broker that reads nothing for `request.timeout.ms`.
     ///
-    /// # Errors Returns the latest failure of an accepted record since the previous flush of this handle, even if its
-    /// [`Delivery`] has reported it too. Every clone reports the failure, whichever of them sent the record, so give
-    /// each task that flushes its own clone. For a transactional producer, the flush fails only if the current
-    /// transaction has failed.
+    /// # Errors
+    /// Returns the latest failure of an accepted record since the previous flush of this handle, even if its
+    /// [`Delivery`] has reported it too. Every clone reports the failure once, whichever of them sent the record. If
+    /// several tasks flush, give each its own clone, so that none of them misses a failure. For a transactional
+    /// producer, the flush fails only if the current transaction has failed.
     pub async fn flush(&self) -> Result<()> {
         let seen = self.seen_failures.load(Ordering::Relaxed);
         let record_count = self.driver.with(|state, now| {

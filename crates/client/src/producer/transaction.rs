@@ -23,8 +23,8 @@ enum Transition {
 /// The transactional calls that wait for a coordinator.
 #[derive(Debug, Default)]
 pub(super) struct PendingCalls {
-    /// The latest transition, until a caller has seen its outcome or the next transaction begins. A caller that has
-    /// timed out or was cancelled gets that outcome by repeating the call.
+    /// The latest transition. It is kept until a caller has seen its outcome or the next transaction begins. A caller
+    /// that has timed out or was cancelled gets that outcome by repeating the call.
     transition: Option<(Transition, Promise<Result<()>>)>,
     offsets: Option<Promise<Result<()>>>,
 }
@@ -93,7 +93,8 @@ impl Producer {
         self.transition(Transition::Init, "initializing transactions", client_core::Producer::init_transactions).await
     }
 
-    /// Opens a transaction. `transaction.timeout.ms` starts with its first record or offset.
+    /// Opens a transaction. Its timeout (`transaction.timeout.ms`) starts to run when the first record or offset is
+    /// added.
     ///
     /// # Errors
     /// Fails if the producer is not initialized, has an open transaction, or has had a fatal error.

@@ -25,7 +25,7 @@ pub enum ConnectionFailure {
     Connect,
     /// The connection broke, or the other end closed it.
     Lost,
-    /// The other end did not accept the connection, respond to the first request or read a request in time.
+    /// The other end took too long to accept the connection, to respond to the first request or to read a request.
     TimedOut,
     /// The other end sent bytes that are not a Kafka response.
     NotKafka,

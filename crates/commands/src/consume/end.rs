@@ -83,7 +83,8 @@ impl Ends {
         place
     }
 
-    /// Records that a partition has no records at `offset` yet. Returns whether the partition is now finished.
+    /// Marks a partition as caught up, because it has no record at `offset` yet. Returns whether the partition is now
+    /// finished.
     pub(super) fn catch_up(&mut self, partition: &TopicPartition, offset: Offset, now_ms: i64) -> bool {
         let Some(progress) = self.partitions.get_mut(partition) else { return false };
         progress.is_caught_up = true;

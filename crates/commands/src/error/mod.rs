@@ -87,7 +87,8 @@ impl Error {
         Self::new(Exit::Usage, message)
     }
 
-    /// Reports that there is no `kind` of this name, and suggests the most similar of the `existing` names.
+    /// Reports that `name` does not exist, and suggests the most similar of the `existing` names. `kind` is the type of
+    /// resource, such as "topic".
     pub(crate) fn not_found(kind: &str, name: &str, existing: impl IntoIterator<Item: AsRef<str>>) -> Self {
         Self::new(Exit::NotFound, format!("{kind} \"{name}\" does not exist")).suggest(name, existing)
     }

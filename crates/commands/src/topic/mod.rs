@@ -70,7 +70,7 @@ async fn find_external(cx: &Context, name: &str) -> Result<TopicDescription> {
     Ok(topic)
 }
 
-/// Returns the partitions of a topic that the user named, or all of them if `indexes` is empty.
+/// Returns the topic's partitions that the user listed in `indexes`, or all its partitions if `indexes` is empty.
 pub(crate) fn select(topic: &TopicDescription, indexes: &[i32]) -> Result<Vec<TopicPartition>> {
     if let Some(index) = indexes.iter().find(|index| topic.partition(PartitionId::new(**index)).is_none()) {
         let error = Error::new(Exit::NotFound, format!("topic \"{}\" has no partition {index}", topic.name));

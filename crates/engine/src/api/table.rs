@@ -7,7 +7,7 @@ use super::{Descriptor, ListenerType, Request};
 /// Declares the enum of one route's requests, which the route's handler matches on.
 macro_rules! route_body {
     ((owned $name:ident) $($api:ident $request:ident)*) => {
-        /// A request on the route of the same name.
+        /// A request on the route that this enum is named after.
         #[derive(Debug)]
         pub(crate) enum $name {
             $($api(messages::$request),)*
@@ -24,7 +24,7 @@ macro_rules! route_body {
         }
     };
     ((borrowed $name:ident) $($api:ident $request:ident)*) => {
-        /// A request on the route of the same name.
+        /// A request on the route that this enum is named after.
         #[derive(Debug, Clone, Copy)]
         #[allow(dead_code, reason = "a handler does not have to read the request")]
         pub(crate) enum $name<'a> {

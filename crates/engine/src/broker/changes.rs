@@ -16,8 +16,8 @@ use crate::metadata::{self, Change, HostedPartition};
 use crate::replica::Replica;
 
 impl Broker {
-    /// Applies one metadata change. Changes are ignored until the broker is registered, because the broker then reads
-    /// the whole image.
+    /// Applies one metadata change. Changes are ignored until the broker is registered. Nothing is missed, because the
+    /// broker reads the whole image once it is registered.
     pub(crate) fn apply(&mut self, change: Change, cx: &mut Context<'_>) {
         if matches!(self.state, BrokerState::New | BrokerState::Starting | BrokerState::Registering) {
             return;

@@ -54,7 +54,7 @@ impl Broker {
         let is_due = !self.has_local_controller() && self.heartbeats.due.is_none_or(|due| due <= cx.now.mono);
         let has_update = (is_ready && registered.is_fenced) || !offline_log_dirs.is_empty() || want_shut_down;
         let is_backing_off = self.heartbeats.backoff_until.is_some_and(|until| cx.now.mono < until);
-        // A node without any online log directory is about to exit.
+        // A node without any online log directory sends no heartbeat, because it is about to exit.
         if !(has_update || is_due)
             || is_backing_off
             || self.online_log_dirs.is_empty()

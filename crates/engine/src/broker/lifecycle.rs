@@ -195,8 +195,8 @@ impl Broker {
 
     /// Handles a log that is missing or too short. After a clean shutdown the replica may still be in the ELR. If it
     /// were elected, the intact replicas would truncate their logs. To prevent that, a recovering broker registers
-    /// again if the replica is in the ELR. The second registration reports an unclean shutdown, and is sent before the
-    /// broker is unfenced.
+    /// again if the replica is in the ELR. The second registration reports an unclean shutdown, so the controller
+    /// removes the replica from the ELR before it unfences the broker.
     pub(super) fn retract_clean_shutdown(&mut self, log: LogId, cx: &Context<'_>) {
         let partition = cx.image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
         let is_eligible =

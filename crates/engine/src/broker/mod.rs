@@ -100,7 +100,7 @@ pub(crate) struct Broker {
     registering_since: Option<Mono>,
     channel: ControllerChannel,
     heartbeats: Heartbeats,
-    /// When a controlled shutdown is abandoned.
+    /// The time at which the broker gives up on a controlled shutdown.
     controlled_shutdown_deadline: Mono,
     replicas: Replicas,
     produces: Produces,

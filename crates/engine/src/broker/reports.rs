@@ -202,8 +202,8 @@ impl Broker {
             }
             Err(error) => (Advance::default(), Some(error)),
         });
-        // Record the failure only after `with_replica`. Otherwise `with_replica` would retry the save immediately,
-        // which would cause a busy loop on a full disk.
+        // Record the failure only after `with_replica`. Otherwise `with_replica` would immediately try to save the log
+        // start offset again, which would cause a busy loop on a full disk.
         if let Some(replica) = self.replicas.get_mut(log).filter(|_| outcome.is_err()) {
             replica.on_log_start_save_failed();
         }

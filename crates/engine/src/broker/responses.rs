@@ -110,7 +110,8 @@ impl Broker {
     pub(super) fn complete_delayed_responses(&mut self, cx: &mut Context<'_>) {
         let opening = &self.opening;
         let is_due = |reply: &mut DelayedResponse| {
-            // Pop logs that are open, so that the total work stays linear in the number of logs.
+            // Pop logs that are open, so that later calls do not check them again. This keeps the total work linear in
+            // the number of logs.
             while reply.after_open.pop_if(|log| !opening.contains(log)).is_some() {}
             reply.after_open.is_empty()
         };

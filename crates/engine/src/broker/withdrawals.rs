@@ -36,8 +36,8 @@ use crate::replica::{Advance, Replica};
 
 /// The interval for measuring free space and for retrying rejected requests and failed disk jobs.
 const CHECK_INTERVAL_MS: i64 = 5_000;
-/// The maximum headroom. A replica is restored once the disk has room for the failed write plus a headroom of 1% of the
-/// volume. Without headroom, the replica would soon have to withdraw again.
+/// A replica is restored once the disk has room for the failed write plus some headroom. The headroom is 1% of the
+/// volume's size, but at most this many bytes. Without headroom, the replica would soon have to withdraw again.
 const MAX_HEADROOM_BYTES: u64 = 64 << 20;
 
 const DISK_FULL: &str =

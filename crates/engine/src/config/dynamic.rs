@@ -19,8 +19,8 @@ const RECONFIGURABLE: [&str; 8] = [
     TRANSACTIONS_AUTO_REPLICATION,
 ];
 
-/// Returns whether a change to this property takes effect without a restart. Topic defaults can also change without a
-/// restart, but this function returns `false` for them.
+/// Returns whether this property can change without a restart and is not a topic default. Topic defaults can change
+/// without a restart too, so callers must check for them separately.
 pub(crate) fn is_reconfigurable(name: &str) -> bool {
     RECONFIGURABLE.contains(&name)
 }

@@ -70,7 +70,8 @@ pub enum Status {
     /// Any valid value is accepted and ignored, usually because the config tunes a Kafka component that Ottla does not
     /// have.
     NoEffect,
-    /// Not implemented yet. A non-default value is rejected in requests and causes a warning in `server.properties`.
+    /// Not implemented yet. A request that sets a non-default value is rejected. If `server.properties` sets one, the
+    /// node logs a warning.
     Unsupported,
     /// Like `Unsupported`, but ignoring the config would be unsafe, so a non-default value in `server.properties`
     /// prevents startup.

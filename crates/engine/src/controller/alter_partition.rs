@@ -9,7 +9,8 @@
 //! - The broker is not the partition leader: `INVALID_REQUEST`.
 //! - The partition epoch is stale: `INVALID_UPDATE_VERSION`.
 //! - The ISR has a duplicate or a non-replica, or lacks the leader: `INVALID_REQUEST`.
-//! - The leader recovery state is `RECOVERING` with other ISR members, or goes back to `RECOVERING`: `INVALID_REQUEST`.
+//! - The proposed leader recovery state is `RECOVERING`, but the proposed ISR has members besides the leader, or the
+//!   partition has already recovered: `INVALID_REQUEST`.
 //! - An ISR member is fenced, is in controlled shutdown, has a stale broker epoch, or has its replica in the `LOST`
 //!   directory: `INELIGIBLE_REPLICA`.
 //! - The change is valid, but completes a reassignment that moves leadership: `NEW_LEADER_ELECTED`. The change is still

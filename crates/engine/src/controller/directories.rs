@@ -68,8 +68,8 @@ impl Controller {
         if is_withdrawal && partition.isr == [node] {
             return Err(ErrorCode::EligibleLeadersNotAvailable);
         }
-        // An out-of-sync replica may have been re-created as an empty log if it changes directory or returns from a
-        // withdrawal. So it must leave the ELR and the last known ELR.
+        // If an out-of-sync replica changes directory or returns from a withdrawal, its log may have been re-created
+        // and be empty. So the replica must leave the ELR and the last known ELR.
         let had_directory = previous.as_u128() >= RESERVED_DIRECTORY_IDS || previous == LOST_DIRECTORY;
         let may_be_empty = had_directory && !partition.isr.contains(&node);
         let remaining = |nodes: &[NodeId]| {

@@ -2,8 +2,8 @@
 //!
 //! A partition's first replica is its preferred leader. A broker loses its leaderships while it is down. With
 //! `auto.leader.rebalance.enable`, the controller schedules a rebalance when any partition gets a non-preferred leader.
-//! The rebalance runs `leader.imbalance.check.interval.seconds` later, and elects every preferred replica that is back
-//! in the ISR by then.
+//! The rebalance runs after the delay set by `leader.imbalance.check.interval.seconds`, and elects every preferred
+//! replica that is back in the ISR by then.
 
 use alloc::format;
 use alloc::string::String;

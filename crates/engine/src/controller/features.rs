@@ -27,8 +27,8 @@ impl Controller {
     }
 
     /// After an upgrade, finalizes the features that this node's previous version did not know. These are the features
-    /// missing from the node's previous controller registration. Early Ottla versions supported only
-    /// `metadata.version`. Does nothing unless `metadata.version` is at its latest level.
+    /// missing from the node's previous controller registration (early Ottla versions registered only
+    /// `metadata.version`). Does nothing unless `metadata.version` is at its latest level.
     ///
     /// A feature that Apache Kafka left at level 0 is not raised; that is the operator's decision.
     pub(crate) fn finalize_unknown_features(&mut self) {

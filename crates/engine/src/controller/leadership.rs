@@ -83,10 +83,9 @@ impl Controller {
     /// Re-evaluates partitions after a change of `min.insync.replicas` or `unclean.leader.election.enable`, for one
     /// topic or for all (`None`).
     ///
-    /// A partition has an ELR only while its ISR is smaller than `min.insync.replicas`. A leaderless partition keeps
-    /// its ELR even if `min.insync.replicas` is lowered. Without a leader no records are committed, so the ELR members
-    /// still have every committed record. (Apache Kafka clears that ELR, after which only an unclean election is
-    /// possible.)
+    /// A partition has an ELR only while its ISR is smaller than `min.insync.replicas`, so lowering that value can
+    /// clear the ELR. A leaderless partition keeps its ELR, however: it commits no records, so its ELR members still
+    /// have every committed record. (Apache Kafka clears that ELR, after which only an unclean election is possible.)
     pub(super) fn apply_election_config(&mut self, topic: Option<&str>) {
         let edit = |partition: &Partition| {
             let has_candidates = !partition.eligible_leader_replicas.is_empty() || !partition.last_known_elr.is_empty();

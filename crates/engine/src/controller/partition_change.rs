@@ -12,9 +12,10 @@
 //! - If the topic allows unclean elections, any replica that can lead is elected, preferably from the last known ELR.
 //! - Otherwise the partition has no leader.
 //!
-//! A replica joins the ELR when its removal leaves the ISR smaller than `min.insync.replicas`. No record can be
-//! committed from then on, so the replica still has every committed record. An unclean shutdown moves a replica to the
-//! last known ELR. Such a replica had every committed record, but may have lost the records that it had not flushed.
+//! A replica joins the ELR if it is removed from the ISR and fewer than `min.insync.replicas` members remain. No record
+//! can be committed from then on, so the replica still has every committed record. An unclean shutdown moves a replica
+//! to the last known ELR. Such a replica had every committed record, but may have lost the records that it had not
+//! flushed.
 
 use alloc::vec::Vec;
 

@@ -226,9 +226,9 @@ impl Controller {
             } else {
                 Cause::SessionExpired(expired)
             };
-            // After a full session timeout, assume that a broker is also down if it has not sent this controller a
-            // heartbeat. Do not assume this if the session ended early because the process died. In that case, the live
-            // brokers may not have had time to reach a new controller.
+            // A session normally expires after a full session timeout. By then, any other broker that has never sent
+            // this controller a heartbeat is presumably down too. That does not hold if the session ended early because
+            // the process died: live brokers may not have had time to reach a new controller.
             if !self.sessions.is_dead(expired) {
                 self.remove_from_isrs_with_unconfirmed(expired, false);
             }

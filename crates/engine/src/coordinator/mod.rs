@@ -9,10 +9,10 @@
 //! - The shard is unloaded when the partition moves to another leader, goes offline or is deleted. It is unloaded and
 //!   loaded again when the leader epoch changes. Its pending writes then fail with NOT_COORDINATOR.
 //!
-//! All shards use the same commit model. An operation reads the shard and queues a [`Write`]: records, and a completion
-//! that usually holds a response. Writes are appended in order and in batches ([`writes`]). Once a write is below the
-//! high watermark, the shard receives its records and then its completion. A response therefore never precedes the
-//! records that it depends on.
+//! All shards use the same commit model. An operation reads the shard and queues a [`Write`], which consists of records
+//! and a completion. The completion usually holds a response. Writes are appended in order and in batches ([`writes`]).
+//! Once a write is below the high watermark, the shard receives its records and then its completion. A response
+//! therefore never precedes the records that it depends on.
 
 mod append;
 mod loading;
@@ -118,7 +118,7 @@ pub(crate) enum LogEntry<R> {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct WriteOptions {
     pub(crate) compression: Compression,
-    /// How long a completion waits before it gets COORDINATOR_NOT_AVAILABLE.
+    /// How long a write may stay uncommitted before its completion fails with COORDINATOR_NOT_AVAILABLE.
     pub(crate) timeout_ms: i64,
 }
 

@@ -88,8 +88,8 @@ impl<S: Shard> Runtime<S> {
         active.map(|(log, slot)| (*log, &slot.state))
     }
 
-    /// Fails if a shard is still loading or the runtime is stopping. A response that lists the contents of all shards
-    /// would then be incomplete, and the client could not tell.
+    /// Fails if a shard is still loading or the runtime is stopping. Without this check, a response that lists the
+    /// contents of all shards could be incomplete without the client noticing.
     pub(crate) fn check_all_loaded(&self) -> Result<(), ErrorCode> {
         if self.is_stopping {
             Err(ErrorCode::CoordinatorNotAvailable)

@@ -26,7 +26,7 @@ pub(crate) struct Write<S: Shard> {
     pub(crate) records: Vec<S::Record>,
     /// The action to take when the write completes, if any.
     pub(crate) completion: Option<S::Completion>,
-    /// The cause of the events that the records lead to.
+    /// The cause to report in the events that are emitted when the records are committed.
     pub(crate) cause: Cause,
     pub(crate) kind: WriteKind,
 }

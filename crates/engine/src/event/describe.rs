@@ -15,7 +15,7 @@ use super::metadata::MetadataEventKind;
 const NO_REPLICA_MOVES: &str = "moving a replica between log directories is not supported; use \"any\" in the plan's \
     log_dirs, or specify the directory that holds the replica";
 const VOTER_RECOVERING: &str = "this controller has lost its metadata log. It fetches the log from the other voters \
-     and does not vote until it has caught up, so a majority of the voters must be running without it";
+     and does not vote until it has caught up, so the other voters must form a majority by themselves";
 const VOTERS_DIFFER: &str = "controller.quorum.voters differs from the voters in the metadata log, which take \
      precedence. Listed controllers are added once they have caught up; remove others with kafka-metadata-quorum \
      remove-controller";
@@ -143,8 +143,8 @@ impl EventKind {
             | Self::FetchCompleted { .. }
             | Self::OffsetCommitted { .. }
             | Self::Metadata(MetadataEventKind::RecordCommitted { .. }) => Level::Trace,
-            // `LeaderChanged` is not an alarm even if the partition loses its leader, which happens at every startup. A
-            // failed replica reports `PartitionOffline`, which is an alarm.
+            // `LeaderChanged` is not an alarm even if the partition loses its leader, because that happens at every
+            // startup. A real replica failure still raises an alarm, through `PartitionOffline`.
             Self::Metadata(
                 MetadataEventKind::TopicNotCreated { .. }
                 | MetadataEventKind::MinInsyncReplicasOverridden { .. }

@@ -45,7 +45,8 @@ pub enum TransactionChange {
         /// The producer's client, if it has contacted this coordinator.
         client: Option<Arc<Caller>>,
     },
-    /// The id was unused for `transactional.id.expiration.ms`, and is removed (`txn.expired`).
+    /// The id is removed because it has been unused for the time set by `transactional.id.expiration.ms`
+    /// (`txn.expired`).
     Expired,
 }
 

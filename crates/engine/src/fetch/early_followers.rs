@@ -1,7 +1,7 @@
 //! Parks fetches from followers that learn of a new leader before the leader itself does.
 //!
-//! A partition in a follower's request waits instead of failing in the two cases below. In all other cases, the error
-//! is returned immediately.
+//! An error for a partition in a follower's request is normally returned immediately. In two cases, the partition waits
+//! instead:
 //!
 //! - The partition is unknown or the request has a newer leader epoch, so this node's metadata is behind.
 //! - This node leads in the requested epoch, but is still opening or truncating the log.

@@ -134,9 +134,9 @@ impl Fetch {
             return Err(ErrorCode::UnsupportedCompressionType);
         }
         let from = offset_of(request.fetch_offset)?;
-        // A consumer that sends no leader epoch may still believe that this node is the leader. Apache Kafka returns
-        // OFFSET_OUT_OF_RANGE here. That error would make the consumer reset a valid position just because this replica
-        // is behind.
+        // A consumer that sends no leader epoch may mistake an out-of-sync follower for the leader, and fetch beyond
+        // the end of its log. Return NOT_LEADER_OR_FOLLOWER in that case. Apache Kafka returns OFFSET_OUT_OF_RANGE,
+        // which makes the consumer reset a valid position just because this replica is behind.
         let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&cx.config.node_id));
         if from > replica.log_end_offset() && !replica.is_leader() && is_out_of_sync() {
             return Err(ErrorCode::NotLeaderOrFollower);

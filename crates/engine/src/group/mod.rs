@@ -11,6 +11,6 @@ pub use coordinator::report::GroupReport;
 pub use history::Rebalance;
 pub use ottla_lag as lag;
 
-/// The approximate memory overhead of a stored string, in bytes: its pointer and length, allocator overhead, and a
-/// second entry as a map key.
+/// The approximate memory overhead of a stored string, in bytes: its pointer and length, allocator overhead, and an
+/// additional map entry that uses the string as its key.
 const STRING_OVERHEAD_BYTES: usize = 96;

@@ -27,8 +27,9 @@ use crate::time::Mono;
 
 /// The timeout for one probe.
 const TIMEOUT_MS: i64 = 1000;
-/// The delay after a probe that failed without being refused. A dying process may close its connections just before it
-/// stops listening. The delay is short so that the next probe detects this quickly.
+/// The delay after a probe that failed with an error other than a refused connection. A dying process can cause such an
+/// error, because it may close its connections just before it stops listening. The delay is short so that the next
+/// probe quickly finds out whether the process has stopped listening.
 const RETRY_BACKOFF_MS: i64 = 20;
 /// The delay after a successful probe. The broker is alive and should send a heartbeat soon.
 const PROBE_INTERVAL_MS: i64 = 500;

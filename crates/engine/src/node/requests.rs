@@ -97,7 +97,7 @@ impl Node {
         } else {
             None
         };
-        // `response` is `None` for a Fetch of a log other than the metadata log, which this listener does not serve.
+        // This listener serves Fetch only for the metadata log. For a Fetch of any other log, `response` is `None`.
         let invalid = || api::error_response(&request.body, request.version, &ErrorCode::InvalidRequest.into());
         let response = response.or_else(invalid).expect("an API with a route has a descriptor");
         self.broker(io).1.respond(request.id, response);

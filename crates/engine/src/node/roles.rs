@@ -66,8 +66,8 @@ impl Node {
             let (image, listener) = (self.metadata.image(), &self.config.replication.listener);
             let is_active = self.controller.is_some();
             let served = |node| image.brokers.get(&node).filter(|broker| is_active && !broker.is_fenced);
-            // Probe only the inter-broker listener. Seen from this node, another listener's address may point to a
-            // different host.
+            // Probe only the inter-broker listener. The broker's other addresses are meant for clients, and from this
+            // node they may lead to a different host.
             let endpoint = |node| served(node)?.endpoint_at(listener);
             self.broker_connections.send_probes(io.now.mono, endpoint, io.effects);
         }

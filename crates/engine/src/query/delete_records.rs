@@ -43,7 +43,8 @@ pub(super) struct Deletion {
 enum Action {
     /// The low watermark is already at or above the requested offset.
     Done(Offset),
-    /// Only the leader has reached the requested offset, as when a client retries after a timeout.
+    /// The leader's log start offset has already reached the requested offset, but a follower's has not. This happens
+    /// when a client retries after a timeout.
     AwaitFollowers(LogId, Offset),
     Advance(LogId, Offset),
 }

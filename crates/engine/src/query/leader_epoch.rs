@@ -69,8 +69,8 @@ fn inspect(
     if is_lost {
         return Err(ErrorCode::LogDirNotFound);
     }
-    // An opening or corrupt log would return `NOT_LEADER_OR_FOLLOWER`, and the controller would mistake this node for
-    // an Apache Kafka broker.
+    // `check_readable` can return `NOT_LEADER_OR_FOLLOWER` if the log is corrupt or still being opened. Replace that
+    // error, or the controller would mistake this node for an Apache Kafka broker.
     match replica.check_readable(LeaderEpoch::from_wire(requested.current_leader_epoch)) {
         Err(ErrorCode::NotLeaderOrFollower) => return Err(ErrorCode::ReplicaNotAvailable),
         result => result?,

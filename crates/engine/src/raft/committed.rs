@@ -1,7 +1,8 @@
 //! Delivers committed batches to the rest of the node, in order and exactly once.
 //!
-//! A batch stays buffered from when it is appended, or read at startup, until it is committed. At startup, only the
-//! tail of a long log stays buffered. Earlier batches are read from disk again once they are committed.
+//! A batch is buffered when it is appended or when it is read at startup, and normally stays buffered until it is
+//! committed. The exception is a long log at startup: only its tail stays buffered, and the earlier batches are read
+//! from disk again once they are committed.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

@@ -50,8 +50,8 @@ impl Raft {
         true
     }
 
-    /// Adopts a reported leader endpoint if this member is prospective. A follower also adopts the endpoint, unless it
-    /// has already fetched successfully from its current endpoint.
+    /// Adopts a reported leader endpoint in two cases: this member is prospective, or it is a follower that has not yet
+    /// fetched successfully from the endpoint that it currently uses.
     fn update_leader_endpoint(&mut self, endpoint: Option<Endpoint>) {
         let Some(endpoint) = endpoint else { return };
         if let Role::Follower(it) = &mut self.role

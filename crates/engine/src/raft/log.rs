@@ -345,8 +345,8 @@ impl MetadataLog {
         self.flush_requested = self.flush_requested.min(end_offset);
     }
 
-    /// Rolls back all unwritten appends after the oldest of them has failed on a full disk. Also reopens the log, so
-    /// that storage accepts appends again.
+    /// Rolls back all unwritten appends. Call this when the oldest of them has failed on a full disk. Also reopens the
+    /// log, so that storage accepts appends again.
     ///
     /// Returns the new log end offset, or `None` if a rollback or truncation is already pending.
     pub(super) fn undo_appends(&mut self, effects: &mut Effects) -> Option<Offset> {

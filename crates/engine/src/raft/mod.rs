@@ -10,7 +10,7 @@
 //! | `Prospective` | the pre-vote fails or times out | `Follower` or `Unattached` | |
 //! | `Candidate` | a majority grants the vote | `Leader` | append LeaderChange; send BeginQuorumEpoch |
 //! | `Candidate` | the election times out | `Prospective` | send pre-votes |
-//! | `Leader` | check quorum fails, the node shuts down, etc. (see `resigned`) | `Resigned` | send EndQuorumEpoch |
+//! | `Leader` | the majority is lost, the node shuts down, etc. (see `resigned`) | `Resigned` | send EndQuorumEpoch |
 //! | `Resigned` | the election timeout expires | `Unattached` | bump the epoch |
 //! | any | a message carries a higher epoch | `Follower` or `Unattached` | |
 //!

@@ -29,8 +29,8 @@ pub(super) struct Snapshots {
     postponed_until: Option<Mono>,
     /// Bytes appended since the newest snapshot.
     appended_bytes: u64,
-    /// The value of `appended_bytes` when the current snapshot write began. If the write fails on a full disk, this
-    /// value is added back to `appended_bytes`.
+    /// When a snapshot write begins, `appended_bytes` is saved here and reset to zero. If the write fails on a full
+    /// disk, the saved value is added back to `appended_bytes`.
     covered_bytes: u64,
     /// FetchSnapshot reads in flight: the request, the snapshot and the byte position.
     pub(super) reads: VecDeque<(RequestId, SnapshotId, i64)>,

@@ -83,7 +83,8 @@ impl Raft {
     /// Returns the next endpoint for leader discovery.
     ///
     /// Each round tries every endpoint once. The previous leader comes last, because it may be unresponsive and would
-    /// then cost a full request timeout. A broker must find the new controller before its session expires.
+    /// then cost a full request timeout. That delay matters, because a broker must find the new controller before the
+    /// broker's session expires.
     fn next_discovery_endpoint(&mut self) -> Option<Endpoint> {
         let Role::Unattached(it) = &mut self.role else { return None };
         if it.untried.is_empty() {

@@ -172,8 +172,9 @@ impl VoterHistory {
 
     /// Returns a voter's endpoint, if known.
     ///
-    /// A configured endpoint takes precedence. Only a leader can update the endpoints in the log, so the configuration
-    /// is the only way to recover when all addresses change at once.
+    /// A configured endpoint takes precedence. If all addresses change at once, the voters cannot reach each other to
+    /// elect a leader, and only a leader can update the endpoints in the log. The configuration is then the only way to
+    /// recover.
     pub(super) fn endpoint_of(&self, voter: ReplicaKey) -> Option<&Endpoint> {
         let configured =
             self.static_voters.iter().find(|known| known.key.id == voter.id).and_then(|known| known.endpoint.as_ref());

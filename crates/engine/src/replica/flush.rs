@@ -1,9 +1,9 @@
 //! The flush policy: `flush.messages` and `flush.ms`.
 //!
-//! With `flush.messages=n`, an append is acknowledged only after a flush if it leaves `n` or more records unflushed.
-//! Records that an in-flight flush covers do not count. With `flush.ms=0`, every append waits for a flush. A larger
-//! `flush.ms` bounds the time until records are durable, without delaying acknowledgements. Each log has at most one
-//! flush in flight. The appends written in the meantime share the next flush.
+//! With `flush.messages=n`, an append that leaves `n` or more records unflushed must wait for a flush before it is
+//! acknowledged. Records that an in-flight flush covers do not count. With `flush.ms=0`, every append waits for a
+//! flush. A larger `flush.ms` bounds the time until records are durable, without delaying acknowledgements. Each log
+//! has at most one flush in flight. The appends written in the meantime share the next flush.
 
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, FlushReport};
@@ -26,8 +26,8 @@ impl Replica {
     pub(crate) fn on_flush_timer(&mut self, now: Now, effects: &mut Effects) {
         if self.flush_due.is_some_and(|due| due <= now.mono) {
             self.flush_due = None;
-            // Do not flush during a truncation, because the log would end below the requested offset. The deadline is
-            // set again after the truncation.
+            // Do not flush during a truncation, because the flush would request an offset beyond the end of the
+            // truncated log. The deadline is set again after the truncation.
             if self.flush_in_flight.is_none() && !self.is_truncating() && self.flushed_offset < self.log_end_offset {
                 self.flush(effects);
             }

@@ -65,9 +65,9 @@ impl Replica {
     /// deposed and truncated its log after it validated the fetch, but before it read the records. So they might not be
     /// a continuation of this log.
     ///
-    /// The leader's log start offset can lie within a batch. An empty local log then starts within the first fetched
-    /// batch, and lowers its log start offset to accept the whole batch. The log start offset is restored once the
-    /// batch is committed.
+    /// The leader's log start offset can lie within a batch. If the local log is empty and starts at that offset, the
+    /// first fetched batch begins below it. The replica then lowers its own log start offset to accept the whole batch,
+    /// and restores the offset once the batch is committed.
     ///
     /// # Errors
     ///

@@ -131,9 +131,10 @@ pub(crate) struct Replica {
     ackable_offset: Offset,
     high_watermark: Offset,
     last_stable_offset: Offset,
-    /// The bytes that were committed since the last stable offset was last equal to the high watermark.
+    /// The bytes committed since `last_stable_offset` was last equal to `high_watermark`.
     unstable_bytes: u64,
-    /// All written records below this offset are durable. This offset may be ahead of `log_end_offset`.
+    /// All written records below this offset are durable. This offset may be ahead of `log_end_offset`, because a flush
+    /// can cover appends that the storage has not reported yet.
     flushed_offset: Offset,
     /// The end offset of the flush in flight, if any.
     flush_in_flight: Option<Offset>,
@@ -271,8 +272,9 @@ impl Replica {
         let is_new_epoch = hosted.leader_epoch > self.leader_epoch;
         self.leader_epoch = hosted.leader_epoch;
         if is_new_epoch {
-            // Verifications must not outlive their leader epoch. This replica may have been a follower since, and a
-            // marker that a follower fetches does not invalidate the producer's pending verification.
+            // Verifications must not outlive their leader epoch. This replica may have been a follower in the meantime
+            // and fetched a producer's marker. A fetched marker does not invalidate that producer's pending
+            // verification.
             self.verifications.clear();
         }
         match &mut self.leadership {

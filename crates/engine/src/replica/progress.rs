@@ -124,7 +124,7 @@ impl Replica {
     }
 
     /// Advances the last stable offset, and returns an upper bound on the bytes that have become stable. The bound is
-    /// the number of bytes committed since the last stable offset last equaled the high watermark.
+    /// the number of bytes committed since `last_stable_offset` was last equal to `high_watermark`.
     fn advance_last_stable_offset(&mut self, cause: Cause, events: &mut Events<'_>) -> u64 {
         let (from, to) = (self.last_stable_offset, self.compute_last_stable_offset());
         if to <= from {

@@ -65,9 +65,8 @@ pub(super) struct Verifications {
 struct Verification {
     guard: Guard,
     /// The lowest base sequence among the batches that have waited for this verification. The first batch of an unknown
-    /// producer must not start above this sequence. The sequence check alone lets an unknown producer start at any
-    /// sequence. A later batch could then overtake an earlier batch that is being retried because the coordinator was
-    /// unavailable.
+    /// producer must not start above this sequence. Without this rule, an unknown producer could start at any sequence,
+    /// so a later batch could overtake an earlier batch that is being retried because the coordinator was unavailable.
     lowest_sequence: Option<Sequence>,
     since: Mono,
 }

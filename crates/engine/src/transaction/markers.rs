@@ -40,8 +40,9 @@ pub(super) struct PendingMarker {
 impl CallItem for PendingMarker {
     const LINK: Link = Link::Markers;
     const TIMER: Timer = Timer::Markers;
-    /// The timeout is long because a request that has timed out may still be executed after its retry. Without the
-    /// epoch bump of KIP-890, the late marker could then end the producer's next transaction.
+    /// The timeout is long so that requests rarely time out. A request that times out is retried, but the original may
+    /// still be executed after the retry. Without the epoch bump of KIP-890, the late marker could then end the
+    /// producer's next transaction.
     const TIMEOUT_MS: i64 = 30_000;
 
     fn retry_backoff_ms(_config: &NodeConfig) -> i64 {

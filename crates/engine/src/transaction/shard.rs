@@ -200,7 +200,7 @@ impl Transactions<'_> {
 
     /// Sets an id's state timer, at least `min_delay_ms` from now.
     fn schedule(&mut self, id: &Arc<str>, min_delay_ms: i64, cx: &Context<'_>) {
-        // The timestamps may come from another node's clock, so never wait longer than the full period.
+        // A timestamp from another node's clock may lie in the future. Even then, wait no longer than the full period.
         let remaining = |since: Timestamp, period_ms: i64| {
             period_ms.saturating_sub(cx.now.wall.get().saturating_sub(since.get()).max(0))
         };

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | none, `Empty` or complete | InitProducerId | `Empty`, with a new epoch |
 //! | `Empty`, `Ongoing` or complete | add partitions | `Ongoing` |
-//! | `Ongoing` | EndTxn | `PrepareCommit` or `PrepareAbort`; with KIP-890, with a new epoch |
+//! | `Ongoing` | EndTxn | `PrepareCommit` or `PrepareAbort`; KIP-890 also bumps the epoch |
 //! | `Ongoing` | InitProducerId, or the timeout | `PrepareAbort`, with a new epoch that fences the producer |
 //! | `Empty` or complete | EndTxn that aborts, with KIP-890 | `PrepareAbort`, with a new epoch |
 //! | prepared | all markers are written | `CompleteCommit` or `CompleteAbort` |

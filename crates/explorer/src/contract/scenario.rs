@@ -123,7 +123,8 @@ pub struct Expectation {
 pub struct Variant {
     pub id: String,
     pub name: String,
-    /// Maps JSON pointers (RFC 6901) into the spec to new values.
+    /// The spec fields to override. Each key is a JSON pointer (RFC 6901) to a field, and each value replaces that
+    /// field's value.
     #[serde(default)]
     pub set: BTreeMap<String, Value>,
 }

@@ -73,7 +73,7 @@ impl Observer {
             Cell { offset, rec, key: recording.key_of(rec), epoch }
         });
         let recs: Vec<Rec> = cells.iter().map(|cell| cell.rec).collect();
-        // A batch without records has been compacted, so a follower must have replicated it.
+        // Only compaction produces a batch without records, so a broker that appends one must be a follower.
         let is_replicated =
             cells.first().is_none_or(|first| leader_appends(first.rec, recording).any(|cell| cell == *first));
         let detail = if is_replicated {

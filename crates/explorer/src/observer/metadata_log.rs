@@ -16,8 +16,8 @@ use crate::contract::{Detail, Id, Part};
 pub(super) struct MetadataLog {
     /// The highest metadata end offset that any node has applied.
     end: Offset,
-    /// Record values from `end` onward, keyed by offset and node. Nodes may have different records at an offset that is
-    /// not committed yet. Control records map to `None`.
+    /// The values of the records from `end` onward, keyed by offset and node. Nodes may have different records at an
+    /// offset that is not committed yet. Control records map to `None`.
     uncommitted: BTreeMap<(i64, i32), Option<Bytes>>,
 }
 

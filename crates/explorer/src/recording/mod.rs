@@ -160,8 +160,7 @@ impl Recording {
 
     /// Returns the last event of the controller decision that contains `seq`, or `seq` itself if that event is not part
     /// of a decision. A decision is a series of consecutive metadata changes with the same timestamp. Nodes apply a
-    /// decision atomically,
-    /// so the state must not show a partly applied decision.
+    /// decision atomically, so the state must not show a partly applied decision.
     fn end_of_decision(&self, seq: Seq) -> Seq {
         let rest = self.events.get(index(seq)..).unwrap_or_default();
         let decision = rest.iter().take_while(|it| it.is_part_of_decision() && it.t_us == rest[0].t_us);

@@ -50,8 +50,8 @@ impl ClusterSpec {
         properties
     }
 
-    /// Returns a node property given in ms, converted to µs. Returns 0 for a non-numeric value, which would prevent the
-    /// nodes from starting anyway.
+    /// Returns a node property given in ms, converted to µs. Returns 0 if the value is not a number; the nodes cannot
+    /// start with such a value anyway.
     pub(super) fn micros(&self, key: &str) -> u64 {
         let properties = self.properties();
         let ms = properties.get(key).map(String::as_str).or_else(|| broker::find(key)?.default);

@@ -1,7 +1,7 @@
 //! Derives the rates of a consumer and of the producers from successive measurements of one partition.
 //!
-//! Between two commits, the lag rises even if the consumer keeps up. Measurements are therefore compared only just
-//! after commits.
+//! Between two commits, the lag rises even if the consumer keeps up. This module therefore compares only the
+//! measurements taken right after a commit.
 
 use std::collections::VecDeque;
 

@@ -3,7 +3,8 @@
 //! The rules are those of a node's own lag monitor ([`ottla_lag`]), with two differences. They arise because this
 //! monitor is a client and starts without any history:
 //!
-//! - No Kafka API shows whether a member fetches, so `stalled` stands for `not_fetching` and `not_committing`.
+//! - No Kafka API shows whether a member fetches, so this monitor reports `stalled` where a node would report
+//!   `not_fetching` or `not_committing`.
 //! - One measurement cannot tell whether an active consumer catches up, falls behind or hangs. Such a partition has no
 //!   verdict until the [`LagMonitor`] sees one of three things: two commits, 30 s without a commit, or zero lag.
 

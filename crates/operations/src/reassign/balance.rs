@@ -10,8 +10,8 @@ impl Layout {
     /// Plans to balance the brokers, in this order of priority:
     ///
     /// 1. Spread each partition's replicas evenly over the racks.
-    /// 2. Even out the number of replicas per broker, as far as the racks allow. Replicas move only from a broker to
-    ///    one with at least two fewer, so a balanced cluster copies nothing.
+    /// 2. Even out the number of replicas per broker, as far as the racks allow. A replica moves only if the target has
+    ///    at least two fewer replicas than the source, so a balanced cluster copies nothing.
     /// 3. Even out the preferred leaders by reordering replicas, which copies nothing either.
     ///
     /// The plan balances counts, not bytes or traffic.
@@ -81,7 +81,8 @@ fn cheapest_partition(draft: &Draft<'_>, source: i32, target: i32) -> Option<usi
     })
 }
 
-/// Returns new preferred leaders that shift one leadership from a broker to one with at least two fewer.
+/// Returns the preferred leader changes that shift one leadership from some broker to another broker that leads at
+/// least two fewer partitions.
 fn leader_changes(draft: &Draft<'_>, brokers: &[i32]) -> Option<Vec<(usize, i32)>> {
     let mut by_load = brokers.to_vec();
     by_load.sort_by_key(|it| draft.leader_count(*it));
@@ -90,9 +91,9 @@ fn leader_changes(draft: &Draft<'_>, brokers: &[i32]) -> Option<Vec<(usize, i32)
     sources.find_map(|source| leader_chain(draft, source))
 }
 
-/// Returns the changes that shift one leadership from `source` to a broker with at least two fewer. The two may share
-/// no partition, so this searches breadth-first for a chain of brokers, each of which takes over one leadership and
-/// gives up another.
+/// Returns the changes that shift one leadership from `source` to a broker that leads at least two fewer partitions.
+/// These brokers may have no partition in common, so this searches breadth-first for a chain of brokers, each of which
+/// takes over one leadership and gives up another.
 fn leader_chain(draft: &Draft<'_>, source: i32) -> Option<Vec<(usize, i32)>> {
     let mut chains = BTreeMap::from([(source, Vec::new())]);
     let mut queue = VecDeque::from([source]);

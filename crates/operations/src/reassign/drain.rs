@@ -7,8 +7,8 @@ impl Layout {
     /// Plans to move every replica off `drained`, whether those brokers are live or not. No other replica moves.
     ///
     /// Each replica goes to the rack with the fewest replicas of its partition, and there to the broker with the fewest
-    /// replicas. If a partition loses its preferred leader, the replica that leads the fewest partitions becomes the
-    /// new one.
+    /// replicas. If a partition loses its preferred leader, the new preferred leader is the replica whose broker leads
+    /// the fewest partitions.
     ///
     /// # Errors
     /// Fails if a broker is unknown, or if too few brokers are left for a partition's replication factor.

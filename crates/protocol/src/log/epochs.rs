@@ -51,8 +51,8 @@ impl EpochCache {
 
     /// Returns the cache that the leader of `epoch` uses to serve epoch lookups.
     ///
-    /// The leader's own epoch starts at `start`, its log end offset at election, even if no batch has been appended
-    /// since (KIP-101). Entries for batches at or above `log_end_offset` are excluded.
+    /// `start` is the leader's log end offset at the time of its election. The leader's own epoch starts there, even if
+    /// no batch has been appended since (KIP-101). Entries for batches at or above `log_end_offset` are excluded.
     #[must_use]
     pub fn as_leader(&self, epoch: LeaderEpoch, start: Offset, log_end_offset: Offset) -> Cow<'_, Self> {
         if self.entries.last().is_some_and(|(last, entry_start)| *last == epoch && *entry_start <= log_end_offset) {

@@ -59,7 +59,8 @@ pub struct LogState {
     pub high_watermark: Offset,
     /// All records below this offset are known to be flushed.
     pub recovery_point: Offset,
-    /// A live view of the log's producer state and leader epochs, current as of `log_end_offset` when reported.
+    /// A live view of the log's producer state and leader epochs. It covers the log up to `log_end_offset` when the
+    /// storage reports this state, and follows later changes.
     pub derived: DerivedState,
     /// Whether the log was newly created.
     pub created: bool,

@@ -15,8 +15,8 @@ pub use state::{AppendedBatch, EndTxn, NUM_BATCHES_TO_RETAIN, ProducerError, Pro
 
 /// The producers that recently wrote to a partition, ordered by id.
 ///
-/// As in Kafka, the table has no size limit. An entry stays for `producer.id.expiration.ms` after the timestamp of the
-/// producer's last batch or marker, and does not expire while the producer has an open transaction.
+/// As in Kafka, the table has no size limit. An entry expires once the timestamp of the producer's last batch or marker
+/// is older than `producer.id.expiration.ms`, unless the producer has an open transaction.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ProducerTable {
     producers: BTreeMap<ProducerId, ProducerState>,

@@ -315,7 +315,7 @@ impl Writer {
         }
     }
 
-    /// Writes the tagged fields of a struct in which none of the known tagged fields is set.
+    /// Writes a struct's unknown tagged fields. Use this only if the struct has no known tagged fields to write.
     ///
     /// # Errors
     /// A tag occurs twice.

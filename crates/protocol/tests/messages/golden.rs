@@ -45,8 +45,8 @@ fn kafka_group_records_round_trip() {
         let (key_again, value_again) = record.to_key_value().unwrap();
         assert_eq!(key_again, key);
         if key[1] == 5 {
-            // In member metadata records (type 5), Kafka writes a tagged field even though it is null. The bytes
-            // therefore differ, so compare the decoded records.
+            // In member metadata records (type 5), Kafka writes a tagged field even when it is null, whereas Ottla
+            // omits it. The bytes therefore differ, so compare the decoded records.
             assert_eq!(GroupRecord::from_key_value(key, value_again), Ok(Some(record)));
         } else {
             assert_eq!(value_again, value, "{record:?}");

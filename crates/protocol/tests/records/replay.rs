@@ -65,8 +65,8 @@ fn read_kafka_snapshot(offset: i64) -> ProducerTable {
     table
 }
 
-/// Reduces the table to what a snapshot stores: each producer's last batch, with the timestamp of its last batch or
-/// marker.
+/// Reduces the table to what a snapshot stores: each producer's last batch. That batch takes the timestamp of the
+/// producer's last write, which may be a transaction marker.
 fn as_snapshot(table: &ProducerTable) -> ProducerTable {
     let mut kept = ProducerTable::default();
     for (id, state) in table.iter() {

@@ -2,9 +2,9 @@
 //! `apache/kafka` image (KIP-975).
 //!
 //! Client applications, the JVM launch scripts and Kubernetes also use the `KAFKA_` prefix, so a `KAFKA_*` variable is
-//! applied only if it names a broker property. Some properties exist for both brokers and clients. If the `KAFKA_*`
-//! variables name no broker-only property, all of them are ignored. Values may be secrets, so `EnvironmentReport`
-//! contains none, and the values of ignored variables are discarded.
+//! applied only if it names a broker property. Some properties exist for both brokers and clients, so all `KAFKA_*`
+//! variables are ignored unless at least one names a broker-only property. Values may be secrets, so
+//! `EnvironmentReport` contains no values, and the values of ignored variables are discarded.
 
 use std::collections::BTreeMap;
 

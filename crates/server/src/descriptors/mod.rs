@@ -15,7 +15,8 @@ pub(crate) use disk::RetryingDisk;
 /// The maximum number of descriptors kept in reserve. It is enough for every disk thread to hold a few files, and for
 /// the connections to other nodes.
 const MAX_RESERVE: usize = 1024;
-/// The cap on each share of log files. Keeping more of them open costs kernel memory without any benefit.
+/// The cap on the number of cached log files, and separately on the number of retained ones. Keeping more files open
+/// costs kernel memory without any benefit.
 const MAX_LOG_FILES: usize = 65_536;
 
 /// The number of nodes in this process. It is global because the descriptor limit applies to the whole process.

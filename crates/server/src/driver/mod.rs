@@ -405,7 +405,7 @@ impl Driver {
         }
         self.steps.fetch_add(1, Ordering::Relaxed);
         let now = self.clock.now();
-        // The inbox goes first, because it may hold earlier reports from the same log queue as this thread's reports.
+        // Process the inbox before this thread's reports. If both have reports about one log, the inbox's are older.
         let entries = inbox_batch.drain(..).chain(reports.drain(..).map(InboxEntry::Input));
         let mut inputs = entries.map(|entry| match entry {
             InboxEntry::Input(input) => {

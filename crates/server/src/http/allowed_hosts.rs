@@ -25,9 +25,9 @@ const ADVICE: &str = "This host name is not allowed. If it is yours, add it to o
 pub struct AllowedHosts {
     /// Lowercase patterns: a name, `.domain` for a domain and its subdomains, or `*`.
     patterns: Vec<String>,
-    /// Whether `/metrics` is subject to the allowlist. It is exempt by default, because remote scrapers use host names
-    /// that the node cannot predict. It is checked if all bound addresses are loopback addresses, or if
-    /// `ottla.http.allowed.hosts` is set.
+    /// Whether `/metrics` is subject to the allowlist. True if all bound addresses are loopback addresses, or if
+    /// `ottla.http.allowed.hosts` is set. Otherwise `/metrics` is exempt, because remote scrapers use host names that
+    /// the node cannot predict.
     checks_metrics: bool,
     first_rejection: Once,
 }

@@ -24,7 +24,8 @@ impl Listener for LimitedListener {
     type Addr = SocketAddr;
 
     async fn accept(&mut self) -> (Connection, SocketAddr) {
-        // Accept first: a listener that held a permit while idle could starve the listener of another address.
+        // Accept before taking a permit. The listeners on all HTTP addresses share the permits, so an idle listener
+        // that held one could starve the others.
         let (stream, address) = Listener::accept(&mut self.socket).await;
         let permit = Arc::clone(&self.permits).acquire_owned().await.expect("the semaphore is never closed");
         // Disable Nagle's algorithm, so that small responses are not delayed. A failure only costs latency, so it is

@@ -320,7 +320,7 @@ impl NodeCollector {
             "Transactions that this node coordinates and that have begun but are not complete",
             report.open as u64,
         )?;
-        // The start time may come from another node's clock, so the age is clamped to 0.
+        // The start time may come from another node's clock and lie in the future, so a negative age is clamped to 0.
         let age_ms = report.oldest_started_at.map_or(0, |at| now.get().saturating_sub(at.get()).max(0));
         out.seconds(
             "transactions_open_max_age",
@@ -350,7 +350,7 @@ impl NodeCollector {
         )?;
         out.counter(
             "producers_fenced",
-            "Times a new producer aborted its predecessor's transaction, or a replaced producer was first rejected",
+            "Times a new producer aborted its predecessor's transaction, or a replaced producer got its first error",
             read(&f.producers_fenced),
         )
     }

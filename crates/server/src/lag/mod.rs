@@ -97,7 +97,7 @@ impl LagMonitor {
         monitor
     }
 
-    /// Measures every group, without fetching the time lag of lagging partitions. Concurrent callers share one
+    /// Measures the lag of every group in records only, leaving out the time lag. Concurrent callers share one
     /// measurement, and a recent one is reused (see `MAX_AGE`).
     pub async fn measure(&self) -> Arc<Measurement> {
         let arrived = Instant::now();

@@ -76,8 +76,8 @@ async fn query_leader(
             });
             if has_more && !scan.has_found_records {
                 if scan != before {
-                    // Continue this scan last, so that one large aborted transaction cannot use up the byte and time
-                    // limits.
+                    // Move this scan to the back of the queue, so that one large aborted transaction cannot use up the
+                    // byte and time limits.
                     pending.push_back(scan);
                 } else if index > 0 {
                     // No progress: the next batch may exceed the fetch size limits. Move the scan to the front, because

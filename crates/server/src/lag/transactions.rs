@@ -19,7 +19,7 @@ use super::metadata::Metadata;
 const PARTITIONS_PER_REQUEST: usize = 1_000;
 /// Bounds how long one request occupies the coordinator.
 const PRODUCERS_PER_REQUEST: usize = 1_000;
-/// The states in which a coordinator is going to write markers.
+/// The states of a transaction whose coordinator has yet to write its markers.
 const OPEN_STATES: [&str; 4] = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
 
 /// Partitions and their last stable offsets.

@@ -271,7 +271,7 @@ mod tests {
         assert_eq!(budget.used_bytes(), 0);
     }
 
-    /// A release must not wake only waiters that cannot use it.
+    /// Releasing memory must wake a waiter that can use it, even if other waiters cannot.
     #[tokio::test]
     async fn release_wakes_a_waiter_that_can_use_the_memory() {
         let budget = Budget::new(100);

@@ -2,9 +2,9 @@
 //!
 //! A small frame uses a heap buffer that doubles as bytes arrive. For a large frame, doubling would repeatedly copy the
 //! data on a thread that also serves other connections, so the frame is moved once into its own anonymous mapping. The
-//! OS allocates pages as they are written, so a frame that merely declares 100 MiB uses address space but no memory.
-//! A page fault costs several times more than filling the page, so a very large frame uses huge pages after its first 8
-//! MiB.
+//! OS allocates pages as they are written, so a frame that merely declares 100 MiB uses address space but no memory. A
+//! page fault costs several times more than filling the page. To cause fewer faults, a very large frame uses huge pages
+//! after its first 8 MiB.
 
 use std::ops::Deref;
 

@@ -226,7 +226,8 @@ impl Connection {
 
     /// Whether a request may be submitted now. Most requests must wait for earlier requests to complete, in order to
     /// observe their effects. Requests also wait while the client is not reading its responses, because each response
-    /// holds memory or open files. Always false for an expensive request, which `wait` submits once it has a permit.
+    /// holds memory or open files. Always false for an expensive request: the method `wait` submits such a request
+    /// after acquiring a permit.
     fn may_submit(&self, frame: &Frame) -> bool {
         let outbox = &self.registration.peer.outbox;
         let has_capacity = outbox.in_flight() < MAX_IN_FLIGHT && self.writer.is_empty();

@@ -20,8 +20,8 @@ pub const MAX_READ: usize = 1024 * 1024;
 /// The maximum size of one read of a frame above `MMAP_THRESHOLD`. It is below `MAX_READ` because such a read touches
 /// new pages, and the page faults cost several times more than copying the bytes.
 const MAX_LARGE_READ: usize = 128 * 1024;
-/// The upper limit on the buffer that is allocated before a frame arrives. Below this limit, the size is estimated from
-/// the connection's earlier frames.
+/// The maximum size of the buffer that is allocated before a frame arrives. The buffer is sized from the connection's
+/// earlier frames, up to this limit.
 const MAX_PREALLOCATED: usize = 1024 * 1024;
 /// A frame up to this size is copied out of the read buffer, so that it does not keep the whole buffer alive.
 const MAX_COPIED_FRAME: usize = 4 * 1024;

@@ -40,8 +40,8 @@ pub struct Limits {
     pub max_page_partitions: u32,
     /// `max.connections`, or less if the open file limit does not allow that many.
     pub max_connections: u32,
-    /// The limit for controller listeners, which are exempt from `max_connections`. Connections on all listeners count
-    /// towards it.
+    /// The number of open connections, counted across all listeners, at which controller listeners stop accepting.
+    /// Controller listeners are exempt from `max_connections`.
     pub max_total_connections: u32,
     /// `max.connections.per.ip`.
     pub max_connections_per_ip: u32,

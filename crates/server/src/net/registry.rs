@@ -37,8 +37,8 @@ struct CloseSignals {
 }
 
 impl Peer {
-    /// Marks the connection as stalled (holding memory while waiting for its client) since its last read or write, at
-    /// `since_micros`. `None` means that it is not stalled.
+    /// Marks the connection as stalled, meaning that it holds memory while waiting for its client. `since_micros` is
+    /// the time of its last read or write, or `None` if it is not stalled.
     pub(super) fn set_stalled_since(&self, since_micros: Option<u64>) {
         self.stalled_since.store(since_micros.map_or(0, |since| since.max(1)), Ordering::Relaxed);
     }

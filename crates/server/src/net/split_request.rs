@@ -1,9 +1,9 @@
 //! Serves requests that are too large for one step of the core and are therefore split into parts.
 //!
-//! The parts are submitted to the core one at a time, off the network threads. Only one split request runs at a time.
-//! After each part, its thread sleeps for as long as the part took, up to one time slice. Split requests therefore use
-//! at most about half of the core's time. Meanwhile the connection's task keeps running, as it does for any in-flight
-//! request.
+//! The parts are submitted to the core one at a time, off the network threads. Split requests take turns, each running
+//! for one time slice. After submitting a part, the thread sleeps for as long as that part took, but no longer than a
+//! time slice. Split requests therefore use at most about half of the core's time. Meanwhile the connection's task
+//! keeps running, as it does for any in-flight request.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

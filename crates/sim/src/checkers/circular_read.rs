@@ -1,7 +1,7 @@
 //! Detects anomaly A17 (G1c): transactions read each other's values in a cycle.
 //!
-//! Only read dependencies count. Kafka lets open transactions interleave their writes, so cycles that include the order
-//! of writes in a partition are normal.
+//! Only read dependencies count. The order of writes in a partition does not count as a dependency, because Kafka lets
+//! open transactions interleave their writes, so cycles in that order are normal.
 
 use std::collections::BTreeSet;
 

@@ -4,9 +4,10 @@
 //! it has been replaced and keeps accepting heartbeats, so its members keep partitions that the new coordinator assigns
 //! to other members. Committed offsets stay safe, because the old coordinator's members cannot commit.
 //!
-//! An overlap is also allowed if the isolated node is the coordinator that made a member's assignment, even if the
-//! member has since moved to the new coordinator. The isolated coordinator misses that member's heartbeats and evicts
-//! it. If the isolated node is elected leader again, the eviction is committed, as it would be in Apache Kafka.
+//! An overlap is also allowed if the coordinator that made a member's assignment is isolated, even if the member has
+//! since moved to the new coordinator. The isolated coordinator misses that member's heartbeats and evicts it. If the
+//! isolated node is elected leader again, the eviction is committed, as it would be in Apache Kafka. The member's
+//! partitions can then be reassigned while it still owns them.
 
 use std::collections::BTreeMap;
 

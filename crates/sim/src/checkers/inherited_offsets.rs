@@ -1,8 +1,9 @@
 //! Detects anomaly I38: a partition's end offset exceeds the number of records sent to it, so it inherited the log of a
 //! deleted topic with the same name.
 //!
-//! Offsets start at 0 and each record takes one, so an end offset in a response may not exceed the number of records
-//! that were sent before the response arrived, plus the transaction markers below it.
+//! Offsets start at 0, and each record or transaction marker takes one offset. An end offset in a response must
+//! therefore not exceed the number of records sent before the response arrived, plus the number of markers below that
+//! end offset.
 
 use std::collections::BTreeMap;
 

@@ -2,9 +2,9 @@
 //! must be returned until a later one replaces it, and a rejected commit must never be returned. An isolated or
 //! deposed coordinator may return a replaced commit, or none.
 //!
-//! The offsets in a transaction count as committed only if the transaction commits (I30 in `docs/simulator.md`). They
-//! must be returned from the EndTxn response onward, because in a group with transactional commits the members send
-//! OffsetFetch with `require_stable` (KIP-447).
+//! The offsets in a transaction count as committed only if the transaction commits (I30 in `docs/simulator.md`).
+//! OffsetFetch must return them as soon as the producer has received the EndTxn response, even if the markers are still
+//! in flight. This holds because the members of a group with transactional commits set `require_stable` (KIP-447).
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! Detects anomalies A3 and A4: an acknowledged value was never read and is not in the final log, although its offset
-//! is not below the final log start offset. A3 applies if a reader got past its offset, and A4 otherwise. Compacted
-//! topics are checked in `compaction_loss.rs`.
+//! Detects anomalies A3 and A4: an acknowledged value was never read and is missing from the final log, although its
+//! offset is at or above that log's start offset. A3 applies if a reader got past its offset, and A4 otherwise.
+//! Compacted topics are checked in `compaction_loss.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

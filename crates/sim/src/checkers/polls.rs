@@ -65,8 +65,8 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
     done
 }
 
-/// Returns the records of the final log that every replica must have held since they were appended. Replicas compact
-/// independently, so in a replicated compacted topic only the latest record of each key qualifies.
+/// Returns the records of the final log that no replica can have removed at any time. Replicas compact independently,
+/// so in a replicated compacted topic only the latest record of each key qualifies.
 pub(super) fn stable_records<'a>(history: &History, final_log: &'a FinalLog) -> impl Iterator<Item = &'a ReadRecord> {
     let newest = (history.is_replicated && final_log.is_compacted).then(|| newest(final_log));
     let is_newest = |record: &ReadRecord, newest: &BTreeMap<u64, i64>| {

@@ -1,8 +1,8 @@
 //! Detects anomaly A14: a leader returned an end offset that excludes a record acknowledged before the request was
 //! sent.
 //!
-//! As in Apache Kafka, leaders hold no lease. A stale end offset is therefore allowed from a leader that cannot learn
-//! of its successor, because it is isolated or has no disk space for new metadata.
+//! As in Apache Kafka, leaders hold no lease. A leader that is isolated, or has no disk space for new metadata, cannot
+//! learn that it has been replaced, so it is allowed to return a stale end offset.
 
 use super::Anomaly;
 use super::acknowledged::by_partition;

@@ -450,7 +450,8 @@ fn dropped_fsync_excuses_only_affected_offsets() {
     assert_eq!(codes_with_loss(searched(60), 1), ["A32"]);
 }
 
-/// If recovery kept a hole, its offsets are excused even in later responses. Offsets around the hole are not.
+/// If recovery left a hole in the log, anomalies at the hole's offsets are not reported, even in responses received
+/// after the loss. Anomalies at offsets outside the hole still are.
 #[test]
 fn dropped_fsync_excuses_a_hole_that_recovery_kept() {
     let check = |mut history: History, from, recovered_end| {

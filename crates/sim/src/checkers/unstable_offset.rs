@@ -1,7 +1,7 @@
 //! Detects anomaly I29, in two forms:
 //!
-//! - A fetch response's last stable offset is past the start of an open transaction, which is one without a marker
-//!   below the response's high watermark.
+//! - A fetch response's last stable offset is past the start of an open transaction. A transaction counts as open if it
+//!   has no marker below the response's high watermark.
 //! - A `read_committed` poll returned a record at or past the last stable offset.
 
 use super::Anomaly;

@@ -40,8 +40,8 @@ impl Producer {
             retries: if self.acks == Acks::All { *io.random.pick(&[3, 1_000, 1_000]) } else { 0 },
             linger_ms: *io.random.pick(&[1, 1, 5, 40]),
             batch_size: *io.random.pick(&[3_000, 16_384]),
-            // The long timeout outlasts the simulation. If a partition never accepts writes again, its records then
-            // stay pending, and the simulation detects that.
+            // The 300 s timeout outlasts the simulation. With that timeout, records stay pending if their partition
+            // never accepts writes again, so the simulation detects the stuck partition.
             delivery_timeout_ms: *io.random.pick(&[1_500, 300_000, 300_000]),
             compression,
             ..ProducerConfig::default()

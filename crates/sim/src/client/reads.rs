@@ -23,8 +23,9 @@ use crate::history::{OpKind, Operation, Outcome, ReadRecord, Tp};
 pub(super) struct ReadRecorder {
     process: u32,
     group: Arc<str>,
-    /// The latest fetch of each partition: its correlation id and, once a response with records has arrived, its
-    /// history operation without those records. The consumer only returns records from the latest fetch.
+    /// The correlation id and history operation of each partition's latest fetch. The operation is set once a response
+    /// with records has arrived, but holds no records: `on_poll` adds them as the application receives them. The
+    /// consumer only returns records from the latest fetch.
     fetches: BTreeMap<TopicPartition, (i32, Option<Operation>)>,
 }
 

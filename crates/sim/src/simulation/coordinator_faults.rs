@@ -35,8 +35,9 @@ impl Simulation {
         true
     }
 
-    /// Starts the prepared fault if a machine is about to send a successful EndTxn response. Returns the downtime in
-    /// microseconds if the machine must crash once it has sent `responses` and the remaining `calls`.
+    /// Starts the prepared fault if a machine is about to send a successful EndTxn response. If the fault is a crash,
+    /// removes the WriteTxnMarkers requests from `calls` and returns the downtime in µs. The caller must then send
+    /// `calls` and `responses`, and crash the machine.
     pub(super) fn interrupt_coordinator(
         &mut self,
         at: usize,

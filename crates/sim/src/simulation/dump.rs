@@ -53,8 +53,8 @@ pub(super) fn load(manager: &LogManager, log: LogId) -> Bytes {
 }
 
 /// Returns the batch headers and an anomaly for each batch that is out of order (I1) or corrupt (I3). To compare two
-/// logs it is enough to compare their headers, because a header's CRC covers the records. The CRC does not cover the
-/// base offset, so a batch whose base offset goes backward is reported and omitted.
+/// logs it is enough to compare their headers, because a header's CRC covers the records. A batch whose base offset
+/// goes backward is reported and omitted. This needs its own check, because the CRC does not cover the base offset.
 pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anomaly>) {
     let mut headers: Vec<BatchHeader> = Vec::new();
     let mut found = Vec::new();

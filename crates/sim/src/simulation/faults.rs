@@ -154,8 +154,9 @@ impl Simulation {
     }
 
     pub(super) fn open_fault_window(&mut self, machine: usize, kind: MachineFault) {
-        // If a window of the same kind is still open, extend it to keep its start time. The checkers excuse read errors
-        // on a topic created since a `DiskFull` window started, because its log may still be waiting for free space.
+        // If a window of the same kind is still open, extend it instead of opening a new one. The original start time
+        // matters: the checkers excuse read errors on a topic that was created after a `DiskFull` window started,
+        // because the topic's log may still be waiting for free space.
         let now = self.now;
         let mut last = self.fault_windows_mut(machine, kind).filter(|window| window.until >= now);
         if let Some(window) = last.next() {

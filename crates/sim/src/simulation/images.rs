@@ -6,7 +6,7 @@
 //! | I18, I20 | all images at one offset are equal, whether built from the log or from a snapshot |
 //! | I19, I21 | a node's image offset never decreases within one incarnation |
 //! | I22 | producer id blocks never overlap |
-//! | A26 | every image has a confirmed topic with all its partitions and configs, until its deletion is requested |
+//! | A26 | once a topic is confirmed, later images have its partitions and configs until its deletion is requested |
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ pub(super) struct Images {
     known: BTreeMap<Offset, Image>,
     /// The latest metadata end offset of each node incarnation.
     ends: BTreeMap<Server, Offset>,
-    /// For each topic in the history, the newest metadata end offset when a client first learned of it.
+    /// For each topic in the history, the highest metadata end offset at the time a client first learned of the topic.
     acknowledged: Vec<Offset>,
 }
 

@@ -82,9 +82,9 @@ impl Simulation {
         acknowledged: Option<Offset>,
     ) -> Vec<Anomaly> {
         let Leadership { log, isr, .. } = leadership;
-        // If the topic has just been deleted, its last ISR is unknown, so skip the checks. The ISR in the leader's
-        // metadata may be out of date, because the leader also learns of ISR changes from AlterPartition responses
-        // (KIP-497).
+        // Use the controller's ISR. The one in the leader's metadata may be out of date, because the leader also learns
+        // of ISR changes from AlterPartition responses (KIP-497). If the topic has just been deleted, the controller's
+        // ISR is unknown, so skip the checks.
         let Some(current_isr) = self.metadata.partition(*log).map(|partition| &partition.isr) else {
             return Vec::new();
         };

@@ -140,8 +140,8 @@ pub struct PlannedTransactions {
     /// The number of consume-transform-produce applications.
     pub copiers: u32,
     /// Whether copiers often stall in a transaction for longer than `max.poll.interval.ms`, and so lose their
-    /// partitions. That interval is shortened, so that the copier usually tries to commit before the transaction times
-    /// out.
+    /// partitions. If set, `max.poll.interval.ms` is also shortened, so that a stalled copier usually resumes and tries
+    /// to commit before its transaction times out.
     pub copiers_stall_often: bool,
     /// The isolation level of the consumer group.
     pub group_isolation: IsolationLevel,

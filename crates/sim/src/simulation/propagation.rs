@@ -36,8 +36,9 @@ impl Simulation {
             if topic.delete_confirmed_at.is_some() && !*is_deleted {
                 topic.delete_confirmed_at = Some(self.now);
                 if !self.metadata.has_topic(topic.id) {
-                    // As in Apache Kafka, brokers apply metadata asynchronously. A broker that lacks the topic may not
-                    // have applied the creation yet, and will then serve the topic until it applies the deletion.
+                    // As in Apache Kafka, brokers apply metadata asynchronously. Compare offsets, because a topic's
+                    // absence does not prove that a broker has applied the deletion. The broker may have yet to apply
+                    // the creation, after which it serves the topic for a while.
                     let end = *deleted_at.entry(topic.id).or_insert(self.metadata.end());
                     *is_deleted = serving.clone().filter_map(Machine::node).all(|node| node.image().end_offset >= end);
                 }

@@ -22,8 +22,9 @@ mod linux {
 
     /// Locks a file exclusively until it is closed. Fails with `WouldBlock` if it is locked.
     ///
-    /// Apache Kafka takes an `fcntl` lock, which `flock` ignores on Linux. This function takes an open file description
-    /// lock instead. It conflicts with Kafka's lock, and also with the lock of another node in this process.
+    /// On Linux, `flock` does not conflict with the `fcntl` lock that Apache Kafka takes. This function therefore takes
+    /// an open file description lock, which conflicts with Kafka's lock, and also with the lock of another node in this
+    /// process.
     #[allow(unsafe_code, reason = "rustix does not wrap open file description locks")]
     pub(in crate::disk) fn lock(file: &File) -> io::Result<()> {
         // SAFETY: `flock` consists of integers. A zero start and length select the whole file.

@@ -1,8 +1,8 @@
 //! `<offset>.snapshot`: the producer state after all records below the offset.
 //!
 //! As in Kafka, only each producer's last batch is stored, so after a restart a retry of an older batch is rejected as
-//! out of order. Completed transactions are not stored. Recovery therefore reads the log to find the transactions whose
-//! marker is not yet below the high watermark.
+//! out of order. Completed transactions are not stored, although they hold back the last stable offset until the high
+//! watermark passes their marker. Recovery therefore reads the log to find those that still do.
 
 use std::io::{self, IoSlice};
 use std::path::Path;

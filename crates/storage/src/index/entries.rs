@@ -37,7 +37,7 @@ struct State<const N: usize> {
     synced: u64,
 }
 
-/// A snapshot of the entries that can be searched without holding the lock.
+/// A snapshot of the entries. It can be searched without holding the lock.
 pub(crate) struct Entries<const N: usize> {
     file: Option<Arc<dyn DiskFile>>,
     written: usize,

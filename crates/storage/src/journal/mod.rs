@@ -307,10 +307,11 @@ impl Journal {
 
     /// Prepares an area that contains invalidation entries for reuse.
     ///
-    /// An invalidation entry cancels a file's earlier data entries. If a power loss kept those data entries but removed
-    /// the invalidation entry, they would be replayed. The data entries are either earlier in this area, or in areas
-    /// that have since been overwritten. So first sync the journal, which persists the overwrites. Then zero the magic
-    /// bytes of this area's first entry and sync again, which discards the whole area atomically.
+    /// An invalidation entry cancels a file's earlier data entries. Reusing the area overwrites the invalidation entry.
+    /// If that overwrite survived a power loss and the data entries did too, they would be replayed. The data entries
+    /// are either earlier in this area, or in areas that have since been overwritten. So first sync the journal, which
+    /// makes the new content of those other areas durable. Then zero the magic bytes of this area's first entry and
+    /// sync again, which discards the whole area atomically.
     fn erase_invalidations(&self, state: &mut State, area: usize) -> io::Result<()> {
         let Some(has_invalidation) = state.has_invalidation.get_mut(area).filter(|has_invalidation| **has_invalidation)
         else {

@@ -56,7 +56,8 @@ impl RecoveryCheckpoint {
 impl Log {
     /// Flushes the log to its end, unless everything below `up_to` is already durable. Returns the recovery point.
     ///
-    /// A failed flush is never reported as a full disk, because it cannot be retried safely.
+    /// A failed flush is never reported as a full disk. That error allows a retry, and a flush cannot be retried
+    /// safely.
     pub(crate) fn flush(&self, up_to: Offset) -> Result<Offset, StorageError> {
         let _flushing = self.flushing.read();
         let offsets = self.offsets();
@@ -145,7 +146,7 @@ impl Log {
     }
 
     fn flush_with_indexes(&self, active: &Segment, end: Offset) -> Result<(), StorageError> {
-        // Do this before syncing the directory, because it may create the index files.
+        // Completing the indexes may create their files, so do it before syncing the directory.
         active.complete_indexes()?;
         active.sync_indexes()?;
         self.dir_entries.mark_dirty();

@@ -105,7 +105,8 @@ impl LogManager {
             if start > Offset::ZERO {
                 starts.insert(key(), start);
             } else {
-                // A log that has just been opened can still be listed as unopened.
+                // A log that has just been opened can still be listed as unopened, in which case `starts` may hold its
+                // old entry.
                 starts.remove(&key());
             }
         }
@@ -155,8 +156,8 @@ impl LogManager {
         outcome.into_inner()
     }
 
-    /// Returns whether a log has not been opened since startup. A directory without a topic id is never served, so it
-    /// does not count.
+    /// Returns whether any log in `log_dir` is still unopened. A partition directory without a topic id is never
+    /// served, so it does not count.
     fn has_unopened_log(&self, log_dir: &LogDir) -> bool {
         let has_no_id =
             |name| matches!(partition_metadata::read(self.disk.as_ref(), &log_dir.path.join(name)), Ok(None));

@@ -63,8 +63,9 @@ pub(super) struct LogDir {
     pub(super) clean_shutdown: Option<Option<i64>>,
     /// Partition directories found at startup that have not been opened yet.
     pub(super) unopened: Mutex<BTreeMap<String, ()>>,
-    /// Held from reading the topic id of a directory in `unopened` until that directory has been renamed. Otherwise a
-    /// new log could take the directory's name in between, and the new log's directory would be renamed by mistake.
+    /// Locked before the topic id of a directory in `unopened` is read, and held until that directory has been renamed.
+    /// Otherwise a new log could take the directory's name in between, and the new log's directory would be renamed by
+    /// mistake.
     pub(super) renaming: Mutex<()>,
     /// Present if the file system ignores case, as macOS does by default. Held while a log is created, because topics
     /// such as `Orders` and `orders` would map to the same directories.

@@ -113,8 +113,8 @@ impl Segment {
         self.txn_index.file().sync().context("flush", self.txn_index.file().path())
     }
 
-    /// Like `sync_indexes`, but a full disk is fatal. The indexes of a sealed segment are already written and need no
-    /// more space.
+    /// Like `sync_indexes`, but a full disk is fatal. The indexes of a sealed segment are already written, so a
+    /// disk-full error here means that the fsync failed, and an fsync cannot be retried safely.
     pub(crate) fn sync_sealed_indexes(&self) -> Result<(), StorageError> {
         self.offset_index.file().sync().map_err(into_fatal).context("flush", self.offset_index.file().path())?;
         self.time_index.file().sync().map_err(into_fatal).context("flush", self.time_index.file().path())?;

@@ -292,7 +292,7 @@ impl Segment {
         self.file()?.detach_from_journal().map_err(into_fatal).context("write to", self.path())
     }
 
-    /// Keeps the files open before they are replaced, so that current readers still see the old content.
+    /// Keeps the files open, so that current readers still see the old content after the files are replaced.
     pub(crate) fn pin_files(&self) -> Result<(), StorageError> {
         self.detach_from_journal()?;
         self.file.pin().context("open", self.path())?;

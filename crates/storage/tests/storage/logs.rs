@@ -407,8 +407,8 @@ fn dir_without_topic_id_does_not_prevent_a_clean_shutdown(harness: &Harness) {
     assert_eq!(harness.start().scan().unwrap().clean_broker_epoch, Some(7));
 }
 
-/// The checkpoint files are written one after another. After a crash, only the last one, `log-start-offset-checkpoint`,
-/// may still list a deleted log.
+/// The checkpoint files are written one after another. After a crash, the last one, `log-start-offset-checkpoint`, may
+/// still list a deleted log that the others no longer list.
 fn new_log_does_not_inherit_a_leftover_log_start_offset(harness: &Harness) {
     drop(harness.start());
     let path = harness.root.join("d0/log-start-offset-checkpoint");

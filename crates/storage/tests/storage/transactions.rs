@@ -132,8 +132,8 @@ impl Fixture {
         self.set_segment_bytes(compacted().segment_bytes);
     }
 
-    /// Makes all batches so far cleanable. Ends their segment with a filler record, because the last batch of a segment
-    /// is always retained.
+    /// Makes all batches so far cleanable. Compaction always retains the last batch of a segment, so a filler record is
+    /// appended to take that position.
     fn seal(&self) {
         self.plain(FILLER);
         self.roll();

@@ -11,8 +11,8 @@ export const specWith = (commit: CommitMode, is_idempotent = false): Spec => ({
   stage: "offsets",
   seed: 1,
   duration_us: 30 * SECOND,
-  // Roll __consumer_offsets every 500 ms, because only closed segments are compacted. `orders` keeps the default of
-  // one week.
+  // Roll the segments of __consumer_offsets every 500 ms, because only closed segments are compacted. `log.roll.ms`
+  // applies to all topics, so `orders` overrides it with the usual interval of one week.
   cluster: { brokers: 1, config: { "log.roll.ms": "500", "log.cleaner.min.cleanable.ratio": "0.01" } },
   topics: [{ id: "orders", partitions: 1, rf: 1, config: { "segment.ms": "604800000" } }],
   producers: [{ id: PRODUCER, topic: "orders", keys: { dist: "counter", prefix: "order-", from: 1000 } }],

@@ -17,7 +17,10 @@ import { recordProgressOf } from "./record-progress";
 
 const PRODUCER = "Orders";
 
-/** In a narrower window, the send form is a whole screen below the drawing, so the page scrolls up after a send. */
+/**
+ * In a window narrower than this many pixels, the send form is a whole screen below the drawing, so the page scrolls up
+ * after a send.
+ */
 const PHONE_BELOW = 720;
 
 const SPEC: Spec = {

@@ -50,8 +50,8 @@ const crash = (target: Id): Command => ({ type: "fault", fault: "crash", target 
 const cutOff = (target: Id): Command => ({ type: "fault", fault: "cut", target, from: "brokers" });
 
 /**
- * Followers replicate within milliseconds, too fast for a manual crash. So this function first isolates the leader from
- * its followers, and then crashes the leader.
+ * Followers replicate a record within milliseconds, so the user cannot crash the leader in time by hand. This function
+ * therefore isolates the leader from its followers, sends records to it, and then crashes it.
  */
 function crashBeforeReplication(player: Player, leader: Id, prod: string): ActionResult {
   return firstError(

@@ -53,7 +53,7 @@ async fn consume(job: &Job) -> Result<()> {
         .fetch_max_wait(Duration::from_millis(job.setting("fetch.max.wait.ms")?))
         .fetch_max_bytes(job.setting("fetch.max.bytes")?)
         .max_partition_fetch_bytes(job.setting("max.partition.fetch.bytes")?)
-        // With these limits, krafka discards the part of a response that does not fit, and fetches it again.
+        // Disable both limits. Otherwise krafka discards the part of a response that exceeds them, and refetches it.
         .max_poll_records(-1)
         .max_buffered_records(0)
         .metrics_push(false)

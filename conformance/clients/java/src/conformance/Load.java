@@ -113,9 +113,9 @@ public final class Load {
      * Writes small batches to all partitions, so that several batches are in flight when a leader fails.
      *
      * <p>Brokers track a producer's last five batches. During a leader change, the producer can have more than five
-     * batches in flight, split between the old and the new leader. If the requests to the old leader time out, the new
-     * leader rejects their retries as out of sequence until the delivery timeout expires. Some records can therefore
-     * fail even though no broker misbehaved.
+     * batches in flight, split between the old and the new leader. If the requests to the old leader time out, the
+     * producer retries those batches on the new leader, which rejects them as out of sequence until the delivery
+     * timeout expires. Some records can therefore fail even though no broker misbehaved.
      */
     private void produce(String name) throws InterruptedException {
         String acks = plan.get("acks").asText();

@@ -47,7 +47,8 @@ async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
 
 #[tokio::test]
 async fn exclusive_hanging_transaction_is_found_and_aborted() {
-    /// The last Produce version with which a broker does not add the partition to the transaction (KIP-890).
+    /// The last Produce version at which the broker does not implicitly add the partition to the transaction
+    /// (KIP-890).
     const OLD_VERSION: i16 = 11;
     let cluster = Cluster::exclusive_with(&["--set", "transaction.partition.verification.enable=false"]);
     let topic = cluster.topic_with("-p 1 -r 1");

@@ -74,7 +74,7 @@ fn every_advertised_version_gets_a_response() {
     // Create the internal topics before node 2 joins, so that node 1 is the coordinator.
     find_coordinator(&mut admin, "group");
     Producer::init(&mut admin, "producer", Producer::LONG_TIMEOUT_MS);
-    // Without `--join` node 2 stays an observer, so that there is never an election.
+    // Start node 2 without `--join`, so that it stays an observer and there is never an election.
     let controller = read_when_written(&ready_files[0])["listeners"]["CONTROLLER"].as_str().unwrap().to_owned();
     let bootstrap = format!("--set=controller.quorum.bootstrap.servers={controller}");
     let _second = Node::start_on(&dir.join("2"), &[&args(1)[..], &["--set=node.id=2", &bootstrap]].concat());

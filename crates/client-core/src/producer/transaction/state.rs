@@ -73,12 +73,12 @@ pub enum TransactionEvent {
     Committed,
     /// The transaction is aborted.
     Aborted,
-    /// The transaction cannot be committed. Call `abort_transaction`, after which the producer can be used again. This
-    /// event replaces the outcome of a pending `send_offsets_to_transaction` or `commit_transaction`.
+    /// The transaction cannot be committed. Call `abort_transaction`, after which the producer can be used again. A
+    /// pending `send_offsets_to_transaction` or `commit_transaction` gets no other event.
     AbortRequired(ProduceError),
     /// The producer must be closed. `PRODUCER_FENCED` means that another producer has taken over the transactional id,
-    /// or that a transaction exceeded `transaction.timeout.ms`. This event replaces the outcome of any pending call. A
-    /// pending commit may still have taken effect.
+    /// or that a transaction exceeded `transaction.timeout.ms`. A pending call gets no other event. A pending commit
+    /// may still have taken effect.
     Fatal(ProduceError),
 }
 

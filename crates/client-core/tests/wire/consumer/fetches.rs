@@ -135,7 +135,7 @@ fn prefetch_that_is_out_of_range_does_not_discard_buffered_records() {
 
 #[test]
 fn malformed_batch_is_reported_after_the_records_before_it() {
-    // The attributes claim a codec that the records do not have. Setting the producer repairs the checksum.
+    // Mark the uncompressed batch as gzip. `with_producer` is called only because it recomputes the checksum.
     let mut malformed = batch(1, 1).build().to_vec();
     malformed[22] = Compression::Gzip as u8;
     let producer = ProducerBatch { id: ProducerId::new(1), epoch: ProducerEpoch::new(0), base_sequence: None };

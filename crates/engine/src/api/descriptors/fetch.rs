@@ -57,7 +57,8 @@ fn split(mut request: FetchRequest, options: SplitOptions) -> Plan {
         return Plan::reject(&request, options, &ErrorCode::FetchSessionIdNotFound.into());
     }
     let budget = Remaining {
-        // At least 1, because even a limit of 0 returns the first batch.
+        // A Fetch returns its first batch even if `max_bytes` is 0. Start with at least 1, because a budget of 0 counts
+        // as used up, and `charge` would drop that batch.
         bytes: u64::try_from(request.max_bytes).unwrap_or(0).max(1),
         wait_ms: request.max_wait_ms.min(MAX_WAIT_MS),
     };

@@ -19,7 +19,8 @@ use crate::api::lists::{by_item, nested};
 use crate::api::parts::{Budget, Plan, SplitOptions};
 use crate::api::{Api, ApiError, ENTRIES_PER_STEP, Size};
 
-/// The cost of creating a topic, excluding its partitions. One step creates 50 single-partition topics.
+/// The cost of creating a topic, excluding its partitions. The value is chosen so that one step can create 50
+/// single-partition topics.
 const ENTRIES_PER_NEW_TOPIC: usize = ENTRIES_PER_STEP / 50 - 1;
 
 impl Api for CreateTopicsRequest {

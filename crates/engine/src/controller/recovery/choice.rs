@@ -73,7 +73,7 @@ pub(super) struct Candidate {
 pub(super) enum Choice {
     /// This replica has the best log.
     Leader(NodeId),
-    /// The result depends on where this leader epoch ends in this replica's log.
+    /// Undecided: the controller must first query where the given leader epoch ends in the given replica's log.
     NeedsPrefix(NodeId, LeaderEpoch),
 }
 
@@ -182,7 +182,8 @@ mod tests {
     }
 
     proptest! {
-        /// Each log shares a prefix with the committed records, and may continue in a unique epoch.
+        /// Each log shares a prefix with the committed records, and may continue with records of an epoch that no other
+        /// log has.
         #[test]
         fn one_intact_member_of_the_last_known_elr_preserves_every_committed_record(
             mut committed in prop::collection::vec((0..4).prop_map(|epoch| epoch * 10), 0..8),

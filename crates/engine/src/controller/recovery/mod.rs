@@ -100,7 +100,7 @@ fn needs_recovery(partition: &Partition) -> bool {
 struct Run {
     queries: BTreeMap<NodeId, Vec<Query>>,
     deadlines: Vec<Mono>,
-    /// Partitions that have been waiting for long enough to warn the operator.
+    /// Partitions that have waited for `WARN_AFTER_MS`, so the operator must be warned about them.
     overdue: Vec<LogId>,
     election_config: Option<ElectionConfig>,
 }

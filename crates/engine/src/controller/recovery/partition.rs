@@ -122,7 +122,8 @@ impl PartitionRecovery {
             counts.then_some(Candidate { node: *node, log, was_complete })
         };
         let mut candidates: Vec<Candidate> = partition.replicas.iter().filter_map(candidate).collect();
-        // The last leader wins a tie, because no other replica has a later log start offset from DeleteRecords.
+        // Sort the last leader first, so that it wins a tie. The other replicas may have missed a DeleteRecords
+        // request.
         candidates.sort_by_key(|it| partition.last_known_elr.first() != Some(&it.node));
         candidates
     }

@@ -95,8 +95,8 @@ impl Outage {
 }
 
 impl Cluster {
-    /// Responds to the controller's queries about partition 0. `log` gives the log for a broker and a topic, or `None`
-    /// if the broker is down. All records are of leader epoch 0.
+    /// Responds to the controller's queries about partition 0. The `log` callback takes a broker and a topic, and
+    /// returns that replica's [`Log`], or `None` if the broker is down. All records are of leader epoch 0.
     pub(super) fn respond_to_log_requests(&mut self, log: impl Fn(i32, &str) -> Option<Log>) {
         let calls: Vec<_> = self.node.calls.extract_if(.., |call| call.id.link == Link::Recovery).collect();
         for call in calls {

@@ -2,13 +2,15 @@
 //!
 //! A partition is *local* to a member if it has a replica in the member's rack. Members with the same subscription and
 //! rack form a *cohort*. Partitions that have the same subscribers and are local to the same cohorts are of the same
-//! *kind*. The algorithm therefore only tracks the number of partitions of each kind in each cohort.
+//! *kind*. Such partitions are interchangeable, so the algorithm tracks only the number of partitions of each kind in
+//! each cohort.
 //!
 //! The algorithm searches for cycles of moves. A partition moves to a cohort where it is local, that cohort passes on
-//! another partition without losing locality, and so on, until the first cohort receives a partition. A step of the
-//! cycle may be skipped if the balance does not get worse. One cohort then gains a partition, and another cohort loses
-//! a partition. Each cycle makes at least one more partition local, so the search terminates. If all members have the
-//! same subscription and the search stays within `MAX_STEPS`, the result is optimal.
+//! another partition without losing locality, and so on, until the first cohort receives a partition. A cycle may leave
+//! out one of its moves, provided that the balance does not get worse. The cohort that would have passed on a partition
+//! then ends up with one more, and the next cohort with one fewer. Each cycle makes at least one more partition local,
+//! so the search terminates. If all members have the same subscription and the search stays within `MAX_STEPS`, the
+//! result is optimal.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec;
@@ -35,8 +37,9 @@ pub(super) struct Item<T> {
     pub(super) previous_owner: Option<usize>,
 }
 
-/// Assigns items to cohorts, and balances them until no single move improves the balance. `members` holds the non-zero
-/// size of each cohort. Among items of one kind, earlier items have priority for staying with their previous owner.
+/// Assigns items to cohorts, and then moves items until no single move improves the balance. `members` holds the number
+/// of members in each cohort, which must not be zero. Among items of one kind, earlier items have priority for staying
+/// with their previous owner.
 pub(super) fn assign_balanced<T>(members: &[usize], items: Vec<Item<T>>) -> Vec<Vec<T>> {
     let (mut table, kinds) = Table::new(members, &items, true);
     let average = items.len() / members.iter().sum::<usize>().max(1);

@@ -74,8 +74,8 @@ impl ClassicGroup {
         let known = self.members.by_id(replaced.as_ref().unwrap_or(&request.member_id));
         match self.state {
             State::Empty | State::Dead => true,
-            // Only members that have rejoined count. If `group.max.size` was lowered, the last members to rejoin are
-            // rejected.
+            // Count only the members that have rejoined. If `group.max.size` was lowered, the last members to rejoin
+            // are rejected.
             State::PreparingRebalance => {
                 known.is_some_and(|member| member.join.is_some())
                     || self.members.iter().filter(|member| member.join.is_some()).count() < max_size

@@ -81,7 +81,7 @@ impl ClassicGroup {
         if generation == self.generation { Ok(()) } else { Err(ErrorCode::IllegalGeneration) }
     }
 
-    /// Checks the protocol type and name that a member sends from version 5 (KIP-559).
+    /// Checks the protocol type and name, which SyncGroup includes in version 5 and later (KIP-559).
     fn validate_protocol(&self, version: i16, request: &SyncGroupRequest) -> Result<(), ErrorCode> {
         // The fields are nullable in the schema, but required from version 5.
         let lacks_name = request.protocol_type.is_none() || request.protocol_name.is_none();

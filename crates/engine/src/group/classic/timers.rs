@@ -9,7 +9,7 @@ use crate::deadlines::Deadlines;
 use crate::time::{Mono, Now};
 
 /// The session timeout of a new member until its first join completes. The member cannot send heartbeats before then,
-/// so its own timeout could be too short.
+/// so the session timeout that it requested could expire while it waits.
 const NEW_MEMBER_JOIN_TIMEOUT_MS: i64 = 300_000;
 
 /// The purpose of a timer.

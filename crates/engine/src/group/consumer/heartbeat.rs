@@ -19,8 +19,8 @@ use super::{Caller, Change, ConsumerGroup, Context, LeaveReason, Outcome, Settin
 use crate::api::ApiError;
 use crate::group::assign::Partitions;
 
-/// How long after an epoch bump members keep the shorter heartbeat interval. Members often join or leave in bursts, so
-/// another bump is likely during this time.
+/// After an epoch bump, members keep the shorter heartbeat interval for this long. Members often join or leave in
+/// bursts, so another bump is likely during this time.
 const REBALANCE_WINDOW_MS: i64 = 3_000;
 
 impl ConsumerGroup {

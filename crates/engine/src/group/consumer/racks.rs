@@ -18,11 +18,11 @@ impl ConsumerGroup {
         !self.racks(&self.subscribed(cx), cx).is_empty() || self.metadata_hash(cx) != self.durable.metadata_hash
     }
 
-    /// Returns the racks that host a replica of each partition of `topics`. Only racks that contain both a member and a
-    /// broker count. The result is empty if racks cannot affect the assignment: either no rack counts, or every
-    /// partition has a replica in every rack that counts.
+    /// For each partition of `topics`, returns the relevant racks that host one of its replicas. A rack is relevant if
+    /// it contains both a member and a broker. The result is empty if racks cannot affect the assignment: either no
+    /// rack is relevant, or every partition has a replica in every relevant rack.
     ///
-    /// Offline brokers count too, so that partitions do not move when a broker restarts.
+    /// Offline brokers are included, so that partitions do not move when a broker restarts.
     pub(super) fn racks(&self, topics: &[&Arc<Topic>], cx: &Context<'_>) -> Racks {
         if self.durable.racks.is_empty() {
             return Racks::new();

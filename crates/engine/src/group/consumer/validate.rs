@@ -45,7 +45,7 @@ fn validate_size(request: &ConsumerGroupHeartbeatRequest, settings: &Settings) -
     let metadata = [&request.instance_id, &request.rack_id, &request.server_assignor];
     let texts = metadata.into_iter().flatten().chain(request.subscribed_topic_names.iter().flatten());
     if texts.map(|text| text.len() + size_of::<i16>()).sum::<usize>() > settings.member_max_bytes {
-        return Err(invalid("SubscribedTopicNames are too large for a member's record."));
+        return Err(invalid("The subscription and metadata are too large for a member's record."));
     }
     let owned = request.topic_partitions.iter().flatten().map(|topic| 1 + topic.partitions.len());
     if owned.sum::<usize>() > MAX_OWNED_PARTITIONS {

@@ -47,7 +47,7 @@ impl MemoryBudget {
 
 impl Group {
     /// Returns the bytes to charge to the budget. The charge is 0 for an empty group at generation 0. It is also 0 for
-    /// an empty group that has offsets, because the budget does not cover offsets.
+    /// an empty group that has offsets: such a group is kept only for its offsets, which the budget does not cover.
     pub(super) fn memory_bytes(&self, id: &str) -> usize {
         let members = self.members.held_bytes();
         if members == 0 && (self.members.generation() == 0 || !self.offsets.is_empty()) {
@@ -150,7 +150,7 @@ impl Groups<'_> {
         let group = self.state.groups.get(sent.group_id());
         let replaced_bytes = group.and_then(|group| group.members.bytes_replaced_by(sent));
         let grows_by = replaced_bytes.map(|replaced_bytes| sent_bytes.saturating_sub(replaced_bytes));
-        // The group rejects every request from a non-member except a join, so such a request needs no memory.
+        // If a non-member sends anything other than a join, the group will reject the request, so no memory is needed.
         let grows_by = grows_by.or((!sent.is_join()).then_some(0));
         let is_allowed = grows_by.is_some_and(|more| more == 0 || held_bytes + more <= max_bytes);
         // With at most half of the budget in use, a rejection means that this one request is too large. Do not report

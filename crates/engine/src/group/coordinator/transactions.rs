@@ -157,8 +157,8 @@ impl Groups<'_> {
         Ok(())
     }
 
-    /// Fences a producer whose consumer has lost its partitions (KIP-447). Skips the check if the request omits all of
-    /// the member id, the instance id and the generation.
+    /// Fences a producer whose consumer has lost its partitions (KIP-447). Skips the check if the request has no member
+    /// id, no instance id and no generation.
     fn check_transactional_commit(
         &self,
         commit: &OffsetCommitRequest,

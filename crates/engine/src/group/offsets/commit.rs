@@ -27,8 +27,8 @@ pub struct Admission {
     pub records: Vec<GroupRecord>,
 }
 
-/// Validates a request and builds its records. `max_metadata` is `offset.metadata.max.bytes`, which Kafka counts in
-/// UTF-16 code units.
+/// Validates a request and builds its records. `max_metadata` is the value of `offset.metadata.max.bytes`. Despite the
+/// property's name, the limit is in UTF-16 code units, as in Kafka.
 #[must_use]
 pub fn admit(
     request: &OffsetCommitRequest,

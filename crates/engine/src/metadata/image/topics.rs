@@ -170,8 +170,8 @@ fn normalize(name: &str) -> Option<String> {
 
 /// All topics, indexed by name and by id.
 ///
-/// The active controller keeps a copy of the committed image that also includes uncommitted records. The two images
-/// differ in only a few topics at any time, so they share topics through `Arc`.
+/// Besides the committed image, the active controller keeps a second image that also includes uncommitted records. The
+/// two images differ in only a few topics at any time, so they share topics through `Arc`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Topics {
     by_name: BTreeMap<Arc<str>, TopicId>,

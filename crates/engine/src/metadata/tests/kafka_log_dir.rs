@@ -149,8 +149,8 @@ fn last_known_leader_is_elected_when_elr_is_empty() {
     );
 }
 
-/// The missing features matter if Apache Kafka later runs on this cluster's data. For example, it rejects KIP-848
-/// consumers unless `group.version` is finalized.
+/// An early Ottla version finalized only `metadata.version`. The other features matter if Apache Kafka later runs on
+/// this cluster's data. For example, Kafka rejects KIP-848 consumers unless `group.version` is finalized.
 #[test]
 fn older_ottla_cluster_finalizes_missing_features_on_startup() {
     let newest = Node::new().image().features.clone();

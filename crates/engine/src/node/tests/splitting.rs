@@ -239,7 +239,8 @@ fn produce_and_fetch_requests_are_split() {
     let found = partitions(&response).into_iter().filter(|data| data.records.as_ref().unwrap().size_bytes() > 0);
     assert_eq!(found.count(), 2);
     assert_matches_unsplit(&mut m, 12, FetchRequest { max_bytes: 0, ..request.clone() });
-    // A split fetch blocks other split requests, so only its last part waits, and only briefly.
+    // While a split fetch waits for records, it can delay other split requests. To keep that wait short, only the last
+    // part waits, and its `max_wait_ms` is capped.
     let mut parts = in_parts(12, FetchRequest { max_wait_ms: i32::MAX, ..request.clone() });
     let mut waits = Vec::new();
     while let Some(part) = parts.next_part() {

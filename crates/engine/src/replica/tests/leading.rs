@@ -325,7 +325,11 @@ fn late_retry_after_leader_change_is_a_duplicate() {
             assert_eq!(b.acked(), [(1000, Err(ErrorCode::OutOfOrderSequenceNumber))]);
             continue;
         }
-        assert_eq!(b.acked(), [], "clients treat DUPLICATE_SEQUENCE_NUMBER as success, so it waits for the commit");
+        assert_eq!(
+            b.acked(),
+            [],
+            "clients treat DUPLICATE_SEQUENCE_NUMBER as success, so the response must wait for the commit"
+        );
         b.fetched(2, i64::from(later) + 1, after(1));
         assert!(b.acked().contains(&(1000, Err(ErrorCode::DuplicateSequenceNumber))));
     }

@@ -39,7 +39,7 @@ const fn offset_of(id: u64) -> i64 {
     (id.cast_signed() - 1) * 2
 }
 
-/// Returns a history in which values 1, 2, ... are each followed by a marker that commits or aborts it.
+/// Returns a history whose log holds the values 1, 2, ... Each value is followed by a marker that commits or aborts it.
 fn log(commits: &[bool], mut operations: Vec<Operation>) -> History {
     let ids = 1..=commits.len() as u64;
     operations.extend(ids.clone().map(|id| send(0, Outcome::Unknown, &[id], None)));

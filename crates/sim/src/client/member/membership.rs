@@ -110,8 +110,8 @@ impl Membership {
     /// Records an ownership period for each partition. The period ends now, or earlier if the coordinator may already
     /// have evicted the member.
     pub(super) fn release(&mut self, partitions: &[TopicPartition], io: &mut ClientIo<'_>) {
-        // Apache Kafka also fences a member that does not revoke within its rebalance timeout, even if the member is
-        // still using the partitions (KIP-848).
+        // As in Apache Kafka, the coordinator fences a member that does not revoke partitions within its rebalance
+        // timeout, even if the member is still using them (KIP-848).
         let fenced_at = self.revoking_since.map_or(u64::MAX, |since| since + u64::from(REBALANCE_MS) * 1000);
         let until = io.now.min(self.session_end()).min(fenced_at);
         for partition in partitions {

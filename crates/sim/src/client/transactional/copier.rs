@@ -2,8 +2,8 @@
 //! each poll it writes a few records and commits its offsets, all in one transaction.
 //!
 //! Every copier has its own transactional id, so only the group coordinator can fence a copier that has lost its
-//! partitions (KIP-447). A copier sometimes stalls in a transaction until it has left the group, and sometimes aborts
-//! or crashes.
+//! partitions (KIP-447). A copier sometimes stalls in a transaction for so long that its consumer leaves the group. It
+//! also sometimes aborts or crashes.
 //!
 //! In the simulation's final (drain) phase, the copier restarts and only fetches the committed offsets of its
 //! partitions. OffsetFetch waits for pending transactional commits, so a successful response proves that they have all

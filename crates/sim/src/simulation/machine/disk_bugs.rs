@@ -16,8 +16,8 @@ use super::Machine;
 const MONTH_MS: i64 = 2_592_000_000;
 
 impl Machine {
-    /// Applies the injected bug to a job. Returns `Some` if the job must be skipped, with the report to deliver
-    /// instead, if any.
+    /// Applies the injected bug to a job. Returns `None` if the job must run, and `Some` if it must be skipped. The
+    /// inner option holds the fake report to deliver, if there is one.
     pub(super) fn tamper_with_job(&mut self, job: &mut DiskJob) -> Option<Option<DiskReport>> {
         let process = self.process.as_ref()?;
         match (self.plan.bug, job) {

@@ -35,9 +35,11 @@ pub(super) struct RecordFilter<'a> {
     log: &'a Log,
     offset_map: OffsetMap,
     now: Timestamp,
-    /// Assigned to batches with tombstones and to markers without data, unless they already have a delete horizon.
+    /// The horizon to set on batches that contain tombstones, and on markers whose transaction has no data left in the
+    /// log. A batch that already has a delete horizon keeps it.
     delete_horizon: Timestamp,
-    /// The start offsets of the leader epochs. Epoch 0 is omitted, because no earlier epoch ends where it starts.
+    /// The start offsets of the leader epochs. They matter because each one marks the end of the previous epoch. Epoch
+    /// 0 has no previous epoch, so it is omitted.
     epoch_starts: BTreeSet<Offset>,
 }
 
@@ -142,8 +144,8 @@ impl<'a> RecordFilter<'a> {
         let Some(state) = header.producer_id.and_then(|id| self.log.producer(id)) else { return false };
         if header.attributes.is_control() {
             // The producer state does not store a marker's offset, so match by epoch and timestamp. Matching by epoch
-            // alone would retain every marker of a producer whose batches have no sequence, as in `__consumer_offsets`
-            // (compare KAFKA-8335).
+            // alone would retain every marker of the producer's current epoch, and those markers would accumulate, for
+            // example in `__consumer_offsets` (compare KAFKA-8335).
             return state.epoch == header.producer_epoch && state.last_timestamp == header.max_timestamp;
         }
         state.batches.last().is_some_and(|last| last.last_offset == header.last_offset())

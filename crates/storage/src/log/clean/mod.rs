@@ -9,16 +9,16 @@
 //! Within the covered segments:
 //!
 //! - A record with a value is retained unless the offset map has a later offset for its key.
-//! - A tombstone follows the same rule, but is also removed at its batch's delete horizon. The horizon is
-//!   `delete.retention.ms` after the first round that retained the tombstone.
+//! - A tombstone follows the same rule, but is also removed at its batch's delete horizon. The first round that retains
+//!   the tombstone sets the horizon to the current time plus `delete.retention.ms`.
 //! - Records without a key and records of aborted transactions are always removed.
 //! - A transaction marker is retained while its transaction has a batch in the log ([`transactions`]). The first round
 //!   that finds no such batch gives the marker a delete horizon. If the marker is an abort marker, that round also
 //!   removes its index entry.
 //!
 //! A batch that loses all its records is dropped. However, its header is retained if it holds a producer's last
-//! sequence number, starts a leader epoch, or marks the end of a segment or of the offset map. If such a batch is a
-//! marker, it is retained whole. A producer's last marker is also retained whole.
+//! sequence number, starts a leader epoch, or marks the end of a segment or of the offset map. A marker that meets one
+//! of these conditions is retained whole, and so is a producer's last marker.
 //!
 //! A round runs when the dirty ratio exceeds `min.cleanable.dirty.ratio`, or a dirty record is older than
 //! `max.compaction.lag.ms` ([`range`]).
@@ -94,9 +94,9 @@ impl Log {
         let mut mapped = TransactionTracker::default();
         let offset_map = self.build_offset_map(&segments, first_dirty, round.dedupe_buffer_bytes, &mut mapped)?;
         if mapped.has_ongoing() {
-            // A transaction with records in the range of the offset map has its marker beyond that range. Flush the
-            // marker first. If a power loss removed the marker, the transaction could still be aborted after its
-            // records had replaced committed ones.
+            // At least one transaction has records in the range of the offset map and a marker beyond that range.
+            // Flush the marker first. If a power loss removed the marker, the transaction could still be aborted after
+            // its records had replaced committed ones.
             self.flush(self.offsets().high_watermark)?;
         }
         save(first_dirty)?;

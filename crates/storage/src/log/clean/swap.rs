@@ -147,8 +147,8 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
 fn complete(disk: &dyn Disk, dir: &Path, base: Offset, sources: &[Offset]) -> Result<(), StorageError> {
     for source in sources {
         for kind in FileKind::ALL {
-            // The rename replaces the first log file atomically, and the producer snapshot at the base offset remains
-            // valid.
+            // Keep two files of the first source segment: its `.log` file, which the rename below replaces atomically,
+            // and its producer snapshot, which remains valid.
             let stays = *source == base && matches!(kind, FileKind::Log | FileKind::ProducerSnapshot);
             let path = kind.path(dir, *source);
             if !stays {

@@ -17,9 +17,10 @@ impl Recovery<'_> {
             let (segment, is_indexed) = Segment::load(self.shared, self.dir, *base, next.unwrap_or(*base))?;
             segments.push(segment);
             if !is_indexed && self.recovery_point() > *base {
-                // A lost transaction index looks like a segment without aborts, so rebuild it whenever another index is
-                // missing. Rebuild the transaction index first. If the node crashed again after rebuilding only the
-                // other indexes, the next recovery would trust the incomplete transaction index.
+                // The loss of a transaction index cannot be detected, because a segment without aborts has no such file
+                // either. So rebuild it whenever another index is missing, and rebuild it first. If the node crashed
+                // again after rebuilding only the other indexes, the next recovery would trust the incomplete
+                // transaction index.
                 let end = next.map_or(self.recovery_point(), |next| next.min(self.recovery_point()));
                 self.rebuild_txn_index(&segments, end, &mut replayed)?;
             }

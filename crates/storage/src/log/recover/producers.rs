@@ -17,8 +17,8 @@ use crate::log::control::ControlBatch;
 use crate::segment::{BatchInfo, BatchScanner, Segment, Step, remove_if_exists};
 
 impl Recovery<'_> {
-    /// Like `find_snapshot`, but also deletes the other snapshots. Only older snapshots at a segment's base offset are
-    /// kept.
+    /// Like `find_snapshot`, but also deletes snapshots. It keeps only the snapshot that it returns, and any older ones
+    /// that are at a segment's base offset.
     pub(super) fn load_snapshot(&mut self, limit: Offset) -> Result<(ProducerTable, Offset), StorageError> {
         let disk = self.shared.disk.as_ref();
         let offsets = producer_snapshot::list(disk, self.dir).context("list", self.dir)?;

@@ -86,7 +86,7 @@ struct Written {
 struct Model {
     batches: Vec<Written>,
     now: i64,
-    /// A round that crashed may have cleaned up to this offset without recording it.
+    /// A round that crashed may have cleaned the log as far as this offset without recording its progress.
     interrupted_end: i64,
     /// Whether a producer's last batch was lost or its state expired. After either event, replicas may disagree about
     /// that producer's state.

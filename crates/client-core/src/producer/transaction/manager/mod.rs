@@ -110,7 +110,8 @@ impl TransactionManager {
         self.current.needs_new_epoch = true;
     }
 
-    /// Applies the failure of a record or of a request that adds to the transaction.
+    /// Updates the state after a record has failed, or after a request to add partitions or offsets to the transaction
+    /// has failed.
     pub(in crate::producer) fn fail(&mut self, cause: ProduceError) -> Option<TransactionEvent> {
         if is_fatal(cause) {
             return self.fail_permanently(cause);
