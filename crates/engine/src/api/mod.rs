@@ -27,7 +27,7 @@ pub(crate) use error::{ApiError, truncate_message};
 pub use listener::ListenerType;
 pub(crate) use lists::push_unique;
 pub use split::{ENTRIES_PER_STEP, RequestParts, Split, exceeds_step, split_request};
-pub(crate) use table::{ControllerBody, GroupBody, MetadataBody, ReplicaBody, Route, TransactionBody};
+pub(crate) use table::{ControllerBody, GroupBody, MetadataBody, QuorumBody, ReplicaBody, Route, TransactionBody};
 
 use parts::{Plan, SplitOptions};
 

@@ -171,7 +171,7 @@ apis! {
         AllocateProducerIds(AllocateProducerIdsRequest -> AllocateProducerIdsResponse) on Controller;
     }
     /// Served by this node's member of the metadata quorum.
-    Quorum(opaque) {
+    Quorum(borrowed QuorumBody) {
         Vote(VoteRequest -> VoteResponse) on Controller;
         BeginQuorumEpoch(BeginQuorumEpochRequest -> BeginQuorumEpochResponse) on Controller;
         EndQuorumEpoch(EndQuorumEpochRequest -> EndQuorumEpochResponse) on Controller;

@@ -9,6 +9,7 @@ use ottla_protocol::messages::{
 use super::messages::{self, Candidacy, LeaderAndEpoch};
 use super::peers::ReplicaKey;
 use super::{Fatal, Raft, Role};
+use crate::api::QuorumBody;
 use crate::effect::Effects;
 use crate::input::RequestId;
 use crate::peer::CallId;
@@ -20,16 +21,11 @@ const MAX_EPOCH_JUMP: i32 = 1 << 20;
 impl Raft {
     /// Returns whether a request must be passed to [`Self::on_request`].
     #[must_use]
-    #[expect(clippy::wildcard_enum_match_arm, reason = "every other request is for another part of the node")]
     pub fn serves(body: &RequestBody) -> bool {
-        match body {
-            RequestBody::Vote(_)
-            | RequestBody::BeginQuorumEpoch(_)
-            | RequestBody::EndQuorumEpoch(_)
-            | RequestBody::FetchSnapshot(_) => true,
-            RequestBody::Fetch(body) => body.topics.iter().any(|topic| topic.topic_id == Uuid::METADATA_TOPIC),
-            _ => false,
+        if let RequestBody::Fetch(body) = body {
+            return body.topics.iter().any(|topic| topic.topic_id == Uuid::METADATA_TOPIC);
         }
+        QuorumBody::of(body).is_some()
     }
 
     /// Handles a request from another member. The response is returned by [`Self::take_responses`].
@@ -37,7 +33,6 @@ impl Raft {
     /// # Errors
     ///
     /// Fails if the epoch has reached its maximum value.
-    #[expect(clippy::wildcard_enum_match_arm, reason = "every other request is for another part of the node")]
     pub fn on_request(
         &mut self,
         now: Now,
@@ -54,13 +49,16 @@ impl Raft {
             self.responses.push((request, response));
             return Ok(());
         }
-        match body {
-            RequestBody::Vote(body) => self.on_vote_request(now, request, body, effects),
-            RequestBody::BeginQuorumEpoch(body) => self.on_begin_epoch_request(now, request, body, effects),
-            RequestBody::EndQuorumEpoch(body) => self.on_end_epoch_request(now, request, body, effects),
-            RequestBody::Fetch(body) => self.on_fetch_request(now, request, body, effects),
-            RequestBody::FetchSnapshot(body) => self.on_fetch_snapshot_request(now, request, body, effects),
-            _ => {}
+        // Fetch is on the route of the replicas, because it also reads every other log.
+        if let RequestBody::Fetch(body) = body {
+            self.on_fetch_request(now, request, body, effects);
+        } else if let Some(body) = QuorumBody::of(body) {
+            match body {
+                QuorumBody::Vote(body) => self.on_vote_request(now, request, body, effects),
+                QuorumBody::BeginQuorumEpoch(body) => self.on_begin_epoch_request(now, request, body, effects),
+                QuorumBody::EndQuorumEpoch(body) => self.on_end_epoch_request(now, request, body, effects),
+                QuorumBody::FetchSnapshot(body) => self.on_fetch_snapshot_request(now, request, body, effects),
+            }
         }
         self.check_epoch()
     }

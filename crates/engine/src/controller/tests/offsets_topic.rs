@@ -5,13 +5,15 @@ use alloc::vec::Vec;
 use super::cluster::{Cluster, create_topics_request};
 use crate::metadata::node_ids_to_wire;
 
-fn replicas(cluster: &Cluster) -> Vec<Vec<i32>> {
-    (0..3).map(|index| node_ids_to_wire(&cluster.partition("__consumer_offsets", index).replicas)).collect()
+const OFFSETS: &str = "__consumer_offsets";
+
+fn replicas(cluster: &Cluster, topic: &str) -> Vec<Vec<i32>> {
+    (0..3).map(|index| node_ids_to_wire(&cluster.partition(topic, index).replicas)).collect()
 }
 
-/// Creates the topic as a broker does for the first group.
-fn create_offsets_topic(cluster: &mut Cluster) {
-    let mut request = create_topics_request("__consumer_offsets", &[]);
+/// Creates a coordinator's topic as a broker does for the first group or transactional id.
+fn create_topic(cluster: &mut Cluster, topic: &str) {
+    let mut request = create_topics_request(topic, &[]);
     (request.topics[0].num_partitions, request.topics[0].replication_factor) = (3, 1);
     cluster.node.request(7, request);
 }
@@ -19,16 +21,20 @@ fn create_offsets_topic(cluster: &mut Cluster) {
 #[test]
 fn offsets_topic_expands_to_three_replicas_with_spread_preferred_leaders() {
     let mut cluster = Cluster::new(&[]);
-    create_offsets_topic(&mut cluster);
+    create_topic(&mut cluster, OFFSETS);
     cluster.create("orders", &[&[1]]);
     cluster.start(2);
-    assert_eq!(replicas(&cluster), [[1, 2], [2, 1], [1, 2]]);
+    assert_eq!(replicas(&cluster, OFFSETS), [[1, 2], [2, 1], [1, 2]]);
     // More brokers join while the first reassignment is still in progress.
     cluster.start(3);
     cluster.start(4);
-    assert!(replicas(&cluster).iter().all(|replicas| replicas.len() == 3), "{:?}", replicas(&cluster));
-    assert_eq!(cluster.state("__consumer_offsets", 0), (Some(1), [1].to_vec(), Vec::new()));
-    let first: Vec<i32> = replicas(&cluster).iter().map(|replicas| replicas[0]).collect();
+    assert!(
+        replicas(&cluster, OFFSETS).iter().all(|replicas| replicas.len() == 3),
+        "{:?}",
+        replicas(&cluster, OFFSETS)
+    );
+    assert_eq!(cluster.state(OFFSETS, 0), (Some(1), [1].to_vec(), Vec::new()));
+    let first: Vec<i32> = replicas(&cluster, OFFSETS).iter().map(|replicas| replicas[0]).collect();
     assert!(first.windows(2).all(|pair| pair[0] != pair[1]), "{first:?}");
     assert_eq!(node_ids_to_wire(&cluster.partition("orders", 0).replicas), [1], "other topics keep their replicas");
 }
@@ -36,9 +42,9 @@ fn offsets_topic_expands_to_three_replicas_with_spread_preferred_leaders() {
 #[test]
 fn offsets_topic_does_not_expand_with_replication_factor_1() {
     let mut cluster = Cluster::with(&[], &[("offsets.topic.replication.factor", "1")]);
-    create_offsets_topic(&mut cluster);
+    create_topic(&mut cluster, OFFSETS);
     cluster.start(2);
-    assert_eq!(replicas(&cluster), [[1], [1], [1]]);
+    assert_eq!(replicas(&cluster, OFFSETS), [[1], [1], [1]]);
 }
 
 /// Restarts the controller, restarts broker 2, and adds broker 4.
@@ -51,22 +57,23 @@ fn change_membership(cluster: &mut Cluster) {
 
 #[test]
 fn an_explicit_assignment_is_never_changed() {
-    let mut created = Cluster::new(&[2]);
-    created.create("__consumer_offsets", &[&[2, 1], &[2, 1], &[1, 2]]);
-    change_membership(&mut created);
-    assert_eq!(replicas(&created), [[2, 1], [2, 1], [1, 2]]);
+    for topic in [OFFSETS, "__transaction_state"] {
+        let mut created = Cluster::new(&[2]);
+        created.create(topic, &[&[2, 1], &[2, 1], &[1, 2]]);
+        change_membership(&mut created);
+        assert_eq!(replicas(&created, topic), [[2, 1], [2, 1], [1, 2]]);
 
-    // Three cases: the operator's reassignment changes nothing, reverts the automatic expansion, or cancels the
-    // expansion.
-    for (brokers, target) in [(&[][..], Some([1].to_vec())), (&[2], Some([1].to_vec())), (&[2], None)] {
-        let mut cluster = Cluster::new(&[]);
-        create_offsets_topic(&mut cluster);
-        brokers.iter().for_each(|broker| cluster.start(*broker));
-        assert_eq!(cluster.reassign("__consumer_offsets", target), 0);
-        let assigned = replicas(&cluster);
-        assert_eq!(assigned[0], [1]);
-        change_membership(&mut cluster);
-        assert_eq!(replicas(&cluster), assigned);
+        // Three cases: the operator's reassignment changes nothing, reverts the automatic expansion, or cancels it.
+        for (brokers, target) in [(&[][..], Some([1].to_vec())), (&[2], Some([1].to_vec())), (&[2], None)] {
+            let mut cluster = Cluster::new(&[]);
+            create_topic(&mut cluster, topic);
+            brokers.iter().for_each(|broker| cluster.start(*broker));
+            assert_eq!(cluster.reassign(topic, target), 0);
+            let assigned = replicas(&cluster, topic);
+            assert_eq!(assigned[0], [1]);
+            change_membership(&mut cluster);
+            assert_eq!(replicas(&cluster, topic), assigned);
+        }
     }
 }
 
