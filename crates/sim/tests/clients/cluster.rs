@@ -12,12 +12,13 @@ use ottla_engine::input::ConnectionId as Socket;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
-use ottla_protocol::messages::{CreateTopicsRequest, RequestBody};
+use ottla_protocol::messages::{CreateTopicsRequest, RequestBody, ResponseBody};
 use ottla_sim::simulation::{ManualSimulation, Observation};
 
 /// Node properties as space-separated `key=value` pairs.
 const NODE: &str = "offsets.topic.num.partitions=1 offsets.topic.replication.factor=2 \
      group.initial.rebalance.delay.ms=0 group.consumer.heartbeat.interval.ms=500 unclean.leader.election.enable=true \
+     transaction.state.log.num.partitions=1 transaction.state.log.replication.factor=2 \
      replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector";
 const CONSUMER: &str = "group.id=g auto.offset.reset=earliest heartbeat.interval.ms=500 auto.commit.interval.ms=600000";
 
@@ -42,6 +43,11 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Creates a cluster in which broker 1 leads all partitions.
     pub(crate) fn new(partitions: i32) -> Self {
+        Self::with_producer(partitions, "")
+    }
+
+    /// Like [`Self::new`], with settings for the producer.
+    pub(crate) fn with_producer(partitions: i32, settings: &str) -> Self {
         let mut sim = ManualSimulation::new(1, 1);
         for machine in 0..3 {
             sim.add_machine(
@@ -54,7 +60,9 @@ impl Cluster {
         let bootstrap_servers = sim.endpoints().map(|Endpoint { host, port }| Address { host, port }).collect();
         let config = ClientConfig { bootstrap_servers, ..Default::default() };
         let admin = Admin::new(config.clone(), 0).unwrap();
-        let producer = Producer::new(ProducerConfig { client: config.clone(), ..Default::default() }, 0).unwrap();
+        let mut producer_config = ProducerConfig { client: config.clone(), ..Default::default() };
+        pairs(settings).for_each(|(key, value)| producer_config.set(key, value).unwrap());
+        let producer = Producer::new(producer_config, 0).unwrap();
         let mut it = Self { sim, config, admin, producer, apps: Vec::new(), sockets: BTreeMap::new() };
         it.run_for(3_000);
         let replicas = |partition_index| CreatableReplicaAssignment {
@@ -79,9 +87,14 @@ impl Cluster {
     }
 
     pub(crate) fn send_admin_request(&mut self, request: impl Into<RequestBody>) {
-        self.admin.send(self.now(), 0, Target::Any, request.into());
+        self.request(Target::Any, request);
+    }
+
+    /// Sends a request with the admin client, and returns the response.
+    pub(crate) fn request(&mut self, target: Target, request: impl Into<RequestBody>) -> ResponseBody {
+        self.admin.send(self.now(), 0, target, request.into());
         self.run_for(1_000);
-        self.admin.poll_event().unwrap().result.unwrap();
+        self.admin.poll_event().unwrap().result.unwrap()
     }
 
     pub(crate) fn write(&mut self, count: i32) {

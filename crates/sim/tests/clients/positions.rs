@@ -1,8 +1,10 @@
 //! Consumer positions and replica selection.
 
-use ottla_client_core::{ConsumerEvent, Header, PositionReason, ProducerRecord, SeekTo, TopicPartition};
+use ottla_client_core::{ConsumerEvent, Header, PositionReason, ProducerRecord, SeekTo, Target, TopicPartition};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{NodeId, Offset, Timestamp};
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use ottla_protocol::messages::{ListOffsetsRequest, ResponseBody};
 
 use crate::cluster::Cluster;
 
@@ -69,6 +71,60 @@ fn consumer_fetches_from_same_rack_replica_while_available() {
     it.write(1);
     it.run_for(15_000);
     assert_eq!(it.apps[0].records.iter().map(|record| record.broker.get()).collect::<Vec<_>>(), [2, 1]);
+}
+
+/// Returns the offset of each record that an application received, and the broker that served it.
+fn served(it: &Cluster, app: usize) -> Vec<(i64, i32)> {
+    it.apps[app].records.iter().map(|record| (record.offset.get(), record.broker.get())).collect()
+}
+
+/// Asks a broker for the latest offset with `read_committed`. Returns the error code and the offset.
+fn latest_committed(it: &mut Cluster, broker: i32, replica_id: i32) -> (i16, i64) {
+    let partitions = vec![ListOffsetsPartition { timestamp: -1, ..Default::default() }];
+    let topics = vec![ListOffsetsTopic { name: "t".into(), partitions, ..Default::default() }];
+    let request = ListOffsetsRequest { replica_id, isolation_level: 1, topics, ..Default::default() };
+    let response = it.request(Target::Broker(NodeId::new(broker)), request);
+    let ResponseBody::ListOffsets(response) = response else { panic!("not a ListOffsets response") };
+    let partition = &response.topics[0].partitions[0];
+    (partition.error_code, partition.offset)
+}
+
+#[test]
+fn read_committed_on_a_follower_skips_aborted_records_and_stops_at_the_last_stable_offset() {
+    let (leader, follower) = (1, 2);
+    let mut it = Cluster::with_producer(1, "transactional.id=writer");
+    it.join("client.rack=2 isolation.level=read_committed");
+    it.join("client.rack=2 isolation.level=read_uncommitted group.id=other");
+    it.producer.init_transactions(it.now()).unwrap();
+    it.run_for(5_000);
+    // Each transaction has two records and a marker: 0 and 1 are committed, 3 and 4 aborted, and 6 and 7 committed.
+    for commits in [true, false, true] {
+        it.producer.begin_transaction(it.now()).unwrap();
+        it.write(2);
+        if commits {
+            it.producer.commit_transaction(it.now()).unwrap();
+        } else {
+            it.producer.abort_transaction(it.now()).unwrap();
+        }
+        it.run_for(2_000);
+    }
+    // The transaction of 9 and 10 stays open. The second consumer shows that the follower has these records, and that
+    // they are below its high watermark.
+    it.producer.begin_transaction(it.now()).unwrap();
+    it.write(2);
+    assert_eq!(served(&it, 0), [0, 1, 6, 7].map(|offset| (offset, follower)));
+    assert_eq!(served(&it, 1), [0, 1, 3, 4, 6, 7, 9, 10].map(|offset| (offset, follower)));
+
+    // As in Apache Kafka, only the leader lists offsets for a consumer. A debugging tool may ask a follower, and gets
+    // the log end offset at either isolation level.
+    let (consumer, debugging_tool) = (-1, -2);
+    assert_eq!(latest_committed(&mut it, leader, consumer), (0, 9));
+    assert_eq!(latest_committed(&mut it, follower, consumer), (ErrorCode::NotLeaderOrFollower.code(), -1));
+    assert_eq!(latest_committed(&mut it, follower, debugging_tool), (0, 11));
+
+    it.producer.commit_transaction(it.now()).unwrap();
+    it.run_for(3_000);
+    assert_eq!(served(&it, 0), [0, 1, 6, 7, 9, 10].map(|offset| (offset, follower)));
 }
 
 /// The consumer reads offsets 0 to 3. Then a replica that has only 0 and 1 is elected, and appends three records.

@@ -16,7 +16,7 @@ use ottla_storage::CrashKind;
 
 use super::super::network::{Fault, Host};
 use super::{Plan, Simulation};
-use crate::history::{MachineFault, OpKind, Outcome};
+use crate::history::{FaultWindow, MachineFault, OpKind, Outcome};
 use crate::simulation::PlannedTopic;
 
 const SECOND_US: u64 = 1_000_000;
@@ -199,6 +199,32 @@ fn replica_that_lost_power_may_restart_in_any_order() {
             for (index, seconds) in (0..MACHINES).zip(1..) {
                 sim.boot_in((damaged + MACHINES + index - position) % MACHINES, seconds * SECOND_US);
             }
+            sim.finish_and_verify();
+        }
+    }
+}
+
+#[test]
+fn all_nodes_crash_and_one_returns_with_an_empty_disk() {
+    for position in 0..MACHINES {
+        for wiped in 0..MACHINES {
+            let mut sim =
+                Simulation::under_load(u64::try_from(position * MACHINES + wiped).unwrap(), MACHINES, MACHINES);
+            // A static voter with an empty disk votes immediately, and could elect a voter that is behind (ADR 0010).
+            sim.run_until("every voter has the committed metadata", |sim| {
+                sim.machines
+                    .iter()
+                    .all(|it| it.node().is_some_and(|node| node.image().end_offset == sim.metadata.end()))
+            });
+            (0..MACHINES).for_each(|at| sim.crash(at));
+            sim.machines[wiped].replace_disk();
+            for (index, seconds) in (0..MACHINES).zip(1..) {
+                sim.boot_in((wiped + MACHINES + index - position) % MACHINES, seconds * SECOND_US);
+            }
+            // The lost replicas are offline, and return KAFKA_STORAGE_ERROR, until the node has re-created them.
+            let (from, until) = (sim.now, sim.now + 5 * SECOND_US);
+            sim.run_for(until - from);
+            sim.history.fault_windows.push(FaultWindow { machine: wiped, kind: MachineFault::DiskFailed, from, until });
             sim.finish_and_verify();
         }
     }
