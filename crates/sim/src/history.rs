@@ -368,6 +368,8 @@ pub struct FinalLog {
     pub log_start_offset: i64,
     /// The offset that the next record would take.
     pub log_end_offset: i64,
+    /// The highest log end offset that any replica had when it applied retention, or 0.
+    pub retention_end_offset: i64,
     /// All records from the log start offset onward, in order.
     pub records: Vec<ReadRecord>,
     /// The transactions in the log, from offset 0 onward.

@@ -15,16 +15,16 @@ pub(super) struct PollSequence<'a> {
 
 /// Returns all poll sequences, leaving out polls whose topic id is unknown.
 pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
-    let mut owned: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+    let mut restarts: BTreeMap<_, Vec<&Operation>> = BTreeMap::new();
     for op in &history.operations {
-        if let OpKind::Own { tp, .. } | OpKind::Seek { tp, .. } = &op.kind {
-            owned.entry((op.process, &tp.topic, tp.partition)).or_default().push(op.invoked);
+        if let OpKind::Own { tp, .. } | OpKind::Seek { tp, .. } | OpKind::Committed { tp, .. } = &op.kind {
+            restarts.entry((op.process, &tp.topic, tp.partition)).or_default().push(op);
         }
     }
-    // Identifies a poll's assignment by the number of assignments and seeks that started before it.
-    let assignment = |op: &Operation, tp: &Tp| {
-        let all = owned.get(&(op.process, &tp.topic, tp.partition)).map_or(&[][..], Vec::as_slice);
-        all.iter().filter(|from| **from <= op.invoked).count()
+    // Identifies a poll's assignment by the number of times that the client had started over on the partition.
+    let assignment = |poll: &Operation, tp: &Tp| {
+        let all = restarts.get(&(poll.process, &tp.topic, tp.partition)).map_or(&[][..], Vec::as_slice);
+        all.iter().filter(|op| op.invoked <= poll.invoked && discards_position(op, tp)).count()
     };
     let mut open: BTreeMap<(u32, &Tp), (usize, PollSequence<'_>)> = BTreeMap::new();
     let mut done = Vec::new();
@@ -63,6 +63,15 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
     }
     done.extend(open.into_values().map(|(_, sequence)| sequence));
     done
+}
+
+/// Returns whether an assignment, a seek or an offset fetch shows that its client discarded its position in `tp`.
+///
+/// An offset fetch counts only if it is for another topic of the same name, because the consumer has then switched
+/// topics. Topic ids have no order, so stale metadata can make it switch back, as it does Apache Kafka's clients
+/// (KIP-516). The consumer then resumes the deleted topic at the committed offset.
+fn discards_position(op: &Operation, tp: &Tp) -> bool {
+    !matches!(&op.kind, OpKind::Committed { tp: other, .. } if other.may_equal(tp))
 }
 
 /// Returns the records of the final log that no replica can have removed at any time. Replicas compact independently,

@@ -18,9 +18,12 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         if final_log.log_start_offset <= deleted_to {
             continue;
         }
+        // As in Apache Kafka, `retention.bytes` applies to the whole log, including uncommitted records. A replica may
+        // therefore delete a segment because of records that it truncates later.
+        let end_offset = final_log.log_end_offset.max(final_log.retention_end_offset);
         for (offset, timestamp) in acknowledged(history, tp).range(deleted_to..final_log.log_start_offset) {
             let is_old = final_log.retention_ms.is_some_and(|ms| final_log.now - timestamp > ms);
-            let retained_bytes = (final_log.log_end_offset - offset).saturating_mul(RECORD_BYTES_MAX);
+            let retained_bytes = (end_offset - offset).saturating_mul(RECORD_BYTES_MAX);
             let exceeds_size = final_log.retention_bytes.is_some_and(|bytes| retained_bytes > bytes);
             if !is_old && !exceeds_size {
                 let detail = format!(

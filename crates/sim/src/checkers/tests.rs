@@ -382,6 +382,10 @@ fn a29_retention_deletes_too_much() {
     gone.final_logs[0].1.retention_ms = None;
     gone.final_logs[0].1.retention_bytes = Some(100);
     assert_eq!(codes(&gone), [""; 0]);
+    gone.final_logs[0].1.retention_bytes = Some(100_000);
+    assert_eq!(codes(&gone), ["A29"]);
+    gone.final_logs[0].1.retention_end_offset = 1000;
+    assert_eq!(codes(&gone), [""; 0], "the log exceeded the limit before it was truncated");
 }
 
 #[test]

@@ -4,12 +4,13 @@
 //! A client's requests are processed as they arrive. Another node's requests are processed one at a time: each one
 //! waits until the node has responded to the previous one.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_engine::input::{ConnectionId, Origin};
 use ottla_engine::peer::{CallId, Link};
+use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::ApiKey;
 
 use super::machine::{Listener, Task, host};
@@ -66,8 +67,8 @@ pub(super) struct Connection {
     pub(super) is_busy: bool,
     /// The calling node's in-flight calls, in send order.
     pub(super) in_flight: VecDeque<InFlightCall>,
-    /// The correlation ids of pending Produce requests with acks=all.
-    pub(super) acks_all_requests: BTreeSet<i32>,
+    /// The topics of each pending Produce request with acks=all, by correlation id.
+    pub(super) acks_all_requests: BTreeMap<i32, Vec<TopicId>>,
     /// Whether a `CallTimeout` event is scheduled.
     pub(super) has_timeout_check: bool,
     /// Whether a `PartitionTimeout` event is scheduled.
@@ -118,7 +119,7 @@ impl Connections {
             backlog: VecDeque::new(),
             is_busy: false,
             in_flight: VecDeque::new(),
-            acks_all_requests: BTreeSet::new(),
+            acks_all_requests: BTreeMap::new(),
             has_timeout_check: false,
             has_partition_timeout: false,
             drops_requests: false,

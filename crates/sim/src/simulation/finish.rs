@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::ids::PartitionId;
+use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::LogId;
 
 use super::{Anomaly, Machine, PlannedTopic, Report, Simulation, dump};
@@ -26,7 +26,12 @@ impl Simulation {
             for partition in 0..topic.partitions {
                 let tp = Tp { topic: Arc::clone(&topic.name), partition, id: Some(topic.id) };
                 let log = LogId { topic_id: topic.id, partition: PartitionId::new(partition) };
-                let final_log = FinalLog { transactions: self.ledger.take(log), ..self.final_log(topic, &tp) };
+                let retention_end = self.machines.iter().filter_map(|machine| machine.retention_end_of(log)).max();
+                let final_log = FinalLog {
+                    retention_end_offset: retention_end.map_or(0, Offset::get),
+                    transactions: self.ledger.take(log),
+                    ..self.final_log(topic, &tp)
+                };
                 // Check sequence numbers only in logs from which no record was removed. A leader forgets a producer
                 // when the producer's last record is deleted, and then accepts any sequence number.
                 if !final_log.is_compacted

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::ResponseBody;
+use ottla_protocol::messages::{ProduceRequest, ResponseBody};
 
 use super::machine::{Machine, host};
 use super::{Anomaly, Simulation};
@@ -53,14 +53,14 @@ impl Leaders {
 }
 
 impl Simulation {
-    /// Checks a response to a client. `acks_all` is true if the request was a Produce with acks=all.
-    pub(super) fn check_leader(&mut self, at: usize, body: &ResponseBody, acks_all: bool) {
+    /// Checks a response to a client. If the request was a Produce with acks=all, `acks_all` lists its topics.
+    pub(super) fn check_leader(&mut self, at: usize, body: &ResponseBody, acks_all: &[TopicId]) {
         for served in served(body) {
             self.check_served(at, &served, acks_all);
         }
     }
 
-    fn check_served(&mut self, at: usize, served: &Served<'_>, acks_all: bool) {
+    fn check_served(&mut self, at: usize, served: &Served<'_>, acks_all: &[TopicId]) {
         let Some(leader) = self.machines.get(at) else { return };
         let Some(leadership) = leadership_of(leader, served) else { return };
         self.anomalies.extend(self.leaders.record_leader(leadership.log, leadership.epoch, at));
@@ -70,7 +70,7 @@ impl Simulation {
             return;
         }
         let committed = leader.high_watermark(leadership.log);
-        let acknowledged = served.acknowledged.filter(|_| acks_all);
+        let acknowledged = served.acknowledged.filter(|_| acks_all.contains(&leadership.log.topic_id));
         self.anomalies.extend(self.check_isr(at, &leadership, committed, acknowledged));
     }
 
@@ -139,6 +139,16 @@ impl Simulation {
         let replicas = planned.map_or(1, |planned| planned.replication_factor.into());
         usize::try_from(min_isr.unwrap_or(1).min(replicas)).unwrap_or(1)
     }
+}
+
+/// Returns the ids of the topics in a Produce request that has just arrived.
+///
+/// Before v13, a request has only topic names (KIP-516). They cannot be resolved when the response is sent, because a
+/// topic may be re-created while the response waits for another partition.
+pub(super) fn produced_topics(machine: &Machine, request: &ProduceRequest) -> Vec<TopicId> {
+    let id_of = |name| Some(machine.node()?.image().topics.by_name(name)?.id);
+    let topics = request.topic_data.iter();
+    topics.filter_map(|it| if it.topic_id.is_zero() { id_of(it.name.as_str()) } else { Some(it.topic_id) }).collect()
 }
 
 /// Returns the partition's state if the machine leads it according to its own metadata.

@@ -5,6 +5,7 @@ use ottla_protocol::frame::{RequestHeader, decode_request, decode_response, enco
 use ottla_protocol::messages::{ApiKey, RequestBody};
 
 use super::connections::{Caller, Packet};
+use super::leaders::produced_topics;
 use super::machine::OutgoingResponse;
 use super::{ConnectionId, Host, Observation, SETUP, ScheduledEvent, Simulation};
 use crate::checkers::Anomaly;
@@ -19,8 +20,10 @@ impl Simulation {
         match decode_request(frame) {
             Ok(mut request) => {
                 let RequestHeader { correlation_id, version, .. } = request.header;
-                if matches!(&request.body, RequestBody::Produce(body) if body.acks == -1) {
-                    connection.acks_all_requests.insert(correlation_id);
+                if let (RequestBody::Produce(body), Some(machine)) = (&request.body, self.machines.get(machine))
+                    && body.acks == -1
+                {
+                    connection.acks_all_requests.insert(correlation_id, produced_topics(machine, body));
                 }
                 self.observe_request(machine, Host::Client(client), &request.body);
                 if self.maybe_delay(id, machine, &request) {
@@ -68,8 +71,8 @@ impl Simulation {
             (!matches!(connection.caller, Caller::Node(_)), connection.incarnation != incarnation);
         let machine = connection.machine;
         if is_client {
-            let acks_all = connection.acks_all_requests.remove(&correlation_id);
-            self.check_leader(machine, &body, acks_all);
+            let acks_all = connection.acks_all_requests.remove(&correlation_id).unwrap_or_default();
+            self.check_leader(machine, &body, &acks_all);
             self.plan.bug.tamper_with_response(&mut body, &mut self.faults);
         }
         let api = body.api_key();

@@ -79,6 +79,12 @@ fn a10_record_is_redelivered() {
     };
     assert_eq!(twice(rejected("NOT_LEADER_OR_FOLLOWER")), ["A10"]);
     assert_eq!(twice(rejected("OFFSET_OUT_OF_RANGE")), [""; 0]);
+    // A member starts over only if it has switched to another topic of the same name in between.
+    let fetched = |id| {
+        let kind = OpKind::Committed { group: group(), tp: Tp { id: Some(id), ..tp(0) }, offset: None };
+        twice(op(9, Outcome::Fail, kind)).contains(&"A10")
+    };
+    assert_eq!([fetched(TOPIC), fetched(DELETED_TOPIC)], [true, false]);
     // A client outside a group may rewind.
     assert_eq!(codes_of(vec![poll(0, 0, vec![first()], 3), poll(9, 0, vec![first()], 3)]), [""; 0]);
 }

@@ -123,8 +123,11 @@ impl Machine {
                 process.opened.entry(*log).and_modify(|opened| opened.start = *start);
             }
             (_, DiskReport::RetentionApplied(log, Ok(passes))) => {
-                let start = passes.last().map(|pass| pass.log_start_offset);
-                process.opened.entry(*log).and_modify(|opened| opened.start = start.unwrap_or(opened.start));
+                if let Some((opened, pass)) = process.opened.get_mut(log).zip(passes.last()) {
+                    opened.start = pass.log_start_offset;
+                    let end = self.retention_ends.entry(*log).or_insert(opened.end);
+                    *end = opened.end.max(*end);
+                }
             }
             (_, DiskReport::Flushed(log, Ok(flushed))) => self.log_history.flushed(*log, flushed.up_to),
             (_, DiskReport::Deleted(log, _)) => {

@@ -128,6 +128,8 @@ pub(crate) struct Machine {
     log_history: LogHistory,
     transactional_batches: UncommittedBatches,
     truncations: Vec<(LogId, Offset, Offset)>,
+    /// The highest log end offset at which retention has run, per log and across incarnations.
+    retention_ends: BTreeMap<LogId, Offset>,
     elections: Vec<i32>,
     anomalies: Vec<Anomaly>,
 }
@@ -163,6 +165,7 @@ impl Machine {
             log_history: LogHistory::default(),
             transactional_batches: UncommittedBatches::default(),
             truncations: Vec::new(),
+            retention_ends: BTreeMap::new(),
             elections: Vec::new(),
             anomalies: Vec::new(),
         }
@@ -334,6 +337,11 @@ impl Machine {
     /// Returns the log end offset if the log is open.
     pub(crate) fn end_of(&self, log: LogId) -> Option<Offset> {
         self.opened(log).map(|opened| opened.end)
+    }
+
+    /// Returns the highest log end offset at which retention has run on this machine's replica.
+    pub(crate) fn retention_end_of(&self, log: LogId) -> Option<Offset> {
+        self.retention_ends.get(&log).copied()
     }
 
     /// Returns the last high watermark that has reached the storage in this incarnation, or 0.
