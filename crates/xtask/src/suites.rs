@@ -10,7 +10,7 @@ use anyhow::Result;
 
 use crate::process::Run as _;
 use crate::steps::{Step, Suite};
-use crate::tools::{self, CC, CHROMIUM, CLANG, CXX, GO, JAVA, KCAT, MAVEN, NODE, PYTHON, Tool, XZ};
+use crate::tools::{self, CC, CHROMIUM, CLANG, CXX, GO, JAVA, KCAT, MAVEN, NODE, POSTGRES, PYTHON, Tool, XZ};
 use crate::workspace::Workspace;
 use crate::{codegen, web};
 
@@ -52,6 +52,8 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
         Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
             .needs(&[CC, JAVA, MAVEN, PYTHON]),
+        Step::new("pipeline", "examples/pipeline, with Kafka Streams and with Flink", pipeline)
+            .needs(&[CC, JAVA, MAVEN, POSTGRES, PYTHON]),
         Step::new("client", "the client library and commands on Apache Kafka, and in mixed groups", client)
             .needs(&[CC, JAVA, MAVEN, PYTHON]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
@@ -161,6 +163,14 @@ fn exactly_once(workspace: &Workspace) -> Result<()> {
             ("exactly-once", &["copier", "--nodes", "ottla,kafka,ottla", "--transaction-version", "1"]),
         ],
     )
+}
+
+fn pipeline(workspace: &Workspace) -> Result<()> {
+    let ottla = workspace.test_binary()?;
+    for job in ["streams", "flink"] {
+        workspace.command(workspace.root.join("examples/pipeline/run"), &[job]).env("OTTLA_BINARY", &ottla).run()?;
+    }
+    Ok(())
 }
 
 fn client(workspace: &Workspace) -> Result<()> {
