@@ -130,7 +130,10 @@ pub enum ProduceError {
     #[error("the request failed with {0}")]
     Request(ErrorCode),
     /// `delivery.timeout.ms` elapsed.
-    #[error("not acknowledged within delivery.timeout.ms (last error: {})", last_error.map_or("none", ErrorCode::name))]
+    #[error(
+        "not acknowledged within delivery.timeout.ms{}",
+        last_error.map(|error| alloc::format!(" (last error: {})", error.name())).unwrap_or_default()
+    )]
     Expired {
         /// The partition's most recent error since its last acknowledgement.
         last_error: Option<ErrorCode>,
