@@ -1,6 +1,6 @@
 //! The summary printed on a terminal at the end of startup: addresses, data directory and a command to try.
 
-use std::io::{IsTerminal as _, stderr};
+use std::io::{IsTerminal as _, stderr, stdin};
 use std::net::SocketAddr;
 
 use ottla_console::Console;
@@ -8,13 +8,29 @@ use ottla_server::{Addresses, local_address};
 
 use crate::logging;
 
-/// Prints the banner after any queued log lines. Does nothing unless standard error is a terminal.
-pub(crate) fn print(nodes: &[&Addresses], log_dirs: &[String], console: &Console, is_demo: bool) {
-    if stderr().is_terminal() {
+pub(crate) const FAILOVER_HINT: &str = "To try a failover, type `stop 2` or `kill 2`, then `start 2`";
+
+/// The text of the banner.
+#[derive(Debug)]
+pub(crate) struct Banner(String);
+
+impl Banner {
+    pub(crate) fn new(nodes: &[&Addresses], log_dirs: &[String], console: &Console, is_demo: bool) -> Self {
         let kafka: Vec<SocketAddr> = nodes.iter().filter_map(|node| node.kafka()).collect();
         let web = console.bundle().and_then(|_| nodes.first()?.http.first().copied());
         let suggestion = if is_demo { "group lag --watch" } else { "produce greetings hello --create" };
-        logging::write_raw(render(&kafka, web, log_dirs, &format!("{} {suggestion}", program())));
+        let mut text = render(&kafka, web, log_dirs, &format!("{} {suggestion}", program()));
+        if nodes.len() > 1 && stdin().is_terminal() {
+            text.extend(["  ", FAILOVER_HINT, ".\n\n"]);
+        }
+        Self(text)
+    }
+
+    /// Prints the banner after any queued log lines. Does nothing unless standard error is a terminal.
+    pub(crate) fn print(self) {
+        if stderr().is_terminal() {
+            logging::write_raw(self.0);
+        }
     }
 }
 

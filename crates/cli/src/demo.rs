@@ -1,19 +1,41 @@
 //! `--demo`: runs sample clients against the nodes of this process.
 
+use std::time::Duration;
+
 use ottla_server::{Addresses, local_address};
+use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
+
+use crate::banner::Banner;
+
+/// The banner appears after this time even if the clients are not running yet.
+const BANNER_DELAY_MAX: Duration = Duration::from_secs(30);
 
 /// The running clients. Dropping this stops them.
 #[derive(Debug)]
 pub(crate) struct Demo(JoinHandle<()>);
 
 impl Demo {
-    pub(crate) fn start(nodes: &[&Addresses]) -> Self {
+    /// Starts the clients if `is_enabled`, and prints the banner. The banner waits for the clients, because the log
+    /// lines about their topics and groups would scroll it away.
+    pub(crate) fn start_if(is_enabled: bool, nodes: &[&Addresses], banner: Banner) -> Option<Self> {
+        if !is_enabled {
+            banner.print();
+            return None;
+        }
         let brokers: Vec<_> = nodes.iter().filter_map(|node| Some(local_address(node.kafka()?).to_string())).collect();
-        Self(tokio::spawn(async move {
-            let Err(error) = Box::pin(ottla_commands::run_demo(&brokers.join(","), brokers.len())).await;
+        let (sender, running) = oneshot::channel();
+        let clients = async move {
+            let Err(error) = Box::pin(ottla_commands::run_demo(&brokers.join(","), brokers.len(), sender)).await;
             tracing::error!(%error, "Cannot start the demo clients");
-        }))
+        };
+        let announce = async move {
+            let _ = tokio::time::timeout(BANNER_DELAY_MAX, running).await;
+            banner.print();
+        };
+        Some(Self(tokio::spawn(async move {
+            tokio::join!(clients, announce);
+        })))
     }
 }
 

@@ -44,7 +44,12 @@ enum Command {
 fn main() -> ExitCode {
     match Cli::parse().command {
         Command::Start(args) => start::run(&args),
-        Command::Client(command) => command.run(Cli::command),
+        Command::Client(command) => {
+            if command.is_verbose() {
+                logging::init_for_client();
+            }
+            command.run(Cli::command)
+        }
         Command::Sim(args) => sim::run(&args),
     }
 }

@@ -23,12 +23,13 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tracing::{Instrument as _, Span};
 
+use crate::banner::{Banner, FAILOVER_HINT};
 use crate::demo::Demo;
+use crate::explorer;
 use crate::signals::Signals;
 use crate::start::EXIT_INTERRUPTED;
 use crate::start::StartArgs;
 use crate::stdin::read_lines;
-use crate::{banner, explorer};
 
 /// How long to wait for a stopped node's remaining blocking tasks.
 const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -129,8 +130,8 @@ pub(crate) async fn run(
         _ = signals.next() => true,
     };
     if !is_interrupted {
-        announce_ready(&members, console, args, started_at)?;
-        let _demo = args.demo.then(|| Demo::start(&addresses(&members)));
+        let banner = announce_ready(&members, console, args, started_at)?;
+        let _demo = Demo::start_if(args.demo, &addresses(&members), banner);
         read_lines(line_sender);
         loop {
             tokio::select! {
@@ -225,7 +226,13 @@ fn addresses(members: &[Member]) -> Vec<&Addresses> {
     members.iter().filter_map(|member| Some(member.incarnation.as_ref()?.node.addresses())).collect()
 }
 
-fn announce_ready(members: &[Member], console: &Console, args: &StartArgs, started_at: Instant) -> anyhow::Result<()> {
+/// Writes the ready file and logs the addresses. Returns the banner, which is yet to be printed.
+fn announce_ready(
+    members: &[Member],
+    console: &Console,
+    args: &StartArgs,
+    started_at: Instant,
+) -> anyhow::Result<Banner> {
     let addresses = addresses(members);
     if let (Some(path), Some((first, others))) = (&args.ready_file, addresses.split_first()) {
         first.write_with(others, path)?;
@@ -244,11 +251,10 @@ fn announce_ready(members: &[Member], console: &Console, args: &StartArgs, start
         explorer::announce(console, first);
     }
     if stdin().is_terminal() {
-        tracing::info!("To try a failover, type `stop 2` or `kill 2`, then `start 2`");
+        tracing::info!("{FAILOVER_HINT}");
     }
     let log_dirs: Vec<_> = members.iter().flat_map(|member| member.config.log_dirs.clone()).collect();
-    banner::print(&addresses, &log_dirs, console, args.demo);
-    Ok(())
+    Ok(Banner::new(&addresses, &log_dirs, console, args.demo))
 }
 
 async fn execute_command(line: &str, members: &mut [Member]) {

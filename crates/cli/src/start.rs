@@ -14,12 +14,13 @@ use ottla_server::config::{NodeConfig, Sources, host_with_port};
 use ottla_server::{Addresses, BoundListener, ListenError, NodeError, RunningNode, cores, workers};
 use tokio::runtime::Runtime;
 
+use crate::banner::Banner;
 use crate::demo::Demo;
 use crate::explorer::{self, ExplorerArgs};
 use crate::logging::{self, LogFormat};
 use crate::signals::Signals;
 use crate::temporary::TempDir;
-use crate::{banner, join, nodes, platform, settings};
+use crate::{join, nodes, platform, settings};
 
 /// Exit code for an invalid setting or config file.
 const EXIT_SETTINGS: u8 = 2;
@@ -274,8 +275,8 @@ async fn run_node(
         tracing::info!("Other nodes can join with: ottla start --join {node}");
     }
     explorer::announce(&console, addresses);
-    banner::print(&[addresses], &log_dirs, &console, args.demo);
-    let demo = args.demo.then(|| Demo::start(&[addresses]));
+    let banner = Banner::new(&[addresses], &log_dirs, &console, args.demo);
+    let demo = Demo::start_if(args.demo, &[addresses], banner);
     let signal = match early {
         Some(signal) => signal,
         None => tokio::select! {

@@ -73,6 +73,12 @@ pub struct Command {
 }
 
 impl Command {
+    /// Returns whether `--verbose` was given. The program should then print the `tracing` events of the clients.
+    #[must_use]
+    pub const fn is_verbose(&self) -> bool {
+        self.globals.is_verbose()
+    }
+
     /// Runs the command and reports its error, if any. `root` describes the whole program, for shell completion.
     pub fn run(self, root: fn() -> clap::Command) -> ExitCode {
         let cx = Context::new(self.globals);

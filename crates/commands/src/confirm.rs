@@ -52,7 +52,7 @@ impl Confirm {
             return Ok(true);
         }
         if !stdin().is_terminal() || !stderr().is_terminal() {
-            return Err(Error::new(Exit::Unsafe, "this command needs confirmation; nothing was changed")
+            return Err(not_confirmed("this command needs confirmation; nothing was changed")
                 .why(format!("there is no terminal on which to ask \"{}\"", question.as_ref()))
                 .hint("add --yes to confirm, or --dry-run to see what would change"));
         }
@@ -61,7 +61,12 @@ impl Confirm {
         stdin().read_line(&mut reply).map_err(|error| Error::new(Exit::Failure, "cannot read the reply").why(error))?;
         match reply.trim().to_ascii_lowercase().as_str() {
             "y" | "yes" => Ok(true),
-            _ => Err(Error::new(Exit::Unsafe, "not confirmed; nothing was changed")),
+            _ => Err(not_confirmed("not confirmed; nothing was changed")),
         }
     }
+}
+
+/// Has its own JSON code, because it is the only error of its class that `--yes` resolves.
+fn not_confirmed(message: &str) -> Error {
+    Error::new(Exit::Unsafe, message).code("NOT_CONFIRMED")
 }

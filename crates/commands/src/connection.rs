@@ -36,7 +36,7 @@ pub(crate) struct ConnectionArgs {
     /// Use the settings of this profile.
     #[arg(long, value_name = "NAME")]
     profile: Option<String>,
-    /// How long to wait for the cluster in each operation.
+    /// How long to wait for the cluster in each operation, and for the command to stop after Ctrl-C.
     #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = parse_positive_duration)]
     pub(crate) timeout: Duration,
 }

@@ -11,8 +11,8 @@ use ottla_client::{Admin, ErrorCode};
 use crate::connection::{ClientKind, Connection, ConnectionArgs, Properties};
 use crate::error::{Error, Exit, Result};
 use crate::interrupt::{Interrupt, Signals};
-use crate::output::{self, Format, Report, WARNING, printable_lines, write_diagnostic};
-use crate::progress::Progress;
+use crate::output::{self, Format, Report, printable_lines, warning_line, write_diagnostic};
+use crate::progress::{Progress, ProgressMode};
 use crate::units::format_duration;
 
 // These structs have no doc comments, because clap would make them the description of every command.
@@ -24,6 +24,12 @@ pub(crate) struct GlobalArgs {
     output: OutputArgs,
 }
 
+impl GlobalArgs {
+    pub(crate) const fn is_verbose(&self) -> bool {
+        self.output.verbose
+    }
+}
+
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Output")]
 struct OutputArgs {
@@ -33,7 +39,13 @@ struct OutputArgs {
     /// Print no notes and no progress.
     #[arg(short, long)]
     quiet: bool,
-    /// Show no progress.
+    /// Log connections, retries and group events on standard error.
+    #[arg(short, long)]
+    verbose: bool,
+    /// How to show progress: auto (a bar on a terminal), plain, json or none.
+    #[arg(long, value_name = "MODE", default_value = "auto", hide_possible_values = true)]
+    progress: ProgressMode,
+    /// The same as --progress none.
     #[arg(long)]
     no_progress: bool,
     /// When to use colours.
@@ -93,8 +105,12 @@ impl Context {
         let connection = self.connection()?;
         let servers = connection.bootstrap();
         let _progress = self.progress(format!("Connecting to {servers}"), None);
+        tracing::debug!(%servers, "Connecting to the cluster");
         let (why, is_refused) = match tokio::time::timeout(self.timeout(), connect).await {
-            Ok(Ok(client)) => return Ok(client),
+            Ok(Ok(client)) => {
+                tracing::debug!(%servers, "Connected to the cluster");
+                return Ok(client);
+            }
             Ok(Err(error)) => match error.connection_error() {
                 Some(cause) => (cause.to_string(), cause.is_refused()),
                 None => return Err(error.into()),
@@ -129,7 +145,9 @@ impl Context {
 
     /// Like `print`, but fails on a closed pipe. Use it in commands that would otherwise never end.
     pub(crate) fn print_to_reader(&self, report: &Report) -> Result<()> {
-        let text = report.render(self.format());
+        // The bootstrap address names the cluster, because asking for the cluster id would cost another request.
+        let cluster = self.connection.get().and_then(|it| it.as_ref().ok()).map(Connection::bootstrap);
+        let text = report.render(self.format(), cluster, jiff::Timestamp::now());
         self.progress.suspend(|| output::write(&text))?;
         if let Some(note) = report.empty_note().filter(|_| self.format() == Format::Table) {
             self.note(note);
@@ -149,22 +167,25 @@ impl Context {
 
     /// Prints a warning on standard error.
     pub(crate) fn warn(&self, warning: impl AsRef<str>) {
-        let (style, warning) = (WARNING.bold(), printable_lines(warning.as_ref()));
-        self.progress.suspend(|| write_diagnostic(&format!("{style}warning:{style:#} {warning}")));
+        self.progress.suspend(|| write_diagnostic(&warning_line(warning.as_ref())));
     }
 
-    /// Starts a progress line, which is visible only on a terminal.
+    /// Starts to show the progress of a task, in the mode that the user chose.
     pub(crate) fn progress(&self, label: impl Into<String>, total: Option<u64>) -> Progress {
-        let is_visible = !self.args.output.quiet && !self.args.output.no_progress && stderr().is_terminal();
-        Progress::start(is_visible.then_some(&self.progress), label.into(), total)
+        let OutputArgs { quiet, verbose, progress, no_progress, .. } = self.args.output;
+        // Log lines would break up a bar.
+        let can_draw_bar = stderr().is_terminal() && !verbose;
+        let is_hidden = quiet || no_progress || (progress == ProgressMode::Auto && !can_draw_bar);
+        Progress::start(if is_hidden { ProgressMode::None } else { progress }, &self.progress, label.into(), total)
     }
 
-    /// Keeps the first Ctrl-C or SIGTERM from ending the process until the returned `Interrupt` is dropped.
-    pub(crate) fn catch_interrupt(&self) -> Interrupt {
-        self.signals.catch()
+    /// Keeps the first Ctrl-C or SIGTERM from ending the process until the returned `Interrupt` is dropped, or for
+    /// at most `--timeout`. `risk` tells the user what may be left undone if that time runs out.
+    pub(crate) fn catch_interrupt(&self, risk: &'static str) -> Interrupt {
+        self.signals.catch(risk)
     }
 
     pub(crate) fn listen_for_signals(&self) -> io::Result<()> {
-        self.signals.listen()
+        self.signals.listen(self.timeout(), self.progress.clone(), self.args.output.quiet)
     }
 }

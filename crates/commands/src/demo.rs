@@ -8,6 +8,7 @@ use ottla_client::admin::NewTopic;
 use ottla_client::{Admin, Consumer, Producer, Record, Result};
 use ottla_protocol::random::split_mix;
 use serde_json::json;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::time::MissedTickBehavior;
 
 const TOPIC: &str = "orders";
@@ -60,23 +61,33 @@ const SOURCES: [Source; 3] = [
 const GROUPS: [(&str, u32, &str); 2] = [("billing", 3, "1000"), ("analytics", 2, "10000")];
 
 /// Creates the topic on a new cluster of `brokers` brokers, and runs the clients until the future is dropped.
+/// Signals `running` once every consumer has received a record, which means that the groups have formed.
 ///
 /// # Errors
 /// The topic cannot be created. Later errors are logged, and the failed client restarts.
-pub async fn run(bootstrap: &str, brokers: usize) -> Result<Infallible> {
+pub async fn run(bootstrap: &str, brokers: usize, running: oneshot::Sender<()>) -> Result<Infallible> {
     let replication_factor = i16::try_from(brokers).unwrap_or(i16::MAX).min(3);
     let topic = NewTopic::new(TOPIC).partitions(PARTITIONS).replication_factor(replication_factor);
     let topic = RETENTION.into_iter().fold(topic, |topic, (key, value)| topic.config(key, value));
     Admin::builder(bootstrap).connect().await?.create_topic(topic).await?;
 
+    let member_count: u32 = GROUPS.iter().map(|group| group.1).sum();
+    let receiving = &Semaphore::new(0);
+    let announce = async move {
+        drop(receiving.acquire_many(member_count).await);
+        // The caller may have stopped waiting.
+        let _ = running.send(());
+    };
     let producers =
         SOURCES.iter().map(|source| keep_running(source.client_id.to_owned(), || produce(bootstrap, source)));
     let members = GROUPS.into_iter().flat_map(|(group, count, commit_interval_ms)| {
         (1..=count).map(move |number| {
-            keep_running(format!("{group}-{number}"), move || consume(bootstrap, group, number, commit_interval_ms))
+            keep_running(format!("{group}-{number}"), move || {
+                consume(bootstrap, group, number, commit_interval_ms, receiving)
+            })
         })
     });
-    tokio::join!(join_all(producers), join_all(members));
+    tokio::join!(join_all(producers), join_all(members), announce);
     unreachable!("the clients never stop")
 }
 
@@ -104,7 +115,14 @@ async fn produce(bootstrap: &str, source: &Source) -> Result<Infallible> {
     }
 }
 
-async fn consume(bootstrap: &str, group: &str, number: u32, commit_interval_ms: &str) -> Result<Infallible> {
+/// Adds a permit to `receiving` after the first record.
+async fn consume(
+    bootstrap: &str,
+    group: &str,
+    number: u32,
+    commit_interval_ms: &str,
+    receiving: &Semaphore,
+) -> Result<Infallible> {
     let properties = [
         ("group.id", group),
         ("auto.offset.reset", "earliest"),
@@ -114,6 +132,8 @@ async fn consume(bootstrap: &str, group: &str, number: u32, commit_interval_ms: 
     let mut consumer =
         Consumer::builder(bootstrap).client_id(format!("{group}-{number}")).set_all(properties).build()?;
     consumer.subscribe([TOPIC])?;
+    consumer.recv().await?;
+    receiving.add_permits(1);
     loop {
         consumer.recv().await?;
     }

@@ -1,20 +1,30 @@
 //! Ctrl-C and SIGTERM.
 //!
 //! By default, a signal ends the process at once. A command that has work to finish, such as records to deliver or
-//! offsets to commit, catches the first signal.
+//! offsets to commit, catches the first signal. It then has `--timeout` to finish. A separate task enforces that limit,
+//! because the command itself may be blocked in a write.
 
 use std::io::{self, IsTerminal as _};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use tokio::signal::unix::{SignalKind, signal};
+use indicatif::MultiProgress;
+use tokio::signal::unix::{self, SignalKind, signal};
 use tokio::sync::watch;
-use tokio::time::Instant;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::error::Result;
+use crate::output::{warning_line, write_diagnostic};
+use crate::units::format_duration;
 
 /// A signal within this interval after the first signal is ignored as a duplicate. Terminals and the `timeout` command
 /// send a signal to the whole process group, and a parent process may then forward the same signal.
 const DUPLICATE_INTERVAL: Duration = Duration::from_millis(300);
+/// If stopping takes longer than this, a note says how to exit at once.
+const NOTE_DELAY: Duration = Duration::from_secs(1);
+/// How long the last warning may delay the exit. Standard error may be blocked too.
+const WARNING_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A signal that asks the command to stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,30 +78,50 @@ impl Interrupt {
 
 /// Passes signals to the command.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Signals(watch::Sender<Option<Signal>>);
+pub(crate) struct Signals {
+    sender: watch::Sender<Option<Signal>>,
+    /// What may be left undone if the command does not stop in time.
+    risk: Arc<OnceLock<&'static str>>,
+}
 
 impl Signals {
-    pub(crate) fn catch(&self) -> Interrupt {
-        Interrupt(self.0.subscribe())
+    pub(crate) fn catch(&self, risk: &'static str) -> Interrupt {
+        self.risk.get_or_init(|| risk);
+        Interrupt(self.sender.subscribe())
     }
 
-    /// Installs the handlers.
-    pub(crate) fn listen(&self) -> io::Result<()> {
+    /// Installs the handlers. A caught signal ends the process after `limit`, unless the command has ended by then.
+    pub(crate) fn listen(&self, limit: Duration, display: MultiProgress, is_quiet: bool) -> io::Result<()> {
         let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
-        let sender = self.0.clone();
+        let Self { sender, risk } = self.clone();
         tokio::spawn(async move {
-            let mut caught_at: Option<Instant> = None;
-            let signal = loop {
-                let signal = tokio::select! {
-                    _ = interrupt.recv() => Signal::Interrupt,
-                    _ = terminate.recv() => Signal::Terminate,
+            let mut signal = next(&mut interrupt, &mut terminate).await;
+            if sender.send(Some(signal)).is_ok() {
+                let (caught_at, limit_text) = (Instant::now(), format_duration(limit));
+                let second_signal = async {
+                    if !is_quiet {
+                        let note = format!("Stopping within {limit_text}. A second Ctrl-C or SIGTERM exits at once.");
+                        let display = display.clone();
+                        tokio::spawn(async move {
+                            sleep(NOTE_DELAY).await;
+                            drop(write_in_background(display, note));
+                        });
+                    }
+                    loop {
+                        let signal = next(&mut interrupt, &mut terminate).await;
+                        if caught_at.elapsed() >= DUPLICATE_INTERVAL {
+                            break signal;
+                        }
+                    }
                 };
-                match caught_at {
-                    None if sender.send(Some(signal)).is_ok() => caught_at = Some(Instant::now()),
-                    Some(first) if first.elapsed() < DUPLICATE_INTERVAL => {}
-                    None | Some(_) => break signal,
+                if let Ok(second) = timeout(limit, second_signal).await {
+                    signal = second;
+                } else {
+                    let risk = risk.get().copied().unwrap_or_default();
+                    let warning = warning_line(&format!("cannot stop cleanly within {limit_text}; {risk}"));
+                    let _ = timeout(WARNING_TIMEOUT, write_in_background(display, warning)).await;
                 }
-            };
+            }
             // End the line of a progress bar or a prompt. Write to the descriptor directly, because the command may be
             // holding the lock of `io::stderr`.
             if io::stderr().is_terminal() {
@@ -101,4 +131,16 @@ impl Signals {
         });
         Ok(())
     }
+}
+
+async fn next(interrupt: &mut unix::Signal, terminate: &mut unix::Signal) -> Signal {
+    tokio::select! {
+        _ = interrupt.recv() => Signal::Interrupt,
+        _ = terminate.recv() => Signal::Terminate,
+    }
+}
+
+/// Writes a line to standard error on another thread, so that a blocked write cannot keep the process alive.
+fn write_in_background(display: MultiProgress, line: String) -> JoinHandle<()> {
+    tokio::task::spawn_blocking(move || display.suspend(|| write_diagnostic(&line)))
 }

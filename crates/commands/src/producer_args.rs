@@ -1,11 +1,11 @@
-//! The producer settings that `produce` and `bench` have flags for.
+//! The producer settings that `produce` and `bench` have flags for, and the hints that name them.
 
 use clap::Args;
-use ottla_client::{Producer, ProducerBuilder};
+use ottla_client::{ErrorCode, ProduceError, Producer, ProducerBuilder};
 
 use crate::connection::ClientKind;
 use crate::context::Context;
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 #[derive(Debug, Args)]
 pub(crate) struct ProducerArgs {
@@ -25,5 +25,25 @@ impl ProducerArgs {
             .set_all(defaults.iter().copied())
             .set_all(cx.properties(ClientKind::Producer)?)
             .set_all(flags.into_iter().filter_map(|(key, value)| Some((key, value.as_ref()?)))))
+    }
+}
+
+/// Converts the error of a record, and adds what to try. `is_small` says whether the record may have shared its batch.
+pub(crate) fn delivery_error(error: ottla_client::Error, is_small: bool) -> Error {
+    const RAISE_TOPIC_LIMIT: &str = "raise the topic's max.message.bytes, or add --compression zstd";
+    let cause = error.produce_error();
+    let error = Error::from(error);
+    match cause {
+        Some(ProduceError::RecordTooLarge) => error
+            .hint("raise the limit with -X max.request.size=BYTES; the topic's max.message.bytes must allow it too"),
+        Some(ProduceError::Request(ErrorCode::MessageTooLarge)) if is_small => error
+            .context("its batch was too large")
+            .hint("send smaller batches with -X batch.size=BYTES, at most the topic's max.message.bytes")
+            .hint(RAISE_TOPIC_LIMIT),
+        Some(ProduceError::Request(ErrorCode::MessageTooLarge)) => error.hint(RAISE_TOPIC_LIMIT),
+        Some(ProduceError::Request(ErrorCode::InvalidRecord)) => {
+            error.hint("if the topic is compacted (cleanup.policy=compact), give every record a key")
+        }
+        _ => error,
     }
 }

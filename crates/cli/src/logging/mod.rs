@@ -73,6 +73,17 @@ pub(crate) fn init(format: LogFormat, filter: &str) -> io::Result<()> {
     Ok(())
 }
 
+/// Starts logging the events of a client command to standard error. The lines bypass the queue, so that they stay in
+/// order with the command's notes and errors, and are not lost when a signal ends the process.
+pub(crate) fn init_for_client() {
+    tracing_subscriber::fmt()
+        .with_env_filter(EnvFilter::new("ottla_client=debug,ottla_commands=debug"))
+        .with_writer(io::stderr)
+        .with_ansi(false)
+        .log_internal_errors(false)
+        .init();
+}
+
 /// Waits until the queued lines are written, for at most [`FLUSH_TIMEOUT`].
 pub(crate) fn flush() {
     QUEUE.flush(FLUSH_TIMEOUT);

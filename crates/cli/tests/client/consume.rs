@@ -1,10 +1,16 @@
 //! `ottla consume`.
 
+use std::io::Read as _;
+use std::os::unix::process::ExitStatusExt as _;
+use std::process::Stdio;
+
 use ottla_client::{Producer, Record};
+use rustix::process::{Pid, kill_process};
 use serde_json::{Value, json};
 
 use crate::consumer::write;
-use crate::harness::{Cluster, Signal, unique};
+use crate::harness::{Cluster, Running, Signal, command, eventually, unique};
+use crate::process::KillOnDrop;
 
 /// Runs `ottla consume` with the space-separated `flags`, and returns the printed numbers in ascending order.
 fn numbers(cluster: &Cluster, topic: &str, flags: &str) -> Vec<i32> {
@@ -126,8 +132,44 @@ fn bad_input_is_explained() {
         (&[&topic, "-f", "%s"], 2, "%v"),
         (&[&topic, "-g", "g", "--from", "-2h"], 2, "ottla group seek g"),
         (&[&topic, "--to", "+5"], 2, "--limit"),
+        (&[&topic, "--from", "5", "--to", "2"], 2, "must not be after"),
+        (&[&topic, "--from", "-1h", "--to", "-2h"], 2, "must not be after"),
     ] {
         let stderr = cluster.ottla(&[&["consume"], args].concat()).failure(code);
         assert!(stderr.contains(message), "{stderr}");
     }
+}
+
+#[test]
+fn timeout_limits_stopping_after_the_cluster_is_lost() {
+    let exit_code = |stop: fn(&mut Running)| {
+        let cluster = Cluster::own(1);
+        let topic = cluster.create_topic(1);
+        cluster.ottla(&["produce", &topic, "a"]).success();
+        let slow = ["-X", "request.timeout.ms=3600000", "-X", "auto.commit.interval.ms=3600000"];
+        let mut consume = cluster.spawn(&[&["consume", &topic, "-g", "g", "--timeout", "3s"], &slow[..]].concat());
+        assert_eq!(consume.read_line(), "a");
+        drop(cluster);
+        stop(&mut consume);
+        consume.wait().code
+    };
+    assert_eq!(exit_code(|consume| consume.signal(Signal::INT)), 130);
+    assert_eq!(exit_code(Running::close_stdout), 0);
+}
+
+#[test]
+fn signal_ends_a_blocked_write_without_a_commit() {
+    let cluster = Cluster::start();
+    let (topic, group) = (cluster.create_topic(1), unique("group"));
+    // The record is larger than a pipe's buffer.
+    cluster.ottla_with_input(&["produce", &topic], "x".repeat(900_000)).success();
+    let mut consume = command(&["consume", &topic, "-g", &group, "--timeout", "3s", "-b", cluster.bootstrap()]);
+    let mut consume = KillOnDrop(consume.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
+    consume.0.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    kill_process(Pid::from_child(&consume.0), Signal::TERM).unwrap();
+    assert_eq!(eventually(|| consume.0.try_wait().unwrap()).signal(), Some(Signal::TERM.as_raw()));
+    let stderr = std::io::read_to_string(consume.0.stderr.take().unwrap()).unwrap();
+    assert!(stderr.contains("cannot stop cleanly within 3s"), "{stderr}");
+    let lag = cluster.ottla(&["group", "lag", &group, "-o", "json"]).json();
+    assert_ne!(lag["items"][0]["partitions"][0]["committed_offset"], json!(1), "{lag}");
 }

@@ -11,7 +11,7 @@ use ottla_client::{
     TopicPattern,
 };
 
-use crate::harness::{Cluster, unique};
+use crate::harness::{Cluster, eventually, unique};
 use crate::process::TEST_TIMEOUT;
 
 fn builder(cluster: &Cluster) -> ConsumerBuilder {
@@ -51,6 +51,27 @@ async fn in_time<T>(future: impl Future<Output = T>) -> T {
 
 async fn read(consumer: &mut Consumer, count: usize) -> Vec<i32> {
     in_time(consumer.take(count).map(|record| number(&record.unwrap())).collect()).await
+}
+
+/// Returns the next change of the assignment, except empty ones.
+async fn next_change(consumer: &mut Consumer) -> Rebalance {
+    loop {
+        if let ConsumerEvent::Rebalance(change) = in_time(consumer.recv_event()).await.unwrap()
+            && change != Rebalance::Assigned(Vec::new())
+        {
+            return change;
+        }
+    }
+}
+
+/// Receives with both consumers, until each of them has one partition.
+async fn share_two_partitions(first: &mut Consumer, second: &mut Consumer) {
+    while (first.assignment().len(), second.assignment().len()) != (1, 1) {
+        let event = async {
+            tokio::select! { it = first.recv_event() => it, it = second.recv_event() => it }
+        };
+        in_time(event).await.unwrap();
+    }
 }
 
 #[tokio::test]
@@ -142,6 +163,56 @@ async fn static_member_fences_its_predecessor() {
 }
 
 #[tokio::test]
+async fn static_member_restarts_without_disturbing_its_peer() {
+    let cluster = Cluster::start();
+    for protocol in [GroupProtocol::Classic, GroupProtocol::Consumer] {
+        let topic = cluster.create_topic(2);
+        let member = builder(&cluster).group_id(unique("group")).group_protocol(protocol).auto_commit(false);
+        let start = |id: &str| subscribed(member.clone().group_instance_id(id), &topic);
+        let mut peer = start("peer");
+        while peer.assignment().len() < 2 {
+            in_time(peer.recv_event()).await.unwrap();
+        }
+        let mut old = start("restarting");
+        share_two_partitions(&mut peer, &mut old).await;
+        let (before, (sender, changes)) = ((peer.assignment(), old.assignment()), mpsc::channel());
+        peer.on_rebalance(move |_, change| drop(sender.send(change.clone())));
+
+        old.close().await.unwrap();
+        let mut new = start("restarting");
+        share_two_partitions(&mut peer, &mut new).await;
+        write(&cluster, &topic, 2, 0..2).await;
+        for consumer in [&mut peer, &mut new] {
+            assert_eq!(read(consumer, 1).await, [consumer.assignment()[0].partition.get()]);
+        }
+        assert_eq!((peer.assignment(), new.assignment()), before);
+        assert_eq!(changes.try_iter().find(|it| !matches!(it, Rebalance::Assigned(_))), None);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn stalled_member_loses_its_partitions_and_rejoins() {
+    let cluster = Cluster::start();
+    let topic = cluster.create_topic(1);
+    write(&cluster, &topic, 1, 0..1).await;
+    let partitions = vec![TopicPartition::new(&*topic, 0)];
+    for protocol in [GroupProtocol::Classic, GroupProtocol::Consumer] {
+        let group = unique("group");
+        let member = builder(&cluster).group_id(&group).group_protocol(protocol).auto_commit(false);
+        let mut consumer = subscribed(member.max_poll_interval(Duration::from_millis(500)), &topic);
+        assert_eq!(read(&mut consumer, 1).await, [0]);
+        // Stop receiving until the member has left. The coordinator may delete an empty group that has no offsets.
+        eventually(|| {
+            let described = cluster.ottla(&["group", "describe", &group, "-o", "json"]);
+            (described.code == 3 || described.json()["items"][0]["members"] == serde_json::json!([])).then_some(())
+        });
+        assert_eq!(next_change(&mut consumer).await, Rebalance::Lost(partitions.clone()));
+        assert_eq!(next_change(&mut consumer).await, Rebalance::Assigned(partitions.clone()));
+        assert_eq!(read(&mut consumer, 1).await, [0]);
+    }
+}
+
+#[tokio::test]
 async fn assigned_consumer_seeks_by_offset_and_time() {
     let cluster = Cluster::start();
     let topic = cluster.create_topic(1);
@@ -216,7 +287,18 @@ async fn read_committed_skips_aborted_transactions() {
     }
     assert_eq!(read(&mut subscribed(builder(&cluster), &topic), 3).await, [0, 1, 2]);
     let committed = builder(&cluster).isolation_level(IsolationLevel::ReadCommitted);
-    assert_eq!(read(&mut subscribed(committed, &topic), 2).await, [0, 2]);
+    let (mut consumer, mut records) = (subscribed(committed, &topic), Vec::new());
+    assert_eq!(in_time(consumer.recv_many(&mut records, 0)).await.unwrap(), 0);
+    while records.len() < 2 {
+        let before = records.len();
+        let count = in_time(consumer.recv_many(&mut records, 10)).await.unwrap();
+        assert!(count > 0 && records.len() == before + count);
+    }
+    assert_eq!(Vec::from_iter(records.iter().map(number)), [0, 2]);
+
+    for (level, expected) in [("read-uncommitted", "0\n1\n"), ("read-committed", "0\n2\n")] {
+        assert_eq!(cluster.ottla(&["consume", &topic, "-n", "2", "--isolation", level]).success(), expected);
+    }
 }
 
 /// Each node is killed in turn, so the test loses the coordinator and every leader.

@@ -3,7 +3,9 @@
 use serde_json::{Value, json};
 
 use crate::failures::{closed_port, other_server, run};
-use crate::harness::{Cluster, Outcome};
+use crate::harness::{Cluster, Outcome, eventually};
+use crate::ports::free_port;
+use crate::proxy;
 
 /// Returns the broker id and the failed step of each address.
 fn failed_steps(outcome: &Outcome) -> Value {
@@ -38,4 +40,20 @@ fn unreachable_advertised_address_is_blamed_on_its_broker() {
     let cluster = Cluster::own_with(1, &["--set", &format!("advertised.listeners=PLAINTEXT://{advertised}")]);
     let error = cluster.ottla(&["doctor"]).failure(10);
     assert!(error.contains(&format!("broker 1 advertises {advertised}, which does not accept connections")), "{error}");
+}
+
+#[test]
+fn advertised_address_of_another_broker_fails_the_identity_step() {
+    // The nodes advertise consecutive ports, which all lead to broker 1.
+    let port = free_port();
+    let cluster = Cluster::own_with(3, &["--set", &format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port}")]);
+    let first = cluster.bootstrap().split(',').next().unwrap();
+    (port..port + 3).for_each(|port| proxy::start(&format!("127.0.0.1:{port}"), first, |_, _| {}));
+    // Broker 1 learns of the other brokers shortly after they are ready.
+    let doctor = || run(&["doctor", "-b", first, "-o", "json"]);
+    let outcome = eventually(|| Some(doctor()).filter(|it| failed_steps(it).get(3).is_some()));
+    let expected = json!([[null, null], [1, null], [2, "identity"], [3, "identity"]]);
+    assert_eq!((outcome.code, failed_steps(&outcome)), (10, expected));
+    let message = format!("broker 2 advertises 127.0.0.1:{}, which leads to another broker", port + 1);
+    assert!(outcome.stderr.contains(&message), "{}", outcome.stderr);
 }

@@ -20,10 +20,13 @@ use crate::process::TempDir;
 const CONCURRENT_CLUSTERS: usize = 4;
 
 /// The setup commands that run before the examples of a help page, on a new cluster with the brokers 1 to 3.
-const FIXTURE: [&str; 3] = [
+///
+/// The group reads to the end, because with `--limit` it could stop before it has an offset for every partition.
+const FIXTURE: [&str; 4] = [
     "ottla topic create orders --partitions 3",
-    "seq 30 | sed 's/.*/user-&:&/' | ottla produce orders --key-sep :",
-    "ottla consume orders --group billing --from @earliest --limit 20",
+    "seq 20 | sed 's/.*/user-&:&/' | ottla produce orders --key-sep :",
+    "ottla consume orders --group billing --from @earliest --exit-at-end",
+    "seq 21 30 | sed 's/.*/user-&:&/' | ottla produce orders --key-sep :",
 ];
 
 #[test]

@@ -19,11 +19,13 @@ mod ports;
 #[path = "../node/process.rs"]
 #[allow(dead_code, reason = "the tests of the node use the rest")]
 mod process;
+mod proxy;
 
 mod admin;
 mod bench;
 mod consume;
 mod consumer;
+mod conventions;
 mod demo;
 mod doctor;
 mod examples;
@@ -31,3 +33,4 @@ mod failures;
 mod produce;
 mod producer;
 mod profile;
+mod terminal;

@@ -122,7 +122,8 @@ fn signal_ends_the_input_and_reports_what_was_delivered() {
         produce.signal(signal);
         let outcome = produce.wait_with_open_input();
         assert_eq!(outcome.code, code);
-        assert!(outcome.stderr.starts_with("Produced 2 records") && outcome.stderr.lines().count() == 1, "{outcome:?}");
+        let lines: Vec<_> = outcome.stderr.lines().filter(|line| !line.starts_with("Stopping")).collect();
+        assert!(lines.len() == 1 && lines[0].starts_with("Produced 2 records"), "{outcome:?}");
     }
 }
 
@@ -147,4 +148,32 @@ fn application_properties_do_not_make_the_command_take_over_its_transactional_id
     std::fs::write(&file, format!("transactional.id={id}\nsecurity.protocol=PLAINTEXT\ngroup.id=g\n")).unwrap();
     cluster.ottla(&["produce", &topic, "a", "--config", &file]).success();
     assert!(!cluster.ottla(&["txn", "list"]).success().contains(&id));
+}
+
+#[test]
+fn rejected_batch_names_the_likely_cause() {
+    let cluster = Cluster::start();
+    let error = |config: &str| {
+        let topic = unique("topic");
+        cluster.ottla(&["topic", "create", &topic, "-p", "1", "-c", config]).success();
+        // The records share one batch, which is sent at the end of the input.
+        cluster.ottla_with_input(&["produce", &topic, "-X", "linger.ms=10000"], "1\n".repeat(500)).failure(1)
+    };
+    let too_large = error("max.message.bytes=2000");
+    assert!(too_large.contains("its batch was too large") && too_large.contains("-X batch.size="), "{too_large}");
+    let without_key = error("cleanup.policy=compact");
+    assert!(without_key.contains("give every record a key"), "{without_key}");
+}
+
+#[test]
+fn fenced_command_does_not_warn_that_its_transaction_stays_open() {
+    let cluster = Cluster::start();
+    let (topic, id) = (cluster.create_topic(1), unique("txn"));
+    let mut produce = cluster.spawn(&["produce", &topic, "--transactional-id", &id]);
+    produce.write("a\n");
+    cluster.ottla(&["consume", &topic, "--limit", "1"]).success();
+    cluster.ottla(&["txn", "abort", &id, "--yes"]).success();
+    produce.write("b\n");
+    let error = produce.wait().failure(8);
+    assert!(!error.contains("cannot abort"), "{error}");
 }

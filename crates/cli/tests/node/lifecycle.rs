@@ -34,7 +34,13 @@ fn records_survive_a_clean_restart() {
     assert_eq!(written["cluster_id"].as_str().unwrap().len(), 22);
     assert_eq!(node.stop().code(), Some(0));
 
+    // The restart also finds a stray log, which it must report and keep.
+    let stray_name = "old-0.0123456789abcdef0123456789abcdef-stray";
+    let stray = std::path::Path::new(&data).join(stray_name);
+    std::fs::create_dir(&stray).unwrap();
     let node = Node::start_on(&data, &["--ready-file", &ready]);
+    let warning = node.lines.find("found a stray log").unwrap().to_string();
+    assert!(warning.contains(stray_name), "{warning}");
     let mut client = Client::connect(node.kafka);
     let values: Vec<_> = client.fetch_all("orders").unwrap().into_iter().map(|(_, value)| value).collect();
     assert_eq!(values, ["a", "b", "c"]);
@@ -42,6 +48,7 @@ fn records_survive_a_clean_restart() {
     assert_eq!(again["cluster_id"], written["cluster_id"]);
     node.signal(Signal::INT);
     assert!(node.lines.find("Shutdown complete").is_some());
+    assert!(stray.is_dir());
 }
 
 #[test]

@@ -5,10 +5,9 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
-use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
 use super::client::{Client, FETCH_VERSION, batch, fetch_request};
-use super::process::{Node, TempDir, command, read_log};
+use super::process::{Node, TempDir, command, open_terminal, read_log};
 
 /// A response of this size does not fit in the socket buffers.
 const RESPONSE_BYTES: usize = 16 << 20;
@@ -85,11 +84,7 @@ fn node_survives_a_closed_log_pipe() {
 #[test]
 fn second_ctrl_c_at_a_terminal_exits_immediately() {
     let dir = TempDir::new("terminal");
-    let terminal = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
-    grantpt(&terminal).unwrap();
-    unlockpt(&terminal).unwrap();
-    let name = ptsname(&terminal, Vec::new()).unwrap().into_string().unwrap();
-    let stdin = std::fs::File::options().read(true).write(true).open(name).unwrap();
+    let (_keyboard, stdin) = open_terminal();
     let mut node = Node::start_with_stdin(Stdio::from(stdin), &["--data", &dir.join("data")]);
     let _client = delay_shutdown(&node);
     node.signal(Signal::INT);

@@ -96,7 +96,7 @@ pub(crate) async fn run(args: BenchArgs, cx: &Context) -> Result<()> {
     let (Verb::Produce { topic, .. } | Verb::Consume { topic, .. } | Verb::E2e { topic, .. }) = &args.verb;
     let admin = cx.admin().await?;
     // Catch Ctrl-C from here on, so that it cannot leave the temporary topic behind.
-    let interrupt = cx.catch_interrupt();
+    let interrupt = cx.catch_interrupt("a temporary topic may remain");
     let name = prepare_topic(topic, cx).await?;
     let measured = measure(&args.verb, &Bench { cx, topic: &name, interrupt: &interrupt }).await;
     if topic.topic.is_none()

@@ -14,7 +14,7 @@ use super::Bench;
 use super::measurement::{Latencies, Measurement};
 use crate::error::{Error, Result};
 use crate::pace::Pace;
-use crate::producer_args::ProducerArgs;
+use crate::producer_args::{ProducerArgs, delivery_error};
 use crate::units::parse_bytes;
 
 /// The maximum number of records to time. A longer run times only every n-th record, so that the measurement does not
@@ -124,7 +124,7 @@ async fn time_deliveries(mut samples: mpsc::UnboundedReceiver<(Delivery, Instant
 }
 
 pub(super) fn failed(error: ottla_client::Error) -> Error {
-    Error::from(error).context("a record was not delivered")
+    delivery_error(error, true).context("a record was not delivered")
 }
 
 fn parse_size(text: &str) -> Result<usize, String> {

@@ -14,6 +14,7 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output::{Cell, Report, Table};
+use crate::watch::Watch;
 
 #[derive(Debug, Args)]
 pub(crate) struct ConfigArgs {
@@ -65,6 +66,8 @@ struct GetArgs {
     /// Include the configs that have their built-in default.
     #[arg(short, long, conflicts_with = "keys")]
     all: bool,
+    #[command(flatten)]
+    watch: Watch,
 }
 
 #[derive(Debug, Args)]
@@ -95,19 +98,24 @@ pub(crate) async fn run(args: ConfigArgs, cx: &Context) -> Result<()> {
 }
 
 async fn get(args: GetArgs, cx: &Context) -> Result<()> {
-    let resource = args.resource.into();
-    let entries = describe(cx, &resource).await?;
-    let shown: Vec<_> = if args.keys.is_empty() {
-        entries.iter().filter(|it| args.all || it.source != ConfigSource::Default).collect()
+    let GetArgs { resource, keys, all, watch } = args;
+    let resource = ConfigResource::from(resource);
+    watch.run(cx, async || list(cx, &resource, &keys, all).await).await
+}
+
+async fn list(cx: &Context, resource: &ConfigResource, keys: &[String], all: bool) -> Result<Report> {
+    let entries = describe(cx, resource).await?;
+    let shown: Vec<_> = if keys.is_empty() {
+        entries.iter().filter(|it| all || it.source != ConfigSource::Default).collect()
     } else {
-        args.keys.iter().map(|key| find(&entries, key, &resource)).collect::<Result<_>>()?
+        keys.iter().map(|key| find(&entries, key, resource)).collect::<Result<_>>()?
     };
     let table = Table::new(
         ["KEY", "SOURCE", "VALUE"],
         shown.iter().map(|it| [(&it.name).into(), it.source.name().into(), value(it)]),
     );
     let report = Report::new("Config", shown.iter().map(|it| item(it))).table(table);
-    cx.print(&report.if_empty(format!("No config is set for {resource}. --all includes the defaults.")))
+    Ok(report.if_empty(format!("No config is set for {resource}. --all includes the defaults.")))
 }
 
 async fn explain(args: ExplainArgs, cx: &Context) -> Result<()> {

@@ -54,6 +54,10 @@ impl Ends {
         Self { bounds, partitions: HashMap::new() }
     }
 
+    pub(super) const fn is_bounded(&self) -> bool {
+        self.bounds.is_bounded()
+    }
+
     pub(super) fn add(&mut self, partitions: &[TopicPartition]) {
         self.partitions.extend(partitions.iter().map(|partition| (partition.clone(), Progress::default())));
     }

@@ -57,6 +57,9 @@ pub(crate) struct ConsumeArgs {
     #[arg(long, value_name = "POSITION", allow_hyphen_values = true)]
     from: Option<Position>,
     /// Where to stop in each partition: @latest, an offset or a time. The record at that position is not printed.
+    ///
+    /// The command waits until every partition has reached the offset, or until the time has passed. Add --exit-at-end
+    /// to also stop at the end of a shorter partition.
     #[arg(long, value_name = "POSITION", allow_hyphen_values = true)]
     to: Option<Position>,
     /// Stop at the current end of the partitions instead of waiting for new records.
@@ -125,6 +128,12 @@ impl ConsumeArgs {
     }
 
     fn bounds(&self) -> Result<Bounds> {
+        if let (Some(Position::Offset(from)), Some(Position::Offset(to)))
+        | (Some(Position::Time(from)), Some(Position::Time(to))) = (self.from, self.to)
+            && from > to
+        {
+            return Err(Error::usage("--from must not be after --to").hint("swap the two positions"));
+        }
         let bounds = Bounds { log_end: self.exit_at_end, ..Bounds::default() };
         match self.to {
             None => Ok(bounds),

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use ottla_client::{Commit, Consumer, ConsumerEvent, ConsumerRecord, Rebalance, SeekTo, TopicPartition};
 use tokio::task::coop::unconstrained;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::end::{Ends, Place};
 use super::printer::Printer;
@@ -72,18 +72,30 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Prints records until a bound, the limit, an error or a signal. Then commits and leaves the group.
+    /// Prints records until a bound, the limit, an error or a signal. Then commits and leaves the group, which
+    /// together take at most `--timeout`.
     pub(super) async fn run(mut self) -> Result<()> {
-        let interrupt = self.cx.catch_interrupt();
+        let interrupt = self.cx.catch_interrupt("the latest records may be consumed again");
         let read = tokio::select! {
             result = self.read(&interrupt) => result,
             signal = interrupt.wait() => Err(signal.into()),
         };
-        let committed = match self.commit().map(|()| self.last_commit.take()) {
+        let commit = self.commit().map(|()| self.last_commit.take());
+        let stopping_since = Instant::now();
+        let committed = match commit {
             Ok(Some(commit)) => commit.await.map_err(|error| Error::from(error).context("cannot commit the offsets")),
             other => other.map(drop),
         };
-        self.consumer.close().await?;
+        // If the member cannot leave in time, the group removes it when its session expires.
+        let remaining = self.cx.timeout().saturating_sub(stopping_since.elapsed());
+        timeout(remaining, self.consumer.close()).await.unwrap_or(Ok(()))?;
+        if let (Err(error), Some(signal)) = (&committed, interrupt.received())
+            && error.exit() == Exit::TimedOut
+        {
+            // The signal's time limit expires at the same moment. Exit in the same way, whichever is noticed first.
+            self.cx.warn(error.to_string());
+            return Err(signal.into());
+        }
         if committed.is_ok() && (read.is_ok() || interrupt.received().is_some()) {
             self.cx.note(format!("Consumed {}.", plural(self.count, "record")));
         }
@@ -205,7 +217,12 @@ impl<'a> Reader<'a> {
         }
         if !self.has_noted_end && self.ends.is_caught_up() && !self.ends.is_finished() {
             self.has_noted_end = true;
-            self.cx.note("Waiting for new records. Press Ctrl-C to stop.");
+            self.cx.note(if self.ends.is_bounded() {
+                "Waiting for new records, because not every partition has reached --to. Press Ctrl-C to stop, or add \
+                 --exit-at-end."
+            } else {
+                "Waiting for new records. Press Ctrl-C to stop."
+            });
         }
         Ok(())
     }

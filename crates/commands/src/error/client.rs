@@ -103,3 +103,35 @@ const fn exit_for(code: ErrorCode) -> Exit {
         _ => Exit::Failure,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn error_codes_have_the_documented_exit_codes() {
+        use ErrorCode as E;
+        for (code, exit_code) in [
+            (E::MessageTooLarge, 1),
+            (E::InvalidConfig, 2),
+            (E::UnknownTopicOrPartition, 3),
+            (E::RequestTimedOut, 4),
+            (E::NetworkException, 5),
+            (E::SaslAuthenticationFailed, 6),
+            (E::UnsupportedSaslMechanism, 6),
+            (E::IllegalSaslState, 6),
+            (E::TopicAuthorizationFailed, 7),
+            (E::GroupAuthorizationFailed, 7),
+            (E::ClusterAuthorizationFailed, 7),
+            (E::TransactionalIdAuthorizationFailed, 7),
+            (E::PolicyViolation, 7),
+            (E::TopicAlreadyExists, 8),
+            (E::UnsupportedVersion, 12),
+            (E::UnsupportedCompressionType, 12),
+            (E::UnsupportedAssignor, 12),
+            (E::TopicDeletionDisabled, 12),
+        ] {
+            assert_eq!((exit_for(code) as u8, Error::from(code).exit_code()), (exit_code, exit_code), "{code:?}");
+        }
+    }
+}

@@ -48,7 +48,7 @@ impl Exit {
             Self::Conflict => "CONFLICT",
             Self::Partial => "PARTLY_DONE",
             Self::CheckFailed => "CHECK_FAILED",
-            Self::Unsafe => "NOT_CONFIRMED",
+            Self::Unsafe => "UNSAFE",
             Self::Unsupported => "UNSUPPORTED",
         }
     }

@@ -60,6 +60,12 @@ pub(crate) fn write_diagnostic(line: &str) {
     let _ = writeln!(anstream::stderr().lock(), "{line}");
 }
 
+/// Formats a warning, without a final line break.
+pub(crate) fn warning_line(warning: &str) -> String {
+    let style = WARNING.bold();
+    format!("{style}warning:{style:#} {}", printable_lines(warning))
+}
+
 /// Escapes control characters. Names and messages come from other clients and from brokers, and could otherwise break
 /// a table's lines or send commands to the terminal.
 pub(crate) fn printable(text: &str) -> String {

@@ -1,5 +1,6 @@
 //! The result of a command, independent of the output format.
 
+use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::json;
 
@@ -77,10 +78,11 @@ impl Report {
         self.if_empty.as_deref()
     }
 
-    pub(crate) fn render(&self, format: Format) -> String {
+    /// Only the JSON document includes `cluster` and `at`.
+    pub(crate) fn render(&self, format: Format, cluster: Option<&str>, at: Timestamp) -> String {
         match format {
             Format::Table => self.to_text(),
-            Format::Json => self.to_json(),
+            Format::Json => self.to_json(cluster, at),
             Format::Ndjson => self.items.iter().flat_map(|item| [item, "\n"]).collect(),
             Format::Tsv => self.first_table().map_or_else(|| self.fields_to_tsv(), Table::to_tsv),
             Format::Name => self.first_table().map(Table::to_names).unwrap_or_default(),
@@ -96,9 +98,10 @@ impl Report {
         self.sections.iter().map(render).filter(|text| !text.trim().is_empty()).collect::<Vec<_>>().join("\n")
     }
 
-    fn to_json(&self) -> String {
+    fn to_json(&self, cluster: Option<&str>, at: Timestamp) -> String {
         let (kind, items, warnings) = (self.kind, self.items.join(","), json!(self.warnings));
-        format!("{{\"v\":{JSON_VERSION},\"kind\":\"{kind}\",\"items\":[{items}],\"warnings\":{warnings}}}\n")
+        let origin = format!("\"cluster\":{},\"at\":\"{at:.3}\"", json!(cluster));
+        format!("{{\"v\":{JSON_VERSION},\"kind\":\"{kind}\",{origin},\"items\":[{items}],\"warnings\":{warnings}}}\n")
     }
 
     fn first_table(&self) -> Option<&Table> {
@@ -132,9 +135,13 @@ mod tests {
             .table(Table::new(["NAME", "ID"], topics.iter().map(|topic| [topic.name.into(), topic.id.into()])))
             .text("Done.")
             .warning("slow");
-        let render = |format| strip_str(&report.render(format)).to_string();
+        let at = Timestamp::from_millisecond(1500).unwrap();
+        let render = |format| strip_str(&report.render(format, Some("h:1"), at)).to_string();
         assert_eq!(render(Format::Table), "Cluster  c\n\nNAME  ID\na      1\nb     20\n\nDone.\n");
-        let json = r#"{"v":1,"kind":"Topic","items":[{"name":"a","id":1},{"name":"b","id":20}],"warnings":["slow"]}"#;
+        let json = concat!(
+            r#"{"v":1,"kind":"Topic","cluster":"h:1","at":"1970-01-01T00:00:01.500Z","#,
+            r#""items":[{"name":"a","id":1},{"name":"b","id":20}],"warnings":["slow"]}"#,
+        );
         assert_eq!(render(Format::Json), format!("{json}\n"));
         assert_eq!(render(Format::Ndjson), "{\"name\":\"a\",\"id\":1}\n{\"name\":\"b\",\"id\":20}\n");
         assert_eq!(render(Format::Tsv), "NAME\tID\na\t1\nb\t20\n");

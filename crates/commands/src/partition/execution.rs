@@ -25,6 +25,8 @@ const FOLLOW_HINT: &str = "`ottla partition status --wait` follows them, and `ot
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct Execution {
     /// Start the moves without waiting for them. Run `ottla partition elect` once they are complete.
+    ///
+    /// By default, the command waits for as long as the moves take. --timeout limits each request, not that wait.
     #[arg(long)]
     no_wait: bool,
     #[command(flatten)]
@@ -32,6 +34,10 @@ pub(crate) struct Execution {
 }
 
 impl Execution {
+    pub(super) fn is_dry_run(self) -> bool {
+        self.confirm.dry_run.is_set()
+    }
+
     /// `if_empty` explains a plan without moves.
     pub(crate) async fn run(self, cx: &Context, plan: &Plan, if_empty: &str) -> Result<()> {
         let report = Report::new("ReassignmentPlan", [plan]).table(moves_table(&plan.moves));
@@ -85,7 +91,7 @@ pub(super) fn moves_table(moves: &[Move]) -> Table {
 
 /// Waits until the moves are complete. They continue in the cluster if this fails or is interrupted.
 pub(super) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
-    let (admin, interrupt, started) = (cx.admin().await?, cx.catch_interrupt(), Instant::now());
+    let (admin, interrupt, started) = (cx.admin().await?, cx.catch_interrupt("the moves continue"), Instant::now());
     let progress = tokio::select! {
         progress = poll(cx, &admin, moves) => progress.map_err(|error| {
             Error::from(error).context("cannot follow the moves").hint(format!("they continue; {FOLLOW_HINT}"))

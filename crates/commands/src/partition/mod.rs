@@ -16,9 +16,10 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::outcome::{abbreviate, all_succeeded};
-use crate::output::Report;
+use crate::output::{Report, shell_word};
 use crate::topic;
 use crate::units::plural;
+use crate::watch::Watch;
 
 const NO_MOVES: &str = "No partitions are moving.";
 
@@ -79,9 +80,11 @@ struct BalanceArgs {
 #[derive(Debug, Args)]
 #[command(after_help = examples(&["ottla partition status", "ottla partition status --wait"]))]
 struct StatusArgs {
-    /// Show their progress until they are complete.
-    #[arg(long)]
+    /// Show their progress until they are complete, even if that takes longer than --timeout.
+    #[arg(long, conflicts_with = "watch")]
     wait: bool,
+    #[command(flatten)]
+    watch: Watch,
 }
 
 #[derive(Debug, Args)]
@@ -101,27 +104,49 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
             let plan = read_layout(cx, Some(partitions)).await?.plan_move(&args.to)?;
             // Omit the brokers' loads, which would mislead because they count only the selected partitions.
             let plan = Plan { brokers: Vec::new(), ..plan };
-            args.execution.run(cx, &plan, "The partitions already have these replicas.").await
+            args.execution.run(cx, &plan, "The partitions already have these replicas.").await?;
+            if let Some(command) = undo_command(&plan.moves).filter(|_| !args.execution.is_dry_run()) {
+                cx.note(format!("To undo: {command}"));
+            }
+            Ok(())
         }
         Command::Balance(args) => {
             let plan = read_layout(cx, partitions_of(cx, &args.topics).await?).await?.plan_balance()?;
             args.execution.run(cx, &plan, "The replicas and the preferred leaders are already balanced.").await
         }
         Command::Elect(args) => elect::run(args, cx).await,
-        Command::Status(args) => {
-            let moves = Move::list_running(&cx.admin().await?).await?;
-            cx.print(&Report::new("Move", &moves).table(moves_table(&moves)).if_empty(NO_MOVES))?;
-            if args.wait && !moves.is_empty() { follow(cx, &moves).await } else { Ok(()) }
-        }
+        Command::Status(args) => status(args, cx).await,
         Command::Cancel(args) => cancel(args, cx).await,
     }
+}
+
+/// Returns the command that reverses the moves of one topic. There is none if the partitions had different replicas.
+fn undo_command(moves: &[Move]) -> Option<String> {
+    let first = moves.first().filter(|first| moves.iter().all(|it| it.from == first.from))?;
+    let partitions = moves.iter().map(|it| it.partition.to_string()).collect::<Vec<_>>().join(",");
+    let replicas = first.from.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
+    Some(format!("ottla partition move {} --partition {partitions} --to {replicas}", shell_word(&first.topic)))
+}
+
+async fn status(args: StatusArgs, cx: &Context) -> Result<()> {
+    let admin = cx.admin().await?;
+    if !args.wait {
+        return args.watch.run(cx, async || Ok(moves_report(&Move::list_running(&admin).await?))).await;
+    }
+    let moves = Move::list_running(&admin).await?;
+    cx.print(&moves_report(&moves))?;
+    if moves.is_empty() { Ok(()) } else { follow(cx, &moves).await }
+}
+
+fn moves_report(moves: &[Move]) -> Report {
+    Report::new("Move", moves).table(moves_table(moves)).if_empty(NO_MOVES)
 }
 
 async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
     let (admin, selected) = (cx.admin().await?, partitions_of(cx, &args.topics).await?);
     let mut moves = Move::list_running(&admin).await?;
     moves.retain(|it| selected.is_none() || args.topics.iter().any(|topic| **topic == *it.topic));
-    cx.print(&Report::new("Move", &moves).table(moves_table(&moves)).if_empty(NO_MOVES))?;
+    cx.print(&moves_report(&moves))?;
     let count = plural(moves.len(), "move");
     if !moves.is_empty() && args.confirm.ask(cx, format!("Cancel {count}, and discard what has been copied?"))? {
         let results = admin.alter_partition_reassignments(moves.iter().map(|it| (it.topic_partition(), None))).await;
@@ -171,5 +196,19 @@ impl From<PlanError> for Error {
                 .hint("add a broker first, or lower the replication factor with `ottla partition move`"),
             _ => Self::usage(message),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_moves_from_the_same_replicas_have_an_undo_command() {
+        let moved = |partition, from| Move { topic: "t".into(), partition, from, to: vec![3], size_bytes: None };
+        let command = undo_command(&[moved(0, vec![2, 1]), moved(4, vec![2, 1])]);
+        assert_eq!(command.as_deref(), Some("ottla partition move t --partition 0,4 --to 2,1"));
+        assert_eq!(undo_command(&[moved(0, vec![2, 1]), moved(4, vec![1, 2])]), None);
+        assert_eq!(undo_command(&[]), None);
     }
 }

@@ -3,11 +3,12 @@
 use std::collections::VecDeque;
 use std::fmt;
 
-use ottla_client::{Delivery, ErrorCode, ProduceError, Producer, Record, RecordMetadata};
+use ottla_client::{Delivery, Producer, Record, RecordMetadata};
 use serde::Serialize;
 
 use super::input::Location;
 use crate::error::{Error, Result};
+use crate::producer_args::delivery_error;
 use crate::units::{format_bytes, plural};
 
 /// The maximum length of `Deliveries::pending`. Acknowledged records stay in that queue while an earlier one is still
@@ -40,14 +41,20 @@ struct Pending {
 }
 
 /// The records in flight, in input order, so that an error names the first one that failed.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Deliveries {
+    batch_size_bytes: u64,
     pending: VecDeque<Pending>,
     totals: Totals,
     first_error: Option<Error>,
 }
 
 impl Deliveries {
+    pub(super) fn new(producer: &Producer) -> Self {
+        let batch_size_bytes = producer.config().batch_size.into();
+        Self { batch_size_bytes, pending: VecDeque::new(), totals: Totals::default(), first_error: None }
+    }
+
     pub(super) const fn totals(&self) -> &Totals {
         &self.totals
     }
@@ -65,7 +72,7 @@ impl Deliveries {
             Ok(delivery) => self.pending.push_back(Pending { delivery, location: location.clone(), bytes }),
             Err(error) => {
                 self.totals.failed += 1;
-                return Err(explain(error, location, bytes));
+                return Err(explain(error, location, bytes, self.batch_size_bytes));
             }
         }
         Ok(())
@@ -102,23 +109,16 @@ impl Deliveries {
             }
             Err(error) => {
                 self.totals.failed += 1;
-                self.first_error.get_or_insert_with(|| explain(error, &oldest.location, oldest.bytes));
+                self.first_error
+                    .get_or_insert_with(|| explain(error, &oldest.location, oldest.bytes, self.batch_size_bytes));
             }
         }
         self.pending.pop_front();
     }
 }
 
-fn explain(error: ottla_client::Error, location: &Location, bytes: u64) -> Error {
-    let hint = match (error.produce_error(), error.code()) {
-        (Some(ProduceError::RecordTooLarge), _) => {
-            Some("raise the limit with -X max.request.size=BYTES; the topic's max.message.bytes must allow it too")
-        }
-        (_, Some(ErrorCode::MessageTooLarge)) => Some("raise the topic's max.message.bytes, or add --compression zstd"),
-        _ => None,
-    };
+fn explain(error: ottla_client::Error, location: &Location, bytes: u64, batch_size_bytes: u64) -> Error {
     // After a timeout, the broker may have stored the record although no acknowledgement arrived.
     let outcome = if error.is_retriable() { "was not acknowledged" } else { "was not delivered" };
-    let error = Error::from(error).context(format!("{location} ({}) {outcome}", format_bytes(bytes)));
-    hint.into_iter().fold(error, Error::hint)
+    delivery_error(error, bytes < batch_size_bytes).context(format!("{location} ({}) {outcome}", format_bytes(bytes)))
 }

@@ -90,10 +90,10 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
         producer.begin_transaction()?;
     }
 
-    let (interrupt, started_at) = (cx.catch_interrupt(), Instant::now());
+    let (interrupt, started_at) = (cx.catch_interrupt("some records may not have been delivered"), Instant::now());
     // A progress line would overwrite what the user is typing.
     let progress = (!is_typed(&args)).then(|| cx.progress(&args.topic, input.size_bytes));
-    let mut deliveries = Deliveries::default();
+    let mut deliveries = Deliveries::new(&producer);
     let sent = tokio::select! {
         biased;
         signal = interrupt.wait() => Err(signal.into()),
@@ -208,6 +208,11 @@ async fn end_transaction(producer: &Producer, sent: Result<()>, started_at: Inst
         Err(error) => {
             match producer.abort_transaction().await {
                 Ok(()) => cx.note("Aborted the transaction."),
+                Err(error)
+                    if matches!(error.code(), Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch)) =>
+                {
+                    cx.note("The producer was fenced, which has already aborted the transaction.");
+                }
                 Err(error) => cx.warn(format!("cannot abort the transaction, so it ends when it times out: {error}")),
             }
             Err(error)

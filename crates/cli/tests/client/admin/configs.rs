@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::harness::{Cluster, eventually};
+use crate::harness::{Cluster, eventually, unique};
 
 #[test]
 fn a_config_is_set_explained_and_restored() {
@@ -39,4 +39,21 @@ fn a_config_is_set_explained_and_restored() {
         assert_eq!(cluster.items(&format!("config get --broker {broker} node.id"))[0]["value"], broker);
     }
     cluster.run("config get --broker 99").failure(3);
+}
+
+#[test]
+fn broker_and_group_configs_are_set_and_unset() {
+    let cluster = Cluster::start();
+    let broker = cluster.items("broker list")[0]["id"].to_string();
+    // Neither config affects the other tests that use the cluster.
+    for (kind, name, key, value) in [
+        ("broker", broker, "log.cleaner.backoff.ms", "14000"),
+        ("group", unique("group"), "consumer.session.timeout.ms", "50000"),
+    ] {
+        let get = || cluster.items(&format!("config get --{kind} {name} {key}"))[0].take();
+        cluster.run(&format!("config set --{kind} {name} {key}={value}")).success();
+        assert_eq!(eventually(|| Some(get()).filter(|config| config["source"] == kind))["value"], value);
+        cluster.run(&format!("config unset --{kind} {name} {key}")).success();
+        assert_ne!(eventually(|| Some(get()).filter(|config| config["source"] != kind))["value"], value);
+    }
 }

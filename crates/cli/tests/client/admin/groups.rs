@@ -73,3 +73,17 @@ async fn an_active_group_of_either_protocol_is_described_and_protected() {
         assert!(explanation.contains("is 1 record behind") && explanation.contains("no_members"), "{explanation}");
     }
 }
+
+#[tokio::test]
+async fn watched_lag_follows_new_records() {
+    let (cluster, group) = (Cluster::start(), unique("billing"));
+    let topic = cluster.topic_with("-p 1 -c retention.ms=-1");
+    cluster.run(&format!("group seek {group} --to 0 -t {topic} --create --yes")).success();
+    let mut watch = cluster.spawn(&["group", "lag", &group, "--watch=50ms", "-o", "ndjson"]);
+    let mut wait_for_lag = |records: u64| {
+        while serde_json::from_str::<Value>(&watch.read_line()).unwrap()["lag_records"] != records {}
+    };
+    wait_for_lag(0);
+    cluster.append(&topic, 0, [1000, 2000, 3000]).await;
+    wait_for_lag(3);
+}

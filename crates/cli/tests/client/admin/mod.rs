@@ -4,6 +4,7 @@ mod cluster;
 mod configs;
 mod groups;
 mod library;
+mod malformed;
 mod partitions;
 mod topics;
 mod transactions;

@@ -72,4 +72,12 @@ fn exclusive_move_outlives_its_command_until_it_is_cancelled() {
     waiting.wait().failure(9);
     cluster.await_metadata();
     assert_eq!(cluster.partitions(&topic, "replicas"), json!([[3]]));
+
+    // This move cannot finish either, so the command exits only because it does not wait.
+    let started = cluster.run(&format!("partition move {topic} -p 0 --to 1 --no-wait --yes"));
+    started.success();
+    assert!(started.stderr.contains("Started 1 move"), "{}", started.stderr);
+    let running = eventually(|| cluster.items("partition status").get(0).cloned());
+    assert_eq!((&running["topic"], &running["to"]), (&json!(topic), &json!([1])));
+    cluster.run("partition cancel --yes").success();
 }

@@ -1,0 +1,131 @@
+//! Prompts, colours and progress, which appear only on a terminal.
+
+use std::fs::File;
+use std::io::{Read as _, Write as _};
+use std::os::unix::process::ExitStatusExt as _;
+use std::process::Command;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::thread;
+use std::time::Instant;
+
+use rustix::process::{Pid, kill_process};
+
+use crate::harness::{Cluster, Signal, command, eventually};
+use crate::process::{KillOnDrop, TEST_TIMEOUT, TempDir, open_terminal};
+
+/// A command whose input and output are a pseudo-terminal.
+struct Terminal {
+    process: KillOnDrop,
+    keyboard: File,
+    output: Receiver<Vec<u8>>,
+    screen: String,
+    deadline: Instant,
+}
+
+impl Terminal {
+    fn spawn(cluster: &Cluster, args: &[&str], variables: &[(&str, &str)]) -> Self {
+        let mut command = command(args);
+        command.env("OTTLA_BOOTSTRAP", cluster.bootstrap()).env("TERM", "xterm").envs(variables.iter().copied());
+        Self::run(command)
+    }
+
+    fn run(mut command: Command) -> Self {
+        let (keyboard, device) = open_terminal();
+        command.stdin(device.try_clone().unwrap()).stdout(device.try_clone().unwrap()).stderr(device);
+        let process = KillOnDrop(command.spawn().unwrap());
+        let (mut reader, (sender, output)) = (keyboard.try_clone().unwrap(), mpsc::channel());
+        thread::spawn(move || {
+            let mut buffer = [0; 4096];
+            // Once the command has exited, Linux reports an error, and macOS the end of the file.
+            while let Ok(count @ 1..) = reader.read(&mut buffer) {
+                let _ = sender.send(buffer[..count].to_vec());
+            }
+        });
+        Self { process, keyboard, output, screen: String::new(), deadline: Instant::now() + TEST_TIMEOUT }
+    }
+
+    /// Waits for more output. Returns false at its end.
+    fn read(&mut self) -> bool {
+        assert!(Instant::now() < self.deadline, "the command timed out: {:?}", self.screen);
+        let received = self.output.recv_timeout(self.deadline.saturating_duration_since(Instant::now()));
+        self.screen.push_str(&String::from_utf8_lossy(received.as_deref().unwrap_or_default()));
+        received != Err(RecvTimeoutError::Disconnected)
+    }
+
+    fn wait_for(&mut self, text: &str) {
+        while !self.screen.contains(text) {
+            assert!(self.read(), "the command did not print {text:?}: {:?}", self.screen);
+        }
+    }
+
+    /// Asserts that the command exits with `code`, and returns all its output.
+    fn finish(mut self, code: i32) -> String {
+        while self.read() {}
+        assert_eq!(self.process.0.wait().unwrap().code(), Some(code), "{:?}", self.screen);
+        self.screen
+    }
+}
+
+#[test]
+fn terminal_shows_colours_progress_and_prompts() {
+    let (cluster, dir) = (Cluster::start(), TempDir::new("terminal"));
+    let (topic, file) = (cluster.create_topic(1), dir.join("records"));
+
+    let doctor = ["doctor", "--no-progress"];
+    let coloured = Terminal::spawn(&cluster, &doctor, &[]).finish(0);
+    assert!(coloured.contains("\x1b[32mok"), "{coloured:?}");
+    let plain = Terminal::spawn(&cluster, &doctor, &[("NO_COLOR", "1")]).finish(0);
+    assert!(plain.contains("ok") && !plain.contains('\x1b'), "{plain:?}");
+
+    // At this rate, the command outlasts the test.
+    std::fs::write(&file, "v\n".repeat(1_000)).unwrap();
+    let mut produce = Terminal::spawn(&cluster, &["produce", &topic, "--file", &file, "--rate", "1"], &[]);
+    produce.wait_for(" left");
+    assert!(produce.screen.contains(&topic) && produce.screen.contains('%'), "{:?}", produce.screen);
+    drop(produce);
+
+    // The second prompt appears only if the first reply has kept the topic.
+    for (reply, code) in [("n", 11), ("y", 0)] {
+        let mut delete = Terminal::spawn(&cluster, &["topic", "delete", &topic], &[]);
+        delete.wait_for("[y/N] ");
+        writeln!(delete.keyboard, "{reply}").unwrap();
+        delete.finish(code);
+    }
+    eventually(|| (cluster.ottla(&["topic", "describe", &topic]).code == 3).then_some(()));
+}
+
+#[test]
+fn demo_banner_follows_the_log_lines_about_its_topics() {
+    let dir = TempDir::new("demo");
+    let mut start = command(&["start", "--demo", "--port", "0", "--http-port", "0"]);
+    start.env("TMPDIR", &dir.0);
+    let mut demo = Terminal::run(start);
+    demo.wait_for("then `start 2`.");
+    let (log, banner) = demo.screen.split_once("is ready. Press Ctrl-C").unwrap();
+    assert!(log.contains("topic:orders") && log.contains("topic:__consumer_offsets"), "{log}");
+    assert!(banner.contains("`kill 2`"), "{banner}");
+}
+
+#[test]
+fn consume_says_why_it_waits_for_a_short_partition() {
+    let cluster = Cluster::start();
+    let topic = cluster.create_topic(1);
+    Terminal::spawn(&cluster, &["consume", &topic, "--to", "2"], &[]).wait_for("--exit-at-end");
+}
+
+#[test]
+fn slow_stop_mentions_the_second_signal() {
+    let cluster = Cluster::own(1);
+    let topic = cluster.create_topic(1);
+    cluster.ottla(&["produce", &topic, "printed"]).success();
+    let args = ["consume", &topic, "-g", "g", "--timeout", "1h", "-X", "auto.commit.interval.ms=3600000"];
+    let mut consume = Terminal::spawn(&cluster, &args, &[]);
+    consume.wait_for("printed");
+    drop(cluster);
+    let pid = Pid::from_child(&consume.process.0);
+    kill_process(pid, Signal::INT).unwrap();
+    consume.wait_for("A second Ctrl-C");
+    kill_process(pid, Signal::INT).unwrap();
+    let status = eventually(|| consume.process.0.try_wait().unwrap());
+    assert_eq!(status.signal(), Some(Signal::INT.as_raw()));
+}
