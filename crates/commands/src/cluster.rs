@@ -32,7 +32,10 @@ enum Command {
     #[command(after_help = examples(&["ottla cluster info", "ottla cluster info -o json"]))]
     Info(Watch),
     /// Check the brokers, the quorum and the partitions. Exits with 10 if the cluster is degraded or failing.
-    #[command(after_help = examples(&["ottla cluster health", "ottla cluster health --watch"]))]
+    #[command(after_help = examples(&[
+        "ottla cluster health  # exits with 10 if a check fails",
+        "ottla cluster health --watch",
+    ]))]
     Health(Watch),
     /// Show the active controller, and how far each node has replicated the metadata log.
     #[command(after_help = examples(&["ottla cluster quorum"]))]

@@ -92,15 +92,13 @@ impl Command {
     }
 }
 
-/// Polls `command` on this thread. The clients' connections and the signal handler run on worker threads, so that they
-/// keep working while the command blocks on its input or output.
+/// Polls `command` on this thread. The clients' connections run on worker threads, so that they keep working
+/// while the command blocks on its input or output.
 fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<()> {
     let failed = |error: std::io::Error| Error::new(Exit::Failure, "cannot start the command").why(error);
+    cx.listen_for_signals().map_err(failed)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().map_err(failed)?;
-    let result = runtime.block_on(async {
-        cx.listen_for_signals().map_err(failed)?;
-        Box::pin(command).await
-    });
+    let result = runtime.block_on(Box::pin(command));
     // A name lookup that is still running must not delay the exit.
     runtime.shutdown_background();
     result

@@ -1,8 +1,8 @@
 //! Ctrl-C and SIGTERM.
 //!
 //! By default, a signal ends the process at once. A command that has work to finish, such as records to deliver or
-//! offsets to commit, catches the first signal. It then has `--timeout` to finish. A separate task enforces that limit,
-//! because the command itself may be blocked in a write.
+//! offsets to commit, catches the first signal. It then has `--timeout` to finish. A separate thread enforces that
+//! limit, because the command itself may be blocked in a write.
 
 use std::io::{self, IsTerminal as _};
 use std::sync::{Arc, OnceLock};
@@ -23,8 +23,8 @@ use crate::units::format_duration;
 const DUPLICATE_INTERVAL: Duration = Duration::from_millis(300);
 /// If stopping takes longer than this, a note says how to exit at once.
 const NOTE_DELAY: Duration = Duration::from_secs(1);
-/// How long the last warning may delay the exit. Standard error may be blocked too.
-const WARNING_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long each of the last writes may delay the exit. Standard error may be blocked too.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A signal that asks the command to stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,10 +91,16 @@ impl Signals {
     }
 
     /// Installs the handlers. A caught signal ends the process after `limit`, unless the command has ended by then.
+    /// Call this outside of a runtime.
     pub(crate) fn listen(&self, limit: Duration, display: MultiProgress, is_quiet: bool) -> io::Result<()> {
-        let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        // The listener has its own runtime, because writes to standard error can block all workers of the command's.
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let (mut interrupt, mut terminate) = {
+            let _guard = runtime.enter();
+            (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?)
+        };
         let Self { sender, risk } = self.clone();
-        tokio::spawn(async move {
+        let listener = async move {
             let mut signal = next(&mut interrupt, &mut terminate).await;
             if sender.send(Some(signal)).is_ok() {
                 let (caught_at, limit_text) = (Instant::now(), format_duration(limit));
@@ -119,16 +125,18 @@ impl Signals {
                 } else {
                     let risk = risk.get().copied().unwrap_or_default();
                     let warning = warning_line(&format!("cannot stop cleanly within {limit_text}; {risk}"));
-                    let _ = timeout(WARNING_TIMEOUT, write_in_background(display, warning)).await;
+                    let _ = timeout(WRITE_TIMEOUT, write_in_background(display, warning)).await;
                 }
             }
             // End the line of a progress bar or a prompt. Write to the descriptor directly, because the command may be
             // holding the lock of `io::stderr`.
             if io::stderr().is_terminal() {
-                let _ = rustix::io::write(io::stderr(), b"\n");
+                let newline = tokio::task::spawn_blocking(|| rustix::io::write(io::stderr(), b"\n"));
+                let _ = timeout(WRITE_TIMEOUT, newline).await;
             }
             signal.end_process();
-        });
+        };
+        std::thread::Builder::new().name("signals".to_owned()).spawn(move || runtime.block_on(listener))?;
         Ok(())
     }
 }

@@ -7,7 +7,7 @@ use ottla_client::{AutoOffsetReset, Producer, Record};
 use tokio::time::Instant;
 
 use super::measurement::Measurement;
-use super::produce::{Load, Values, failed};
+use super::produce::{Load, Values, delivery_failed};
 use super::{Bench, consume};
 use crate::error::{Error, Exit, Result};
 use crate::pace::Pace;
@@ -83,6 +83,8 @@ async fn send_all(
     records: u64,
     rate: NonZeroU64,
 ) -> Result<()> {
+    let size = STAMP_BYTES + values.size;
+    let failed = |error| delivery_failed(error, producer, size);
     let (mut pace, mut value) = (Pace::new(rate), Vec::new());
     for _ in 0..records {
         value.clear();

@@ -50,7 +50,7 @@ impl Load {
 #[derive(Debug)]
 pub(super) struct Values {
     pool: Vec<u8>,
-    size: usize,
+    pub(super) size: usize,
     start: usize,
 }
 
@@ -75,6 +75,7 @@ pub(super) async fn measure(
     rate: Option<NonZeroU64>,
 ) -> Result<Measurement> {
     let producer = load.connect(bench, &[]).await?;
+    let failed = |error| delivery_failed(error, &producer, load.size);
     let mut values = Values::new(load.size);
     let (samples, receiver) = mpsc::unbounded_channel();
     let timer = tokio::spawn(time_deliveries(receiver));
@@ -123,8 +124,10 @@ async fn time_deliveries(mut samples: mpsc::UnboundedReceiver<(Delivery, Instant
     }
 }
 
-pub(super) fn failed(error: ottla_client::Error) -> Error {
-    delivery_error(error, true).context("a record was not delivered")
+/// Converts the error of a record whose value has `size` bytes.
+pub(super) fn delivery_failed(error: ottla_client::Error, producer: &Producer, size: usize) -> Error {
+    let is_small = (size as u64) < u64::from(producer.config().batch_size);
+    delivery_error(error, is_small).context("a record was not delivered")
 }
 
 fn parse_size(text: &str) -> Result<usize, String> {
