@@ -90,9 +90,10 @@ async fn closed_pipe_ends_the_command_without_a_commit() {
     // Without records, the command notices the closed pipe while it waits. With records, it notices when it writes.
     for count in [0, 3] {
         write(&cluster, &topic, 1, 0..count).await;
-        let mut running = cluster.spawn(&args);
-        running.close_stdout();
-        let outcome = running.wait();
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+        let outcome =
+            Running::spawn_with_stdout(command(&args).args(["-b", cluster.bootstrap()]), writer.into()).wait();
         assert_eq!((outcome.code, outcome.stderr.as_str()), (0, ""));
     }
     assert_eq!(numbers(&cluster, &topic, &format!("--group {group} -e")), [0, 1, 2]);
@@ -115,7 +116,7 @@ fn exclusive_bounded_command_gives_up_on_a_partition_without_a_leader() {
     let cluster = Cluster::exclusive();
     cluster.ottla(&["topic", "create", "single", "--partitions", "3", "--replication-factor", "1"]).success();
     cluster.kill(3);
-    let stderr = cluster.ottla(&["consume", "single", "-e", "--timeout", "2s"]).failure(4);
+    let stderr = cluster.ottla(&["consume", "single", "-e", "--timeout", "8s"]).failure(4);
     assert!(stderr.contains("cannot read partition single-"), "{stderr}");
 }
 
@@ -147,7 +148,7 @@ fn timeout_limits_stopping_after_the_cluster_is_lost() {
         let topic = cluster.create_topic(1);
         cluster.ottla(&["produce", &topic, "a"]).success();
         let slow = ["-X", "request.timeout.ms=3600000", "-X", "auto.commit.interval.ms=3600000"];
-        let mut consume = cluster.spawn(&[&["consume", &topic, "-g", "g", "--timeout", "3s"], &slow[..]].concat());
+        let mut consume = cluster.spawn(&[&["consume", &topic, "-g", "g", "--timeout", "8s"], &slow[..]].concat());
         assert_eq!(consume.read_line(), "a");
         drop(cluster);
         stop(&mut consume);
@@ -163,13 +164,13 @@ fn signal_ends_a_blocked_write_without_a_commit() {
     let (topic, group) = (cluster.create_topic(1), unique("group"));
     // The record is larger than a pipe's buffer.
     cluster.ottla_with_input(&["produce", &topic], "x".repeat(900_000)).success();
-    let mut consume = command(&["consume", &topic, "-g", &group, "--timeout", "3s", "-b", cluster.bootstrap()]);
+    let mut consume = command(&["consume", &topic, "-g", &group, "--timeout", "8s", "-b", cluster.bootstrap()]);
     let mut consume = KillOnDrop(consume.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
     consume.0.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
     kill_process(Pid::from_child(&consume.0), Signal::TERM).unwrap();
     assert_eq!(eventually(|| consume.0.try_wait().unwrap()).signal(), Some(Signal::TERM.as_raw()));
     let stderr = std::io::read_to_string(consume.0.stderr.take().unwrap()).unwrap();
-    assert!(stderr.contains("cannot stop cleanly within 3s"), "{stderr}");
+    assert!(stderr.contains("cannot stop cleanly within 8s"), "{stderr}");
     let lag = cluster.ottla(&["group", "lag", &group, "-o", "json"]).json();
     assert_ne!(lag["items"][0]["partitions"][0]["committed_offset"], json!(1), "{lag}");
 }

@@ -1,8 +1,8 @@
 //! Starts clusters, and runs `ottla` commands against them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::TcpStream;
+use std::net::{TcpStream, ToSocketAddrs as _};
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -11,10 +11,12 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use ottla_protocol::messages::{MetadataResponse, ResponseBody};
 pub(crate) use rustix::process::Signal;
 use rustix::process::{Pid, kill_process};
 use serde_json::Value;
 
+use crate::client::Client;
 use crate::process::{self, KillOnDrop, LogLines, TEST_TIMEOUT, TempDir};
 
 const EXTERNAL_CLUSTER: &str = "OTTLA_TEST_BOOTSTRAP";
@@ -25,7 +27,9 @@ const QUICK_SETTINGS: &str = include_str!("quick.properties");
 
 /// A cluster for one test.
 pub(crate) struct Cluster {
+    /// The brokers' addresses, in the order of their ids, which start at 1.
     bootstrap: String,
+    killed: Mutex<BTreeSet<i32>>,
     /// `None` for an external cluster.
     nodes: Option<Nodes>,
 }
@@ -57,7 +61,7 @@ impl Cluster {
 
     /// Like `exclusive`, with more arguments for `ottla start`. `conformance/client` must apply the same settings.
     pub(crate) fn exclusive_with(args: &[&str]) -> Self {
-        Self::controlled("reset").unwrap_or_else(|| Self::own_with(3, args))
+        Self::controlled("reset").unwrap_or_else(|| Self::own_with(3, args).await_brokers(3))
     }
 
     /// Like `exclusive`, but without internal topics either. This may restart the whole external cluster.
@@ -67,10 +71,11 @@ impl Cluster {
 
     /// Starts Ottla nodes with the ids 1 to `count`, even if there is an external cluster.
     pub(crate) fn own(count: u16) -> Self {
-        Self::own_with(count, &[])
+        let cluster = Self::own_with(count, &[]);
+        if count > 1 { cluster.await_brokers(count) } else { cluster }
     }
 
-    /// Like `own`, with more arguments for `ottla start`.
+    /// Like `own`, with more arguments for `ottla start`. The brokers may not know each other yet.
     pub(crate) fn own_with(count: u16, args: &[&str]) -> Self {
         send_control(&format!("uses own {}", test_name()));
         let data = TempDir::new("cluster");
@@ -88,6 +93,7 @@ impl Cluster {
         let ready = ready.unwrap_or_else(|| panic!("the cluster did not start: {:#?}", log.all()));
         Self {
             bootstrap: ready["kafka"].as_str().unwrap().to_owned(),
+            killed: Mutex::default(),
             nodes: Some(Nodes { process, log, _data: data }),
         }
     }
@@ -95,7 +101,7 @@ impl Cluster {
     fn external() -> Option<Self> {
         let bootstrap = std::env::var(EXTERNAL_CLUSTER).ok()?;
         send_control(&format!("uses external {}", test_name()));
-        Some(Self { bootstrap, nodes: None })
+        Some(Self { bootstrap, killed: Mutex::default(), nodes: None })
     }
 
     /// Returns the external cluster if it has a control socket, after preparing it with `command`.
@@ -112,12 +118,14 @@ impl Cluster {
     /// Stops a node without a controlled shutdown. The cluster must have several nodes.
     pub(crate) fn kill(&self, node_id: i32) {
         self.control(&format!("kill {node_id}"), &format!("Node {node_id} was killed"));
+        self.killed.lock().unwrap().insert(node_id);
     }
 
     /// Starts a node that was killed, and waits until it is back in every ISR. Killing the next node any earlier could
     /// leave a partition without an in-sync replica.
     pub(crate) fn restart(&self, node_id: i32) {
         self.control(&format!("start {node_id}"), &format!("Node {node_id} is ready again"));
+        self.killed.lock().unwrap().remove(&node_id);
         eventually(|| (self.ottla(&["cluster", "health"]).code == 0).then_some(()));
     }
 
@@ -146,20 +154,44 @@ impl Cluster {
         running.wait()
     }
 
-    /// Creates a topic with a unique name.
+    /// Creates a topic with a unique name, and waits until every live broker lists it.
     pub(crate) fn create_topic(&self, partitions: u32) -> String {
         let topic = unique("topic");
         self.ottla(&["topic", "create", &topic, "--partitions", &partitions.to_string()]).success();
+        self.await_topic(&topic);
         topic
     }
 
     /// Waits for the brokers to apply all earlier metadata changes, so that it does not matter which broker the next
-    /// command queries. A marker topic is enough for this: brokers apply changes in order, and `topic create` and
-    /// `topic delete` wait until every broker has applied their change.
+    /// command queries. A marker topic is enough for this: brokers apply changes in order.
     pub(crate) fn await_metadata(&self) {
         let marker = unique("marker");
         self.ottla(&["topic", "create", &marker, "--partitions", "1", "--replication-factor", "1"]).success();
+        self.await_topic(&marker);
         self.ottla(&["topic", "delete", &marker, "--yes"]).success();
+        self.await_each_broker(|metadata| !lists_topic(metadata, &marker));
+    }
+
+    /// Waits until every live broker lists `topic`. `topic create` waits for this too, but gives up silently.
+    pub(crate) fn await_topic(&self, topic: &str) {
+        self.await_each_broker(|metadata| lists_topic(metadata, topic));
+    }
+
+    /// Waits until each broker lists all `count` brokers. A node may be ready before it knows the others.
+    fn await_brokers(self, count: u16) -> Self {
+        self.await_each_broker(|metadata| metadata.brokers.len() == usize::from(count));
+        self
+    }
+
+    /// Polls each broker that was not killed until its metadata meets `condition`.
+    fn await_each_broker(&self, condition: impl Fn(&MetadataResponse) -> bool) {
+        let killed = self.killed.lock().unwrap().clone();
+        for (_, broker) in (1..).zip(self.bootstrap.split(',')).filter(|(id, _)| !killed.contains(id)) {
+            eventually(|| {
+                let mut client = broker.to_socket_addrs().unwrap().find_map(|it| Client::try_connect(it).ok())?;
+                matches!(client.metadata(), Ok(ResponseBody::Metadata(metadata)) if condition(&metadata)).then_some(())
+            });
+        }
     }
 
     pub(crate) fn spawn(&self, args: &[&str]) -> Running {
@@ -173,6 +205,10 @@ impl Drop for Nodes {
             self.log.all().iter().rev().take(30).rev().for_each(|line| eprintln!("{line}"));
         }
     }
+}
+
+fn lists_topic(metadata: &MetadataResponse, topic: &str) -> bool {
+    metadata.topics.iter().any(|it| it.name.as_deref() == Some(topic))
 }
 
 /// Returns the name of the running test, which is the name of its thread.
@@ -212,7 +248,11 @@ pub(crate) struct Running {
 
 impl Running {
     pub(crate) fn spawn(command: &mut Command) -> Self {
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        Self::spawn_with_stdout(command, Stdio::piped())
+    }
+
+    pub(crate) fn spawn_with_stdout(command: &mut Command, stdout: Stdio) -> Self {
+        let mut child = command.stdin(Stdio::piped()).stdout(stdout).stderr(Stdio::piped()).spawn().unwrap();
         let (stdout, stderr) = (child.stdout.take().map(BufReader::new), child.stderr.take().unwrap());
         let stderr = thread::spawn(move || std::io::read_to_string(stderr).unwrap());
         let ((watchdog, dropped), pid) = (mpsc::channel(), Pid::from_child(&child));

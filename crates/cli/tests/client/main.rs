@@ -11,6 +11,9 @@
 //! | `own`, `own_with` | no |
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a test failure")]
 
+#[path = "../node/client.rs"]
+#[allow(dead_code, reason = "the tests of the node use the rest")]
+mod client;
 mod harness;
 #[path = "../node/help.rs"]
 mod help;

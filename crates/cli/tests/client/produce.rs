@@ -132,7 +132,7 @@ fn lost_cluster_fails_the_command_while_its_input_is_open() {
     // The test stops the whole cluster, so it cannot use a shared one.
     let cluster = Cluster::own(1);
     let topic = cluster.create_topic(1);
-    let mut produce = cluster.spawn(&["produce", &topic, "-X", "delivery.timeout.ms=3000"]);
+    let mut produce = cluster.spawn(&["produce", &topic, "-X", "delivery.timeout.ms=8000"]);
     produce.write("a\n");
     cluster.ottla(&["consume", &topic, "--from", "@earliest", "--limit", "1"]).success();
     drop(cluster);

@@ -5,15 +5,15 @@ use serde_json::{Value, json};
 use super::column;
 use crate::harness::{Cluster, eventually};
 
-/// Waits until exactly the `expected` checks of `cluster health` have findings, and returns the command's exit code.
-fn wait_for_findings(cluster: &Cluster, expected: &[&str]) -> i32 {
+/// Waits until exactly the `expected` checks of `cluster health` have findings, and the command exits with `code`.
+fn wait_for_findings(cluster: &Cluster, expected: &[&str], code: i32) {
     eventually(|| {
         let outcome = cluster.run("cluster health -o ndjson");
         let checks: Vec<Value> = outcome.text().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
         // Ignore the quorum check: its result depends on timing, because a voter counts as behind only after a delay.
         let findings = checks.iter().filter(|it| it["status"] != "ok" && it["check"] != "quorum");
-        (!checks.is_empty() && findings.map(|it| &it["check"]).eq(expected)).then_some(outcome.code)
-    })
+        (outcome.code == code && !checks.is_empty() && findings.map(|it| &it["check"]).eq(expected)).then_some(())
+    });
 }
 
 #[test]
@@ -32,7 +32,7 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     let (single, replicated) =
         (cluster.topic_with("-p 3 -r 1"), cluster.topic_with("-p 3 -r 3 -c min.insync.replicas=3"));
     cluster.run(&format!("group seek billing --to 0 -t {single} --create --yes")).success();
-    assert_eq!(wait_for_findings(&cluster, &[]), 0);
+    wait_for_findings(&cluster, &[], 0);
     let leaders = cluster.partitions(&replicated, "leader");
 
     // The commands run right after the kill, so they have to retry until the controller, the partition leaders and the
@@ -41,7 +41,7 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     cluster.kill(victim);
     cluster.run("topic create after-failure -r 2").success();
     cluster.run(&format!("group seek audit --to @latest -t {replicated} --create --yes")).success();
-    assert_eq!(wait_for_findings(&cluster, &["brokers", "offline_partitions", "min_isr", "replication"]), 10);
+    wait_for_findings(&cluster, &["brokers", "offline_partitions", "min_isr", "replication"], 10);
     cluster.await_metadata();
     let lag = &cluster.items("group lag billing")[0];
     assert_eq!((&lag["verdict"], &lag["lag_records"]), (&json!("partition_offline"), &json!(null)));

@@ -31,6 +31,7 @@ impl Cluster {
     fn topic_with(&self, flags: &str) -> String {
         let topic = unique("topic");
         self.run(&format!("topic create {topic} {flags}")).success();
+        self.await_topic(&topic);
         topic
     }
 
