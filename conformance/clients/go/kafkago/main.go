@@ -15,7 +15,7 @@ import (
 
 var writer = &kafka.Writer{
 	Addr:         kafka.TCP(os.Args[1]),
-	Transport:    &kafka.Transport{MetadataTTL: 50 * time.Millisecond},
+	Transport:    &kafka.Transport{MetadataTTL: 500 * time.Millisecond},
 	BatchTimeout: 5 * time.Millisecond,
 	RequiredAcks: kafka.RequireAll,
 	Balancer:     kafka.BalancerFunc(func(message kafka.Message, _ ...int) int { return message.WriterData.(int) }),
@@ -33,9 +33,13 @@ func produce(r *conformance.Request) (any, error) {
 		})
 	}
 	err := writer.WriteMessages(context.Background(), messages...)
-	// The writer's cached metadata may predate the topic, so retry until the cache is refreshed.
+	// Retry until the metadata cache is refreshed. The cache may predate the topic. It may also hold a timeout, because
+	// kafka-go uses MetadataTTL as the timeout of its Metadata requests. In both cases, no record has been sent.
+	isStale := func() bool {
+		return errors.Is(err, kafka.UnknownTopicOrPartition) || errors.Is(err, context.DeadlineExceeded)
+	}
 	deadline := time.Now().Add(20 * time.Second)
-	for errors.Is(err, kafka.UnknownTopicOrPartition) && time.Now().Before(deadline) {
+	for isStale() && time.Now().Before(deadline) {
 		time.Sleep(20 * time.Millisecond)
 		err = writer.WriteMessages(context.Background(), messages...)
 	}
