@@ -5,16 +5,22 @@ use std::io::IoSliceMut;
 use ottla_protocol::log::{LogConfig, LogRead};
 use ottla_protocol::records::Records;
 use ottla_storage::{FileSlice, JournalConfig};
-use rustix::io::{ReadWriteFlags, preadv2};
+use rustix::io::{Errno, ReadWriteFlags, preadv2};
 
 use crate::support::*;
 
 const VALUE_BYTES: usize = 300_000;
 const BATCHES: i64 = 160;
+const ATTEMPTS: usize = 5;
 
-/// Writes a log and reads it back with `RWF_NOWAIT`, which fails on a page cache miss. Returns the number of bytes read
-/// directly from the segment files.
-fn read_from_page_cache(flush_messages: Option<u64>) -> usize {
+/// The bytes that were read directly from segment files, and how many of them were in the page cache.
+struct Reads {
+    file_bytes: usize,
+    cached_bytes: usize,
+}
+
+/// Writes a log and reads it back with `RWF_NOWAIT`, which stops at the first page cache miss.
+fn write_and_read(flush_messages: Option<u64>) -> Reads {
     let harness = Harness::real("page-cache");
     let node = harness.start_with(JournalConfig::default());
     open(&node, LogConfig { flush_messages, ..LogConfig::default() });
@@ -26,7 +32,7 @@ fn read_from_page_cache(flush_messages: Option<u64>) -> usize {
     for n in 1..BATCHES {
         append(&node, vec![large(n, VALUE_BYTES)]).unwrap();
     }
-    let (mut next, mut from_files) = (at(0), 0);
+    let (mut next, mut reads) = (at(0), Reads { file_bytes: 0, cached_bytes: 0 });
     while next < at(BATCHES) {
         let max_bytes = 1 << 20;
         let read =
@@ -40,17 +46,24 @@ fn read_from_page_cache(flush_messages: Option<u64>) -> usize {
         let Some(file) = range.file.descriptor(range.position..end) else { continue };
         let mut buffer = vec![0; range.len_bytes as usize];
         let read = preadv2(file, &mut [IoSliceMut::new(&mut buffer)], range.position, ReadWriteFlags::NOWAIT);
-        assert_eq!(read, Ok(buffer.len()), "at byte {} of the log", range.position);
-        from_files += buffer.len();
+        reads.file_bytes += buffer.len();
+        reads.cached_bytes += if read == Err(Errno::AGAIN) { 0 } else { read.unwrap() };
     }
-    from_files
+    reads
 }
 
 #[test]
 fn recent_writes_are_served_from_the_page_cache() {
-    assert!(read_from_page_cache(None) > VALUE_BYTES * 160, "without flushes, all data is in the segment files");
-    assert!(
-        read_from_page_cache(Some(1)) > VALUE_BYTES,
-        "the journal is smaller than the data, so some data must have been drained"
-    );
+    // Without flushes, all data is in the segment files. With flushes, the part that exceeds the journal is.
+    for (flush_messages, min_file_bytes) in [(None, VALUE_BYTES * 160), (Some(1), VALUE_BYTES)] {
+        // The kernel may evict any clean page at any time, so a miss alone proves nothing. Storage that bypasses the
+        // cache, or drops what it has written, misses most of the log in every attempt.
+        let is_cached = (0..ATTEMPTS).any(|_| {
+            let Reads { file_bytes, cached_bytes } = write_and_read(flush_messages);
+            assert!(file_bytes > min_file_bytes, "only {file_bytes} bytes are in the segment files");
+            println!("{cached_bytes} of {file_bytes} bytes were cached");
+            cached_bytes >= file_bytes / 4 * 3
+        });
+        assert!(is_cached, "with flush.messages={flush_messages:?}");
+    }
 }
