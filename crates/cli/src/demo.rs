@@ -24,9 +24,13 @@ impl Demo {
             return None;
         }
         let brokers: Vec<_> = nodes.iter().filter_map(|node| Some(local_address(node.kafka()?).to_string())).collect();
+        let registry = nodes.iter().find_map(|node| node.registry.first().copied());
+        let registry = registry.map(|address| format!("http://{}", local_address(address)));
         let (sender, running) = oneshot::channel();
         let clients = async move {
-            let Err(error) = Box::pin(ottla_commands::run_demo(&brokers.join(","), brokers.len(), sender)).await;
+            let bootstrap = brokers.join(",");
+            let demo = ottla_commands::run_demo(&bootstrap, brokers.len(), registry.as_deref(), sender);
+            let Err(error) = Box::pin(demo).await;
             tracing::error!(%error, "Cannot start the demo clients");
         };
         let announce = async move {

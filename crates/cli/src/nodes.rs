@@ -239,9 +239,12 @@ fn announce_ready(
     }
     let kafka: Vec<String> = addresses.iter().filter_map(|it| it.kafka()).map(|it| it.to_string()).collect();
     let http: Vec<String> = addresses.iter().filter_map(|it| it.http.first()).map(ToString::to_string).collect();
+    let registry: Vec<String> =
+        addresses.iter().filter_map(|it| it.registry.first()).map(ToString::to_string).collect();
     tracing::info!(
         kafka = kafka.join(","),
         http = http.join(","),
+        registry = (!registry.is_empty()).then(|| registry.join(",")),
         cluster_id = addresses.first().map(|it| it.cluster_id.as_str()),
         after_ms = started_at.elapsed().as_secs_f64() * 1000.0,
         "{} nodes are ready",

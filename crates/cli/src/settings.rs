@@ -38,12 +38,15 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         sources.put("controller.quorum.auto.join.enable", "true", Origin::Flag("--join"));
         sources.put("controller.quorum.bootstrap.servers", args.join.join(","), Origin::Flag("--join"));
     }
+    if args.no_registry {
+        sources.put("ottla.registry.enable", "false", Origin::Flag("--no-registry"));
+    }
     sources.image_defaults();
     let settings = match args.controller_port {
         Some(_) => resolve(&without_quorum(&sources))?,
         None => resolve(&sources)?,
     };
-    let ports = [args.port, args.http_port, args.controller_port];
+    let ports = [args.port, args.http_port, args.registry_port, args.controller_port];
     if args.listen.is_none() && ports.iter().all(Option::is_none) {
         return Ok((sources, settings));
     }
@@ -115,6 +118,9 @@ pub(crate) fn cluster_configs(
         if let Some((host, port)) = &first.http_listener {
             put(&mut node_sources, "ottla.http.listener", host_with_port(host, offset_port(*port)));
         }
+        if let Some((host, port)) = first.registry.listener.as_ref().filter(|_| first.registry.is_listener_explicit) {
+            put(&mut node_sources, "ottla.registry.listener", host_with_port(host, offset_port(*port)));
+        }
         let defaults = [
             ("default.replication.factor", replicas.as_str()),
             // The nodes share a machine and start together, so a short timeout is enough.
@@ -125,7 +131,15 @@ pub(crate) fn cluster_configs(
                 put(&mut node_sources, key, value.to_owned());
             }
         }
-        resolve(&node_sources).map(|settings| settings.node)
+        let mut config = resolve(&node_sources)?.node;
+        if let Some((_, port)) = &mut config.registry.listener
+            && index > 0
+            && !first.registry.is_listener_explicit
+        {
+            // The ports after the default belong to other programs: 8083 is Kafka Connect's.
+            *port = 0;
+        }
+        Ok(config)
     };
     (0..count).map(node).collect()
 }
@@ -194,6 +208,12 @@ fn apply_listener_flags(args: &StartArgs, node: NodeConfig, sources: &mut Source
     if args.listen.is_some() || args.port.is_some() || args.controller_port.is_some() {
         let listeners: Vec<String> = listeners.iter().map(ToString::to_string).collect();
         sources.put("listeners", listeners.join(","), Origin::Flag("--listen, --port or --controller-port"));
+    }
+    if let Some((host, port)) = &node.registry.listener
+        && (args.registry_port.is_some() || node.registry.is_listener_explicit)
+    {
+        let listener = host_with_port(args.listen.as_ref().unwrap_or(host), args.registry_port.unwrap_or(*port));
+        sources.put("ottla.registry.listener", listener, Origin::Flag("--listen or --registry-port"));
     }
     let configured = node.http_listener.or_else(|| Some(("localhost".to_owned(), args.http_port?)));
     if let Some((host, port)) = configured {

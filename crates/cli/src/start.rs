@@ -48,8 +48,8 @@ pub(crate) struct StartArgs {
     /// groups "billing" and "analytics" read it.
     #[arg(long, conflicts_with_all = ["data", "join"])]
     pub(crate) demo: bool,
-    /// The IP address or host name to bind for Kafka clients and HTTP; 0.0.0.0 binds all interfaces [default:
-    /// localhost].
+    /// The IP address or host name to bind for Kafka clients, HTTP and the schema registry; 0.0.0.0 binds all
+    /// interfaces [default: localhost].
     #[arg(long, value_name = "ADDRESS", value_parser = parse_host)]
     pub(crate) listen: Option<String>,
     /// The port for Kafka clients; 0 picks a free port [default: 9092].
@@ -58,6 +58,13 @@ pub(crate) struct StartArgs {
     /// The HTTP port (explorer, metrics and health); 0 picks a free port [default: 9080].
     #[arg(long, value_name = "N")]
     pub(crate) http_port: Option<u16>,
+    /// The schema registry's port; 0 picks a free port [default: 8081 if it is free, or any free port if --port or
+    /// --http-port is 0].
+    #[arg(long, value_name = "N")]
+    pub(crate) registry_port: Option<u16>,
+    /// Do not serve the schema registry.
+    #[arg(long, conflicts_with = "registry_port")]
+    pub(crate) no_registry: bool,
     /// Open a controller listener on this port, so that other nodes can join; with --join, become a voter in the
     /// quorum.
     #[arg(long, value_name = "N")]
@@ -191,6 +198,7 @@ fn port_in_use_hint(error: &NodeError) -> Option<&'static str> {
     let NodeError::Listen(ListenError { what, error, .. }) = error else { return None };
     let hint = match what.as_str() {
         "HTTP" => "The port is in use; choose another with --http-port N, or pick a free port with --http-port 0",
+        "the schema registry" => "The port is in use; choose another with --registry-port N, or pass --no-registry",
         "CONTROLLER" => "The port is in use; choose another with --controller-port N",
         _ => "The port is in use; choose another with --port N, or pick a free port with --port 0",
     };
@@ -265,6 +273,7 @@ async fn run_node(
     tracing::info!(
         kafka = addresses.kafka().map(display),
         http = addresses.http.first().map(display),
+        registry = addresses.registry.first().map(display),
         node_id = addresses.node_id,
         cluster_id = addresses.cluster_id,
         after_ms = started_at.elapsed().as_secs_f64() * 1000.0,

@@ -23,6 +23,9 @@ enum Kind {
     /// Read and change the configs of topics, brokers and groups.
     #[command(alias = "configs")]
     Config(crate::config::ConfigArgs),
+    /// Register, inspect and check the schemas in a schema registry.
+    #[command(alias = "schemas")]
+    Schema(crate::schema::SchemaArgs),
     /// Inspect and abort transactions.
     #[command(alias = "tx")]
     Txn(crate::txn::TxnArgs),
@@ -52,6 +55,7 @@ impl Kind {
             Self::Consume(args) => Box::pin(crate::consume::run(args, cx)).await,
             Self::Group(args) => Box::pin(crate::group::run(args, cx)).await,
             Self::Config(args) => Box::pin(crate::config::run(args, cx)).await,
+            Self::Schema(args) => Box::pin(crate::schema::run(args, cx)).await,
             Self::Txn(args) => Box::pin(crate::txn::run(args, cx)).await,
             Self::Cluster(args) => Box::pin(crate::cluster::run(args, cx)).await,
             Self::Broker(args) => Box::pin(crate::broker::run(args, cx)).await,

@@ -10,12 +10,16 @@ use ottla_client::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig};
 
 use crate::error::{Error, Result};
 use crate::profile::Profiles;
+use crate::registry::Url;
 use crate::units::{parse_key_value, parse_positive_duration};
 
 pub(crate) const BOOTSTRAP_SERVERS: &str = "bootstrap.servers";
 pub(crate) const DEFAULT_BOOTSTRAP: &str = "localhost:9092";
 const DEFAULT_PORT: u16 = 9092;
 pub(crate) const BOOTSTRAP_VARIABLE: &str = "OTTLA_BOOTSTRAP";
+/// The property by which Confluent's serializers find the registry.
+const REGISTRY_URL: &str = "schema.registry.url";
+const REGISTRY_VARIABLE: &str = "OTTLA_REGISTRY";
 
 /// Client properties by their Kafka names. A later entry overrides an earlier one.
 pub(crate) type Properties = Vec<(String, String)>;
@@ -27,6 +31,9 @@ pub(crate) struct ConnectionArgs {
     #[arg(short, long, value_name = "HOST:PORT", aliases = ["bootstrap-server", "brokers"])]
     #[arg(value_parser = parse_bootstrap)]
     bootstrap: Option<String>,
+    /// Schema registry URLs, comma-separated [default: $OTTLA_REGISTRY, the profile or port 8081 of the brokers].
+    #[arg(long, value_name = "URL", value_parser = parse_registry)]
+    registry: Option<String>,
     /// Set a client property by its Kafka name; may be repeated.
     #[arg(short = 'X', long = "property", value_name = "KEY=VALUE", value_parser = parse_key_value)]
     properties: Vec<(String, String)>,
@@ -74,7 +81,7 @@ pub(crate) struct Connection {
 }
 
 impl ConnectionArgs {
-    /// Returns what `--profile`, `--config`, `-X` and `--bootstrap` set, in ascending order of precedence.
+    /// Returns what `--profile`, `--config`, `-X` and the address flags set, in ascending order of precedence.
     pub(crate) fn explicit(&self) -> Result<Connection> {
         let mut connection = Connection { properties: Properties::new(), origin: None };
         if let Some(name) = &self.profile {
@@ -85,6 +92,7 @@ impl ConnectionArgs {
         }
         connection.add("-X".to_owned(), self.properties.clone())?;
         connection.add("--bootstrap".to_owned(), self.bootstrap.iter().map(|it| bootstrap_property(it)).collect())?;
+        connection.properties.extend(self.registry.clone().map(registry_property));
         Ok(connection)
     }
 
@@ -93,7 +101,10 @@ impl ConnectionArgs {
     /// The current profile applies only if nothing else names a cluster, so that its settings are never used with
     /// another cluster.
     pub(crate) fn resolve(&self) -> Result<Connection> {
-        let explicit = self.explicit()?;
+        let mut explicit = self.explicit()?;
+        if let Some(urls) = std::env::var(REGISTRY_VARIABLE).ok().filter(|urls| !urls.is_empty()) {
+            explicit.properties.insert(0, registry_property(urls));
+        }
         if explicit.origin.is_some() {
             return Ok(explicit);
         }
@@ -115,6 +126,11 @@ impl ConnectionArgs {
 impl Connection {
     pub(crate) fn bootstrap(&self) -> &str {
         value_of(&self.properties, BOOTSTRAP_SERVERS).unwrap_or(DEFAULT_BOOTSTRAP)
+    }
+
+    /// Returns the URLs of the schema registry, if any source names one.
+    pub(crate) fn registry(&self) -> Option<&str> {
+        value_of(&self.properties, REGISTRY_URL)
     }
 
     pub(crate) fn into_properties(self) -> Properties {
@@ -174,7 +190,8 @@ fn check(key: &str, value: &str) -> Result<()> {
     if let Some(client) = ClientKind::ALL.into_iter().find(|client| client.knows(key)) {
         return Ok(client.check(key, value).map_err(ottla_client::Error::Config)?);
     }
-    if key == "security.protocol" && value.trim().eq_ignore_ascii_case("PLAINTEXT") {
+    // The registry's URL is validated on use, so that an unsupported one affects only the commands that need it.
+    if key == REGISTRY_URL || (key == "security.protocol" && value.trim().eq_ignore_ascii_case("PLAINTEXT")) {
         return Ok(());
     }
     if ["security.", "ssl.", "sasl."].iter().any(|prefix| key.starts_with(prefix)) {
@@ -187,6 +204,14 @@ fn check(key: &str, value: &str) -> Result<()> {
 
 fn bootstrap_property(servers: &str) -> (String, String) {
     (BOOTSTRAP_SERVERS.to_owned(), servers.to_owned())
+}
+
+fn registry_property(urls: String) -> (String, String) {
+    (REGISTRY_URL.to_owned(), urls)
+}
+
+fn parse_registry(text: &str) -> Result<String, String> {
+    Url::parse_list(text).map(|_| text.to_owned())
 }
 
 /// Parses a list of addresses, and adds the default port where it is missing.

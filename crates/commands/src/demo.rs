@@ -1,4 +1,6 @@
 //! The workload of `ottla start --demo`: three producers write to the topic `orders`, and two groups read it.
+//!
+//! The values are Avro, which the brokers validate. Without a schema registry, they are plain JSON.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -7,13 +9,26 @@ use futures_util::future::join_all;
 use ottla_client::admin::NewTopic;
 use ottla_client::{Admin, Consumer, Producer, Record, Result};
 use ottla_protocol::random::split_mix;
+use ottla_schema::{Format, Schema, wire};
 use serde_json::json;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::MissedTickBehavior;
 
+use crate::registry::{Definition, Normalize, Registry};
+
 const TOPIC: &str = "orders";
 const PARTITIONS: i32 = 3;
 const USERS: u64 = 50;
+
+const SCHEMA: &str = r#"{
+    "type": "record", "name": "OrderEvent", "namespace": "shop",
+    "fields": [
+        {"name": "event", "type": "string"},
+        {"name": "user", "type": "string"},
+        {"name": "total", "type": "int"}
+    ]
+}"#;
+const REGISTRY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// These configs keep the log at a few megabytes, however long the demo runs. `segment.ms` is short because retention
 /// deletes only closed segments.
@@ -31,29 +46,37 @@ struct Source {
     record: fn(u64) -> (Option<String>, serde_json::Value),
 }
 
+#[derive(Debug)]
+struct RegisteredSchema {
+    id: i32,
+    schema: Schema,
+}
+
+impl RegisteredSchema {
+    fn encode(&self, json: &str) -> Vec<u8> {
+        let payload = self.schema.encode(&[], json).expect("`event` creates only values of the schema");
+        [wire::prefix(self.id, Format::Avro, &[]), payload].concat()
+    }
+}
+
 const SOURCES: [Source; 3] = [
     Source {
         client_id: "orders",
         properties: &[("acks", "all"), ("enable.idempotence", "true")],
         interval: Duration::from_millis(250),
-        record: |random| {
-            let (order, total) = (format!("order-{}", random % 100_000), random / USERS % 200 + 1);
-            (Some(order), json!({ "event": "order_placed", "user": user(random), "total": total }))
-        },
+        record: |random| (Some(format!("order-{}", random % 100_000)), event("order_placed", random)),
     },
     Source {
         client_id: "payments",
         properties: &[],
         interval: Duration::from_millis(400),
-        record: |random| {
-            (Some(user(random)), json!({ "event": "payment_received", "amount": random / USERS % 200 + 1 }))
-        },
+        record: |random| (Some(user(random)), event("payment_received", random)),
     },
     Source {
         client_id: "web",
         properties: &[("linger.ms", "20")],
         interval: Duration::from_millis(150),
-        record: |random| (None, json!({ "event": "cart_viewed", "user": user(random) })),
+        record: |random| (None, event("cart_viewed", random)),
     },
 ];
 
@@ -64,12 +87,20 @@ const GROUPS: [(&str, u32, &str); 2] = [("billing", 3, "1000"), ("analytics", 2,
 /// Signals `running` once every consumer has received a record, which means that the groups have formed.
 ///
 /// # Errors
-/// The topic cannot be created. Later errors are logged, and the failed client restarts.
-pub async fn run(bootstrap: &str, brokers: usize, running: oneshot::Sender<()>) -> Result<Infallible> {
-    let replication_factor = i16::try_from(brokers).unwrap_or(i16::MAX).min(3);
-    let topic = NewTopic::new(TOPIC).partitions(PARTITIONS).replication_factor(replication_factor);
-    let topic = RETENTION.into_iter().fold(topic, |topic, (key, value)| topic.config(key, value));
-    Admin::builder(bootstrap).connect().await?.create_topic(topic).await?;
+/// The schema cannot be registered, or the topic cannot be created. Later errors are logged, and the failed client
+/// restarts.
+pub async fn run(
+    bootstrap: &str,
+    brokers: usize,
+    registry_url: Option<&str>,
+    running: oneshot::Sender<()>,
+) -> Result<Infallible, String> {
+    let schema = match registry_url {
+        Some(url) => Some(register_schema(url).await.map_err(|error| error.to_string())?),
+        None => None,
+    };
+    let schema = schema.as_ref();
+    create_topic(bootstrap, brokers, schema).await.map_err(|error| error.to_string())?;
 
     let member_count: u32 = GROUPS.iter().map(|group| group.1).sum();
     let receiving = &Semaphore::new(0);
@@ -79,7 +110,7 @@ pub async fn run(bootstrap: &str, brokers: usize, running: oneshot::Sender<()>) 
         let _ = running.send(());
     };
     let producers =
-        SOURCES.iter().map(|source| keep_running(source.client_id.to_owned(), || produce(bootstrap, source)));
+        SOURCES.iter().map(|source| keep_running(source.client_id.to_owned(), || produce(bootstrap, source, schema)));
     let members = GROUPS.into_iter().flat_map(|(group, count, commit_interval_ms)| {
         (1..=count).map(move |number| {
             keep_running(format!("{group}-{number}"), move || {
@@ -91,6 +122,24 @@ pub async fn run(bootstrap: &str, brokers: usize, running: oneshot::Sender<()>) 
     unreachable!("the clients never stop")
 }
 
+async fn register_schema(url: &str) -> crate::error::Result<RegisteredSchema> {
+    let mut registry = Registry::new(url, REGISTRY_TIMEOUT)?;
+    let definition = Definition { format: Format::Avro, text: SCHEMA.to_owned(), references: Vec::new() };
+    let subject = format!("{TOPIC}-value");
+    let id = registry.register(&subject, &definition, Normalize::AsConfigured).await?;
+    Ok(RegisteredSchema { id, schema: registry.parse(&definition, None).await? })
+}
+
+async fn create_topic(bootstrap: &str, brokers: usize, schema: Option<&RegisteredSchema>) -> Result<()> {
+    let replication_factor = i16::try_from(brokers).unwrap_or(i16::MAX).min(3);
+    let mut topic = NewTopic::new(TOPIC).partitions(PARTITIONS).replication_factor(replication_factor);
+    topic = RETENTION.into_iter().fold(topic, |topic, (key, value)| topic.config(key, value));
+    if schema.is_some() {
+        topic = topic.config("ottla.value.payload.validation", "true");
+    }
+    Admin::builder(bootstrap).connect().await?.create_topic(topic).await.map(drop)
+}
+
 async fn keep_running<F: Future<Output = Result<Infallible>>>(client_id: String, client: impl Fn() -> F) {
     loop {
         let Err(error) = client().await;
@@ -99,7 +148,7 @@ async fn keep_running<F: Future<Output = Result<Infallible>>>(client_id: String,
     }
 }
 
-async fn produce(bootstrap: &str, source: &Source) -> Result<Infallible> {
+async fn produce(bootstrap: &str, source: &Source, schema: Option<&RegisteredSchema>) -> Result<Infallible> {
     let builder = Producer::builder(bootstrap).client_id(source.client_id).set("allow.auto.create.topics", "false");
     let producer = builder.set_all(source.properties.iter().copied()).build()?;
     let mut seed = crate::units::now_ms().unsigned_abs() ^ u64::from(source.interval.subsec_nanos());
@@ -108,8 +157,10 @@ async fn produce(bootstrap: &str, source: &Source) -> Result<Infallible> {
     loop {
         ticks.tick().await;
         let (key, value) = (source.record)(split_mix(&mut seed));
-        let value = value.to_string();
-        let mut record = Record::new(TOPIC).value(&value);
+        let json = value.to_string();
+        let value = schema.map(|schema| schema.encode(&json)).unwrap_or_else(|| json.into_bytes());
+        let mut record = Record::new(TOPIC);
+        record.value = Some(value.as_slice());
         record.key = key.as_deref().map(str::as_bytes);
         producer.send(record).await?.await?;
     }
@@ -137,6 +188,10 @@ async fn consume(
     loop {
         consumer.recv().await?;
     }
+}
+
+fn event(name: &str, random: u64) -> serde_json::Value {
+    json!({ "event": name, "user": user(random), "total": random / USERS % 200 + 1 })
 }
 
 fn user(random: u64) -> String {

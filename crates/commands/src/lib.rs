@@ -17,6 +17,7 @@ mod pace;
 mod producer_args;
 mod progress;
 mod record_json;
+mod registry;
 mod units;
 mod watch;
 
@@ -32,6 +33,7 @@ mod group;
 mod partition;
 mod produce;
 mod profile;
+mod schema;
 mod topic;
 mod txn;
 

@@ -41,9 +41,9 @@ pub(crate) fn delivery_error(error: ottla_client::Error, is_small: bool) -> Erro
             .hint("send smaller batches with -X batch.size=BYTES, at most the topic's max.message.bytes")
             .hint(RAISE_TOPIC_LIMIT),
         Some(ProduceError::Request(ErrorCode::MessageTooLarge)) => error.hint(RAISE_TOPIC_LIMIT),
-        Some(ProduceError::Request(ErrorCode::InvalidRecord)) => {
-            error.hint("if the topic is compacted (cleanup.policy=compact), give every record a key")
-        }
+        Some(ProduceError::Request(ErrorCode::InvalidRecord)) => error
+            .hint("if the topic is compacted (cleanup.policy=compact), give every record a key")
+            .hint("if the topic validates schemas, encode the records with `ottla produce --schema`"),
         _ => error,
     }
 }

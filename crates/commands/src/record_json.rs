@@ -6,8 +6,12 @@
 //!
 //! A key, a value, and the `key` and `value` of a header are each `null`, a string if the bytes are valid UTF-8, or an
 //! object with the bytes in base64. Any record therefore survives the round trip.
+//!
+//! A key or value that was decoded with its schema also appears as JSON, in `decoded_key` or `decoded_value`. Input
+//! ignores these fields, because only the original bytes are lossless.
 
 use std::fmt;
+use std::io::Write as _;
 
 use base64::Engine as _;
 use base64::display::Base64Display;
@@ -32,6 +36,13 @@ pub(crate) struct JsonRecord {
     pub(crate) headers: Vec<Header>,
 }
 
+/// The key and value of a record as one line of JSON each, if they were decoded with a schema.
+#[derive(Debug, Default)]
+pub(crate) struct Decoded {
+    pub(crate) key: Option<String>,
+    pub(crate) value: Option<String>,
+}
+
 /// Parses one line. Unknown fields are rejected, because a misspelled `value` would otherwise become a tombstone.
 pub(crate) fn parse(line: &[u8]) -> Result<JsonRecord, serde_json::Error> {
     let Line::<String> { topic, partition, timestamp, key, value, headers, .. } = serde_json::from_slice(line)?;
@@ -40,7 +51,7 @@ pub(crate) fn parse(line: &[u8]) -> Result<JsonRecord, serde_json::Error> {
 }
 
 /// Appends the record as one line.
-pub(crate) fn write(record: &ConsumerRecord, out: &mut Vec<u8>) {
+pub(crate) fn write(record: &ConsumerRecord, decoded: &Decoded, out: &mut Vec<u8>) {
     let header = |it: &Header| LineHeader { key: Data(it.key.clone()), value: it.value.clone().map(Data) };
     let line = Line {
         topic: Some(&*record.partition.topic),
@@ -51,9 +62,18 @@ pub(crate) fn write(record: &ConsumerRecord, out: &mut Vec<u8>) {
         key: record.key.clone().map(Data),
         value: record.value.clone().map(Data),
         headers: record.headers.iter().map(header).collect(),
+        _decoded_key: de::IgnoredAny,
+        _decoded_value: de::IgnoredAny,
     };
     serde_json::to_writer(&mut *out, &line).expect("all keys are strings, and writing to memory cannot fail");
-    out.push(b'\n');
+    // Reopen the object, and append the JSON as text. Parsing it would reorder its fields and round its numbers.
+    out.pop();
+    for (name, json) in [("decoded_key", &decoded.key), ("decoded_value", &decoded.value)] {
+        if let Some(json) = json {
+            write!(out, ",\"{name}\":{json}").expect("writing to memory cannot fail");
+        }
+    }
+    out.extend_from_slice(b"}\n");
 }
 
 #[derive(Serialize, Deserialize)]
@@ -67,6 +87,10 @@ struct Line<Name> {
     value: Option<Data>,
     #[serde(default)]
     headers: Vec<LineHeader>,
+    #[serde(default, skip_serializing, rename = "decoded_key")]
+    _decoded_key: de::IgnoredAny,
+    #[serde(default, skip_serializing, rename = "decoded_value")]
+    _decoded_value: de::IgnoredAny,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -146,7 +170,7 @@ pub(crate) mod tests {
     #[test]
     fn binary_data_and_nulls_round_trip() {
         let mut line = Vec::new();
-        write(&record(), &mut line);
+        write(&record(), &Decoded::default(), &mut line);
         let expected = concat!(
             r#"{"topic":"orders","partition":2,"offset":5,"timestamp":1700000000123,"key":"k\n","#,
             r#""value":{"base64":"/wA="},"headers":[{"key":"a","value":""},{"key":"a","value":null}]}"#,

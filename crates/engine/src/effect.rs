@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_protocol::log::{DiskJob, Ticket};
 use ottla_protocol::messages::ResponseBody;
-use ottla_protocol::records::ValidationRules;
+use ottla_protocol::records::{SchemaRules, ValidationRules};
 
 use crate::input::RequestId;
 use crate::peer::Call;
@@ -32,6 +32,8 @@ pub struct CheckJob {
     pub records: Bytes,
     /// The validation rules, from the topic's configuration.
     pub rules: ValidationRules,
+    /// The topic's rules for schemas, if it has any. They apply once the batch has passed the other rules.
+    pub schema_rules: Option<Box<SchemaRules>>,
 }
 
 /// An operation for the driver to execute. The node treats I/O as done only when the driver reports its result (see

@@ -16,6 +16,7 @@ pub mod peers;
 mod platform;
 mod random;
 mod ready;
+pub mod registry;
 mod retry;
 pub mod workers;
 

@@ -15,7 +15,7 @@ const MAX_EPHEMERAL_PORT_ATTEMPTS: usize = 32;
 #[derive(Debug, thiserror::Error)]
 #[error("cannot listen for {what} on {address}: {error}")]
 pub struct ListenError {
-    /// A listener's name, or `HTTP`.
+    /// A listener's name, `HTTP`, or `the schema registry`.
     pub what: String,
     /// The host and port.
     pub address: String,

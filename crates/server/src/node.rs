@@ -8,7 +8,7 @@ use std::time::Duration;
 use axum::Router;
 use ottla_engine::Input;
 use ottla_engine::api::ListenerType;
-use ottla_engine::config::NodeConfig;
+use ottla_engine::config::{NodeConfig, RegistryConfig};
 use ottla_engine::node::{Node, NodeSetup};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::{NodeId, Uuid};
@@ -29,13 +29,14 @@ use crate::observe::{Counters, EventObserver};
 use crate::peers::{Endpoints, Peers};
 use crate::random;
 use crate::ready::Addresses;
+use crate::registry::{self, Registry};
 
 /// How long connections may take to drain during shutdown.
 const CONNECTION_DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Logged while a new node waits for a controller.
 const NO_CONTROLLER_ADVICE: &str = "Start the controllers. If there is no cluster yet, start the first one without \
                                     controller.quorum.bootstrap.servers";
-/// The listen backlog of the HTTP port.
+/// The listen backlog of the HTTP port and the schema registry.
 const HTTP_BACKLOG: u32 = 1024;
 /// How long the core may take to complete its pending requests during shutdown.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
@@ -83,6 +84,7 @@ pub struct PreparedNode {
     clock: Clock,
     bound: Bound,
     http: Option<listen::Bound>,
+    registry: Option<listen::Bound>,
 }
 
 impl PreparedNode {
@@ -101,7 +103,8 @@ impl PreparedNode {
             }
             None => None,
         };
-        Ok(Self { config, clock, bound, http })
+        let registry = bind_registry(&mut config.registry).await?;
+        Ok(Self { config, clock, bound, http, registry })
     }
 
     /// Returns the node's configuration, with the ports that were actually bound.
@@ -129,7 +132,7 @@ impl PreparedNode {
     /// # Errors
     /// [`NodeError`].
     pub async fn start(self, routes: impl FnOnce(NodeView) -> Router) -> Result<RunningNode, NodeError> {
-        let Self { mut config, clock, bound, http } = self;
+        let Self { mut config, clock, bound, http, registry: registry_port } = self;
         let Bound { addresses: listeners, brokers, controllers } = bound;
         if config.cluster_id.is_empty() && log_dir_owner(&config)?.is_none() {
             config.cluster_id = cluster_to_join(&config).await?;
@@ -147,6 +150,7 @@ impl PreparedNode {
         let addresses = Addresses {
             listeners,
             http: http.as_ref().map(|bound| bound.addresses.clone()).unwrap_or_default(),
+            registry: registry_port.as_ref().map(|bound| bound.addresses.clone()).unwrap_or_default(),
             node_id: config.node_id.get(),
             cluster_id: config.cluster_id.clone(),
         };
@@ -166,12 +170,22 @@ impl PreparedNode {
         );
         let state = driver.state();
         let net = Net::new(Arc::clone(&driver), clock, limits);
+        let endpoints = Endpoints::new(&config, &addresses);
+        let registry = Registry::start(&driver, &config, endpoints.clone(), cores());
+        if let Some(bound) = registry_port {
+            let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
+            registry::serve(
+                bound.sockets,
+                Arc::clone(&registry),
+                allowed_hosts,
+                descriptors.shares.registry_connections,
+            );
+        }
         if let Some(bound) = http {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
-            let endpoints = Endpoints::new(&config, &addresses);
             let lag = LagMonitor::start(Arc::clone(&driver), endpoints.clone(), config.groups.lag_interval_ms);
             let view = NodeView { config, addresses: addresses.clone(), endpoints, lag, driver: Arc::clone(&driver) };
-            let pages = HttpState::new(&view, Arc::clone(&net), counters, descriptors);
+            let pages = HttpState::new(&view, Arc::clone(&net), counters, descriptors, registry);
             http::serve(bound.sockets, pages, routes(view), allowed_hosts);
         }
         tokio::spawn(serve_when_ready(Arc::clone(&net), state.clone(), brokers));
@@ -291,6 +305,26 @@ impl RunningNode {
             NodeState::Failed(reason) => Err(NodeError::Failed(reason)),
             NodeState::IdTaken => Err(NodeError::IdTaken),
             NodeState::Starting | NodeState::Ready => Err(driver_gone()),
+        }
+    }
+}
+
+/// Binds the schema registry's port, if any, and stores the actual port in `config`. The default port is optional,
+/// because other registries and Apache Flink also use it.
+async fn bind_registry(config: &mut RegistryConfig) -> Result<Option<listen::Bound>, ListenError> {
+    let Some((host, port)) = &mut config.listener else { return Ok(None) };
+    match listen::bind("the schema registry", host, *port, HTTP_BACKLOG).await {
+        Ok(bound) => {
+            *port = bound.port();
+            Ok(Some(bound))
+        }
+        Err(error) if config.is_listener_explicit => Err(error),
+        Err(error) => {
+            tracing::warn!(
+                "Starting without the schema registry: {error}. Choose another port with --registry-port N, or pass \
+                 --no-registry"
+            );
+            Ok(None)
         }
     }
 }

@@ -29,6 +29,8 @@ pub struct Addresses {
     pub listeners: Vec<BoundListener>,
     /// The HTTP endpoint; empty if there is none.
     pub http: Vec<SocketAddr>,
+    /// The schema registry; empty if this node does not serve it.
+    pub registry: Vec<SocketAddr>,
     /// `node.id`.
     pub node_id: i32,
     /// The cluster's id.
@@ -54,7 +56,7 @@ impl Addresses {
 
     /// The addresses that are reachable from other machines.
     pub fn non_loopback(&self) -> impl Iterator<Item = SocketAddr> {
-        let all = self.listeners.iter().flat_map(|listener| &listener.addresses);
+        let all = self.listeners.iter().flat_map(|listener| &listener.addresses).chain(&self.registry);
         all.filter(|address| !address.ip().is_loopback()).copied()
     }
 
@@ -69,6 +71,7 @@ impl Addresses {
             "kafka": self.kafka().map(local_address),
             "listeners": listeners,
             "http": on_this_machine(&self.http),
+            "registry": on_this_machine(&self.registry),
             "pid": std::process::id(),
             "node_id": self.node_id,
             "cluster_id": self.cluster_id,

@@ -20,7 +20,8 @@ export interface Node {
 export async function startNode(...args: string[]): Promise<Node> {
   const data = mkdtempSync(join(tmpdir(), "ottla-web-"));
   const port = await freePorts();
-  const child = spawn(OTTLA, ["start", "--data", data, "--port", `${port}`, "--http-port", `${port + 3}`, ...args]);
+  const ports = ["--port", `${port}`, "--http-port", `${port + 3}`, "--registry-port", `${port + 6}`];
+  const child = spawn(OTTLA, ["start", "--data", data, ...ports, ...args]);
   const exited = once(child, "exit").finally(() => rmSync(data, { recursive: true, force: true }));
   const origin = await new Promise<string>((resolve, reject) => {
     let output = "";

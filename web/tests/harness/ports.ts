@@ -6,12 +6,12 @@ import { connect } from "node:net";
 // use the ports from 20000 upward.
 const FIRST_PORT = 19_100;
 const PORTS_PER_WORKER = 108;
-/** The number of ports that three nodes need: one Kafka port and one HTTP port each. */
-const BLOCK_SIZE = 6;
+/** The number of ports that three nodes need: one each for Kafka, HTTP and the schema registry. */
+const BLOCK_SIZE = 9;
 
 let allocated = 0;
 
-/** Returns the first of six consecutive free ports. Parallel workers use separate ranges. */
+/** Returns the first of nine consecutive free ports. Parallel workers use separate ranges. */
 export async function freePorts(): Promise<number> {
   const start = FIRST_PORT + (Number(process.env.TEST_PARALLEL_INDEX ?? 0) % 8) * PORTS_PER_WORKER;
   for (let attempt = 0; attempt < PORTS_PER_WORKER / BLOCK_SIZE; attempt++) {

@@ -22,6 +22,8 @@ async fn demo_runs_three_producers_and_two_groups_on_a_bounded_topic() {
     let topic = admin.describe_topic("orders").await.unwrap();
     assert_eq!(topic.partitions.iter().map(|partition| partition.replicas.len()).collect::<Vec<_>>(), [3, 3, 3]);
     assert!(cluster.ottla(&["topic", "describe", "orders", "-o", "json"]).success().contains("600000"));
+    assert_eq!(cluster.ottla(&["schema", "list", "-o", "name"]).success(), "orders-value\n");
+    assert!(cluster.ottla(&["produce", "orders", "not Avro"]).failure(1).contains("the broker rejected record 1"));
 
     let mut consume = cluster.spawn(&["consume", "orders", "--from", "@earliest"]);
     let mut events = BTreeSet::new();

@@ -98,6 +98,7 @@ fn run(example: &str, dir: &TempDir, cluster: Option<&Cluster>) {
     shell.env_clear().envs(environment()).env("XDG_CONFIG_HOME", &dir.0);
     shell.env("PATH", format!("{}:{}", binaries.display(), std::env::var("PATH").unwrap()));
     shell.envs(cluster.map(|cluster| ("OTTLA_BOOTSTRAP", cluster.bootstrap())));
+    shell.envs(cluster.and_then(Cluster::registry).map(|url| ("OTTLA_REGISTRY", url)));
     let mut running = Running::spawn(&mut shell);
     if is_endless && running.try_read_line().is_some() {
         running.signal(Signal::INT);

@@ -29,6 +29,8 @@ const QUICK_SETTINGS: &str = include_str!("quick.properties");
 pub(crate) struct Cluster {
     /// The brokers' addresses, in the order of their ids, which start at 1.
     bootstrap: String,
+    /// The URL of node 1's schema registry. `None` for an external cluster.
+    registry: Option<String>,
     killed: Mutex<BTreeSet<i32>>,
     /// `None` for an external cluster.
     nodes: Option<Nodes>,
@@ -79,8 +81,9 @@ impl Cluster {
     pub(crate) fn own_with(count: u16, args: &[&str]) -> Self {
         send_control(&format!("uses own {}", test_name()));
         let data = TempDir::new("cluster");
-        let nodes = count.to_string();
+        let (nodes, ready_file) = (count.to_string(), data.join("ready.json"));
         let mut all = vec!["--ephemeral", "--nodes", &nodes, "--port", "0", "--http-port", "0"];
+        all.extend(["--ready-file", ready_file.as_str()]);
         let settings = QUICK_SETTINGS.lines().filter(|line| !line.starts_with('#'));
         all.extend(settings.flat_map(|setting| ["--set", setting]).chain(args.iter().copied()));
         let mut command = process::command(&all);
@@ -91,7 +94,9 @@ impl Cluster {
         let process = Mutex::new(KillOnDrop(child));
         let ready = log.find(if count == 1 { "Node is ready" } else { "nodes are ready" });
         let ready = ready.unwrap_or_else(|| panic!("the cluster did not start: {:#?}", log.all()));
+        let addresses: Value = serde_json::from_slice(&std::fs::read(&ready_file).unwrap()).unwrap();
         Self {
+            registry: addresses["registry"].as_str().map(|address| format!("http://{address}")),
             bootstrap: ready["kafka"].as_str().unwrap().to_owned(),
             killed: Mutex::default(),
             nodes: Some(Nodes { process, log, _data: data }),
@@ -101,7 +106,7 @@ impl Cluster {
     fn external() -> Option<Self> {
         let bootstrap = std::env::var(EXTERNAL_CLUSTER).ok()?;
         send_control(&format!("uses external {}", test_name()));
-        Some(Self { bootstrap, killed: Mutex::default(), nodes: None })
+        Some(Self { bootstrap, registry: None, killed: Mutex::default(), nodes: None })
     }
 
     /// Returns the external cluster if it has a control socket, after preparing it with `command`.
@@ -113,6 +118,11 @@ impl Cluster {
     /// The brokers' addresses, comma-separated.
     pub(crate) fn bootstrap(&self) -> &str {
         &self.bootstrap
+    }
+
+    /// The URL of the schema registry.
+    pub(crate) fn registry(&self) -> Option<&str> {
+        self.registry.as_deref()
     }
 
     /// Stops a node without a controlled shutdown. The cluster must have several nodes.
@@ -195,7 +205,8 @@ impl Cluster {
     }
 
     pub(crate) fn spawn(&self, args: &[&str]) -> Running {
-        Running::spawn(command(args).env("OTTLA_BOOTSTRAP", &self.bootstrap))
+        let registry = self.registry().map(|url| ("OTTLA_REGISTRY", url));
+        Running::spawn(command(args).env("OTTLA_BOOTSTRAP", &self.bootstrap).envs(registry))
     }
 }
 

@@ -36,4 +36,5 @@ mod failures;
 mod produce;
 mod producer;
 mod profile;
+mod schema;
 mod terminal;

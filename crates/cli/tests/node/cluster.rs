@@ -15,7 +15,7 @@ use super::explorer::Socket;
 use super::process::{KillOnDrop, Node, TempDir, spawn, spawn_with_stdin};
 
 /// Short broker sessions, so that failed brokers are fenced quickly.
-const SHORT_SESSION: [&str; 4] =
+pub(crate) const SHORT_SESSION: [&str; 4] =
     ["--set", "broker.session.timeout.ms=3000", "--set", "broker.heartbeat.interval.ms=200"];
 
 /// Starts the first node of a cluster, with a controller listener so that other nodes can join.

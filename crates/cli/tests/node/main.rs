@@ -24,6 +24,7 @@ mod process;
 mod producer;
 mod quorum;
 mod reference;
+mod registry;
 mod signals;
 mod sim;
 mod startup;

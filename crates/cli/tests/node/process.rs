@@ -128,6 +128,13 @@ pub(crate) fn command(args: &[&str]) -> Command {
     rlimit::increase_nofile_limit(u64::MAX).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
     command.args(["start", "--log-format", "json"]).args(super::ports::assign(args));
+    // Without this flag, the nodes of all tests would compete for the registry's default port.
+    let registry_settings = ["--registry-port", "--no-registry", "ottla.registry."];
+    if !args.iter().any(|arg| registry_settings.iter().any(|setting| arg.contains(setting))) {
+        // A node of an in-process cluster binds the same port again when it restarts, so it must not be ephemeral.
+        let port = if args.contains(&"--nodes") { super::ports::free_port() } else { 0 };
+        command.arg(format!("--registry-port={port}"));
+    }
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
     command
 }

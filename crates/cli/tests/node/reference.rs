@@ -104,7 +104,7 @@ Where a property is not supported or has no effect, the description gives its me
 fn configuration_reference_is_current() {
     let scopes: [(&str, Vec<&ConfigKey>); 4] = [
         ("Broker", broker::keys().collect()),
-        ("Topic", topic::KEYS.iter().collect()),
+        ("Topic", topic::KEYS.iter().chain(topic::EXTENSIONS).collect()),
         ("Group", GROUP.iter().collect()),
         ("Client metrics", CLIENT_METRICS.iter().collect()),
     ];

@@ -25,6 +25,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{NodeId, ProducerId, TopicId};
+use ottla_protocol::messages::produce_response::BatchIndexAndErrorMessage;
 
 pub use self::accumulator::{AppendError, Appended};
 pub use self::config::{Acks, ProducerConfig};
@@ -82,6 +83,8 @@ pub struct Producer {
     /// Per topic, the records waiting for metadata, oldest first.
     waiting: BTreeMap<Arc<str>, VecDeque<WaitingRecord>>,
     queues: Queues,
+    /// The brokers' reasons for rejecting records, for the failed batches whose events have not been drained.
+    record_errors: BTreeMap<BatchId, Vec<BatchIndexAndErrorMessage>>,
     memory_bytes: u64,
     /// Whether `append` has found the buffer full since it last succeeded. While it is set, batches are sent without
     /// lingering, because the application is waiting for their memory.
@@ -112,6 +115,7 @@ impl Producer {
             network,
             idempotence: Idempotence::default(),
             waiting: BTreeMap::new(),
+            record_errors: BTreeMap::new(),
             queues: Queues::default(),
             memory_bytes: 0,
             is_exhausted: false,
@@ -201,7 +205,16 @@ impl Producer {
 
     /// Returns the next event.
     pub fn poll_event(&mut self) -> Option<ProducerEvent> {
+        if self.events.is_empty() {
+            self.record_errors.clear();
+        }
         self.events.pop_front()
+    }
+
+    /// Returns the records for which the broker rejected a batch, with its reasons (KIP-467). Call this while handling
+    /// the batch's [`ProducerEvent::Failed`].
+    pub fn take_record_errors(&mut self, batch: BatchId) -> Vec<BatchIndexAndErrorMessage> {
+        self.record_errors.remove(&batch).unwrap_or_default()
     }
 
     /// Returns the producer id used for new batches.

@@ -90,7 +90,13 @@ impl Producer {
                 Ok(stored) => self.acknowledge(&partition, id, &stored),
                 // The batch is already in the log, but the broker no longer has its offset.
                 Err(ErrorCode::DuplicateSequenceNumber) => self.acknowledge(&partition, id, &Stored::default()),
-                Err(error) => self.retry_or_fail(&partition, id, error),
+                Err(error) => {
+                    let entry = results.as_ref().ok().and_then(|results| results.entry(&partition, topic_id));
+                    if let Some(entry) = entry.filter(|it| !it.record_errors.is_empty()) {
+                        self.record_errors.insert(id, entry.record_errors.clone());
+                    }
+                    self.retry_or_fail(&partition, id, error);
+                }
             }
         }
     }
@@ -276,9 +282,13 @@ impl<'a> Results<'a> {
         Ok(Self(entries.collect()))
     }
 
-    fn of(&self, partition: &TopicPartition, id: TopicId) -> Result<Stored, ErrorCode> {
+    fn entry(&self, partition: &TopicPartition, id: TopicId) -> Option<&PartitionProduceResponse> {
         let keys = [(id, partition.index(), ""), (TopicId::default(), partition.index(), &*partition.topic)];
-        let result = keys.iter().find_map(|key| self.0.get(key)).ok_or(INCOMPLETE_RESPONSE)?;
+        keys.iter().find_map(|key| self.0.get(key)).copied()
+    }
+
+    fn of(&self, partition: &TopicPartition, id: TopicId) -> Result<Stored, ErrorCode> {
+        let result = self.entry(partition, id).ok_or(INCOMPLETE_RESPONSE)?;
         check(result.error_code)?;
         let log_append_time = Timestamp::from_wire(result.log_append_time_ms);
         Ok(Stored { base_offset: Offset::from_wire(result.base_offset), log_append_time })

@@ -92,13 +92,24 @@ impl Admin {
         &self,
         resources: impl IntoIterator<Item = ConfigResource>,
     ) -> Results<ConfigResource, Vec<ConfigEntry>> {
+        self.describe_named_configs(resources, &[]).await
+    }
+
+    /// Like [`Self::describe_configs`], but returns only the configs in `names`, unless that is empty. This also finds
+    /// the configs that a broker lists only while they are set.
+    pub async fn describe_named_configs(
+        &self,
+        resources: impl IntoIterator<Item = ConfigResource>,
+        names: &[String],
+    ) -> Results<ConfigResource, Vec<ConfigEntry>> {
         let operation = self.operation("describing configs");
         let locate = |resources: Vec<ConfigResource>, _| async move {
             Ok(resources.into_iter().map(|it| (it.clone(), Ok(it.target()))).collect())
         };
         let send = |target, resources: Vec<ConfigResource>| async move {
             let requested = resources.iter().map(ConfigResource::to_wire).map(|(resource_type, resource_name)| {
-                DescribeConfigsResource { resource_type, resource_name, configuration_keys: None, ..Default::default() }
+                let configuration_keys = (!names.is_empty()).then(|| names.to_vec());
+                DescribeConfigsResource { resource_type, resource_name, configuration_keys, ..Default::default() }
             });
             let request =
                 DescribeConfigsRequest { resources: requested.collect(), include_synonyms: true, ..Default::default() };

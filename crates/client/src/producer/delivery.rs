@@ -5,8 +5,9 @@ use std::task::{Context, Poll};
 
 use ottla_client_core::Appended;
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp};
+use ottla_protocol::messages::produce_response::BatchIndexAndErrorMessage;
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::promise::Waiter;
 
 /// Where a record was stored.
@@ -29,6 +30,14 @@ pub(super) struct Acknowledgement {
     pub(super) log_append_time: Option<Timestamp>,
 }
 
+/// Why a whole batch failed.
+#[derive(Debug, Clone)]
+pub(super) struct BatchFailure {
+    pub(super) error: Error,
+    /// The records that the broker named as the cause.
+    pub(super) record_errors: Vec<BatchIndexAndErrorMessage>,
+}
+
 /// A future that completes when a record has been acknowledged or has failed.
 ///
 /// The record is sent whether or not the future is polled or kept. The records of a batch share their outcome, so a
@@ -38,7 +47,7 @@ pub(super) struct Acknowledgement {
 /// whether the request was written to the socket.
 #[derive(Debug)]
 pub struct Delivery {
-    pub(super) batch: Waiter<Result<Acknowledgement>>,
+    pub(super) batch: Waiter<Result<Acknowledgement, BatchFailure>>,
     pub(super) record: Appended,
 }
 
@@ -48,6 +57,16 @@ impl Delivery {
     pub fn is_complete(&self) -> bool {
         self.batch.get().is_some()
     }
+
+    /// Returns the broker's reason, if it rejected the batch because of this record (KIP-467). The other records of the
+    /// batch fail with the same error, but have no reason.
+    #[must_use]
+    pub fn rejection(&self) -> Option<String> {
+        let outcome = self.batch.get()?;
+        let errors = &outcome.as_ref().err()?.record_errors;
+        let error = errors.iter().find(|it| i64::from(it.batch_index) == i64::from(self.record.index))?;
+        error.batch_index_error_message.clone()
+    }
 }
 
 impl Future for Delivery {
@@ -56,7 +75,7 @@ impl Future for Delivery {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let Appended { index, partition, timestamp, .. } = self.record;
         self.batch.poll(cx).map(|outcome| {
-            let batch = outcome.as_ref().map_err(Clone::clone)?;
+            let batch = outcome.as_ref().map_err(|failure| failure.error.clone())?;
             let offset = batch.base_offset.and_then(|base| base.get().checked_add(index.into())).map(Offset::new);
             Ok(RecordMetadata { partition, offset, timestamp: batch.log_append_time.unwrap_or(timestamp) })
         })

@@ -8,7 +8,7 @@ use ottla_client_core::{
 };
 use ottla_protocol::ErrorCode;
 
-use super::delivery::{Acknowledgement, Delivery};
+use super::delivery::{Acknowledgement, BatchFailure, Delivery};
 use super::failures::Failures;
 use super::transaction::PendingCalls;
 use crate::driver::{Machine, Status};
@@ -20,7 +20,7 @@ use crate::transport::ConnectionError;
 const TOPIC_IDLE_MS_MAX: u32 = 300_000;
 
 struct Batch {
-    outcome: Promise<Result<Acknowledgement>>,
+    outcome: Promise<Result<Acknowledgement, BatchFailure>>,
     /// The number of connection failures before the batch was opened.
     failures_before: u64,
 }
@@ -121,10 +121,11 @@ impl State {
                 batch.outcome.set(Ok(Acknowledgement { base_offset, log_append_time }));
             }
             ProducerEvent::Failed { batch, error, .. } => {
+                let record_errors = batch.map(|id| self.core.take_record_errors(id)).unwrap_or_default();
                 let Some(batch) = batch.and_then(|id| self.remove(id)) else { return };
                 let error = self.explain(error, status.connection_error_since(batch.failures_before));
                 self.failures.record(error.clone());
-                batch.outcome.set(Err(error));
+                batch.outcome.set(Err(BatchFailure { error, record_errors }));
             }
             ProducerEvent::Retrying { batch, error } => {
                 tracing::debug!(partition = %batch.partition, error = error.name(), "retrying a batch");
@@ -176,7 +177,7 @@ impl Machine for State {
             self.failures.record(Error::Closed);
         }
         for batch in self.batches.iter().flatten() {
-            batch.outcome.set(Err(Error::Closed));
+            batch.outcome.set(Err(BatchFailure { error: Error::Closed, record_errors: Vec::new() }));
         }
         self.calls.fail(&Error::Closed);
     }

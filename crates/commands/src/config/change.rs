@@ -73,7 +73,8 @@ async fn apply(
     values: BTreeMap<String, Option<String>>,
     options: Options,
 ) -> Result<()> {
-    let (admin, entries, values) = (cx.admin().await?, describe(cx, resource).await?, Vec::from_iter(values));
+    let keys: Vec<_> = values.keys().cloned().collect();
+    let (admin, entries, values) = (cx.admin().await?, describe(cx, resource, &keys).await?, Vec::from_iter(values));
     // Apache Kafka accepts any name as a broker config, so a misspelled one would silently have no effect.
     for (key, _) in values.iter().filter(|_| !options.force) {
         find(&entries, key, resource)?;

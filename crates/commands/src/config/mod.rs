@@ -104,7 +104,7 @@ async fn get(args: GetArgs, cx: &Context) -> Result<()> {
 }
 
 async fn list(cx: &Context, resource: &ConfigResource, keys: &[String], all: bool) -> Result<Report> {
-    let entries = describe(cx, resource).await?;
+    let entries = describe(cx, resource, keys).await?;
     let shown: Vec<_> = if keys.is_empty() {
         entries.iter().filter(|it| all || it.source != ConfigSource::Default).collect()
     } else {
@@ -129,7 +129,7 @@ async fn explain(args: ExplainArgs, cx: &Context) -> Result<()> {
     }
 
     let resource = args.resource.into();
-    let entries = describe(cx, &resource).await?;
+    let entries = describe(cx, &resource, std::slice::from_ref(&args.key)).await?;
     let entry = find(&entries, &args.key, &resource)?;
     let synonyms = entry
         .synonyms
@@ -162,8 +162,8 @@ impl From<ResourceArgs> for ConfigResource {
     }
 }
 
-/// Returns all configs of a resource that the user named.
-async fn describe(cx: &Context, resource: &ConfigResource) -> Result<Vec<ConfigEntry>> {
+/// Returns all configs of a resource that the user named. `keys` are the configs that the user is interested in.
+async fn describe(cx: &Context, resource: &ConfigResource, keys: &[String]) -> Result<Vec<ConfigEntry>> {
     let admin = cx.admin().await?;
     let mut resources = vec![resource.clone()];
     if matches!(resource, ConfigResource::Broker(_) | ConfigResource::Cluster) {
@@ -191,6 +191,12 @@ async fn describe(cx: &Context, resource: &ConfigResource) -> Result<Vec<ConfigE
         if !entries.iter().any(|it| it.name == entry.name) {
             entries.push(built_in_default(entry));
         }
+    }
+    // Ottla lists the topic configs that Apache Kafka lacks only if they are set or requested by name.
+    let missing: Vec<_> = keys.iter().filter(|key| !entries.iter().any(|it| it.name == **key)).cloned().collect();
+    if matches!(resource, ConfigResource::Topic(_)) && !missing.is_empty() {
+        let named = admin.describe_named_configs([resource.clone()], &missing).await;
+        entries.extend(named.into_values().next().transpose()?.unwrap_or_default());
     }
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(entries)

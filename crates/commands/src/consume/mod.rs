@@ -1,5 +1,6 @@
 //! `ottla consume`.
 
+mod decoder;
 mod end;
 mod printer;
 mod reader;
@@ -12,6 +13,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use ottla_client::{AutoOffsetReset, Consumer, ConsumerBuilder, IsolationLevel, Offset, TopicPartition, TopicPattern};
 
+use self::decoder::{DecodeMode, Decoder};
 use self::end::{Bounds, Ends};
 use self::printer::{Printer, RecordFormat};
 use self::reader::Reader;
@@ -71,6 +73,13 @@ pub(crate) struct ConsumeArgs {
     /// Whether to print the records of open and aborted transactions [default: read-uncommitted].
     #[arg(long, value_name = "LEVEL")]
     isolation: Option<Isolation>,
+    /// Whether to print keys and values that have a schema id as JSON.
+    ///
+    /// With auto, data that cannot be decoded is printed as it is, after one warning. With always, such data is an
+    /// error, and so is a value without a schema id. -o json keeps the stored bytes, and adds the fields decoded_key
+    /// and decoded_value.
+    #[arg(long, value_name = "WHEN", default_value = "auto")]
+    decode: DecodeMode,
     /// Print each key and this separator before the value.
     #[arg(long, value_name = "SEPARATOR", conflicts_with = "format")]
     key_sep: Option<String>,
@@ -110,7 +119,8 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
         let partitions = args.find_partitions(cx).await?;
         if partitions.is_empty() { consumer.subscribe(&args.topics) } else { consumer.assign(partitions) }?;
     }
-    Reader::new(cx, consumer, printer, Ends::new(bounds), from, args.limit.unwrap_or(u64::MAX)).run().await
+    let decoder = Decoder::new(cx, args.decode, printer.text_fields());
+    Reader::new(cx, consumer, decoder, printer, Ends::new(bounds), from, args.limit.unwrap_or(u64::MAX)).run().await
 }
 
 impl ConsumeArgs {

@@ -5,8 +5,10 @@ use std::io::{self, ErrorKind};
 use ottla_client::ConsumerRecord;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
+use super::decoder::Field;
 use super::template::Template;
 use crate::error::{Error, Result};
+use crate::record_json::Decoded;
 use crate::{output, record_json};
 
 /// The buffer is flushed when it reaches this size, even if more records are available.
@@ -31,11 +33,19 @@ impl Printer {
         Self { format, buffer: Vec::new(), failure: None }
     }
 
-    /// Buffers a record. It counts as printed only after a successful flush.
-    pub(super) fn push(&mut self, record: &ConsumerRecord) -> Result<()> {
+    /// Returns the fields whose decoded form is printed.
+    pub(super) fn text_fields(&self) -> Vec<Field> {
         match &self.format {
-            RecordFormat::Template(template) => template.write(record, &mut self.buffer),
-            RecordFormat::Json => record_json::write(record, &mut self.buffer),
+            RecordFormat::Template(template) => template.text_fields(),
+            RecordFormat::Json => vec![Field::Key, Field::Value],
+        }
+    }
+
+    /// Buffers a record. It counts as printed only after a successful flush.
+    pub(super) fn push(&mut self, record: &ConsumerRecord, decoded: &Decoded) -> Result<()> {
+        match &self.format {
+            RecordFormat::Template(template) => template.write(record, decoded, &mut self.buffer),
+            RecordFormat::Json => record_json::write(record, decoded, &mut self.buffer),
         }
         if self.buffer.len() >= BUFFER_BYTES { self.flush() } else { Ok(()) }
     }

@@ -7,10 +7,11 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use ottla_client::{Commit, Consumer, ConsumerEvent, ConsumerRecord, Rebalance, SeekTo, TopicPartition};
+use ottla_client::{Commit, Consumer, ConsumerEvent, ConsumerRecord, Offset, Rebalance, SeekTo, TopicPartition};
 use tokio::task::coop::unconstrained;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::decoder::Decoder;
 use super::end::{Ends, Place};
 use super::printer::Printer;
 use super::start;
@@ -27,6 +28,9 @@ const LISTED_PARTITIONS_MAX: usize = 8;
 pub(super) struct Reader<'a> {
     cx: &'a Context,
     consumer: Consumer,
+    decoder: Decoder<'a>,
+    /// The record that has been received but is still being decoded. No commit may cover it.
+    unprinted: Option<(TopicPartition, Offset)>,
     printer: Printer,
     ends: Ends,
     /// Applies to the first assignment. Partitions that are created later are read from their start.
@@ -49,6 +53,7 @@ impl<'a> Reader<'a> {
     pub(super) fn new(
         cx: &'a Context,
         consumer: Consumer,
+        decoder: Decoder<'a>,
         printer: Printer,
         ends: Ends,
         from: Option<Position>,
@@ -58,6 +63,8 @@ impl<'a> Reader<'a> {
         Self {
             cx,
             consumer,
+            decoder,
+            unprinted: None,
             printer,
             ends,
             from,
@@ -80,7 +87,7 @@ impl<'a> Reader<'a> {
             result = self.read(&interrupt) => result,
             signal = interrupt.wait() => Err(signal.into()),
         };
-        let commit = self.commit().map(|()| self.last_commit.take());
+        let commit = self.rewind().and_then(|()| self.commit()).map(|()| self.last_commit.take());
         let stopping_since = Instant::now();
         let committed = match commit {
             Ok(Some(commit)) => commit.await.map_err(|error| Error::from(error).context("cannot commit the offsets")),
@@ -104,7 +111,7 @@ impl<'a> Reader<'a> {
         if interrupt.received().is_some() { committed.and(read) } else { read.and(committed) }
     }
 
-    /// Cancel-safe: a received record reaches the printer without an await in between.
+    /// Cancel-safe: a received record either reaches the printer or remains in `unprinted`.
     async fn read(&mut self, interrupt: &Interrupt) -> Result<()> {
         // A manual assignment is not reported as a rebalance.
         let assigned = self.consumer.assignment();
@@ -118,7 +125,7 @@ impl<'a> Reader<'a> {
             let event = self.next_event().await?;
             self.idle_time = if event.is_some() { Duration::ZERO } else { self.idle_time + IDLE_INTERVAL };
             let may_be_finished = match event {
-                Some(ConsumerEvent::Record(record)) => self.print(&record)? != Place::Inside,
+                Some(ConsumerEvent::Record(record)) => self.print(&record).await? != Place::Inside,
                 Some(event) => self.handle(event).await.map(|()| true)?,
                 None => self.idle().map(|()| true)?,
             };
@@ -142,10 +149,13 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn print(&mut self, record: &ConsumerRecord) -> Result<Place> {
+    async fn print(&mut self, record: &ConsumerRecord) -> Result<Place> {
         let place = self.ends.place(record, || self.consumer.end_offset(&record.partition));
         if place != Place::Beyond {
-            self.printer.push(record)?;
+            self.unprinted = Some((record.partition.clone(), record.offset));
+            let decoded = self.decoder.decode(record).await?;
+            self.unprinted = None;
+            self.printer.push(record, &decoded)?;
             self.count += 1;
         }
         if place != Place::Inside {
@@ -158,6 +168,14 @@ impl<'a> Reader<'a> {
             }
         }
         Ok(place)
+    }
+
+    /// Moves the position back to a record whose decoding failed or was interrupted.
+    fn rewind(&mut self) -> Result<()> {
+        if let Some((partition, offset)) = self.unprinted.take() {
+            self.consumer.seek(&partition, SeekTo::Offset(offset))?;
+        }
+        Ok(())
     }
 
     #[allow(clippy::wildcard_enum_match_arm, reason = "the enum is non-exhaustive")]

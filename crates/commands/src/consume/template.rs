@@ -8,7 +8,9 @@ use base64::display::Base64Display;
 use base64::prelude::BASE64_STANDARD;
 use ottla_client::ConsumerRecord;
 
+use super::decoder::Field;
 use crate::output::printable_lines;
+use crate::record_json::Decoded;
 
 /// A parsed format string.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,7 +61,17 @@ impl Template {
         self
     }
 
-    pub(super) fn write(&self, record: &ConsumerRecord, out: &mut Vec<u8>) {
+    /// Returns the fields that the template prints as text. Lengths, hex and base64 always show the stored bytes.
+    pub(super) fn text_fields(&self) -> Vec<Field> {
+        let field = |part: &Part| {
+            let is_key = matches!(part, Part::Key(encoding) if encoding.is_text());
+            let is_value = matches!(part, Part::Value(encoding) if encoding.is_text());
+            is_key.then_some(Field::Key).or(is_value.then_some(Field::Value))
+        };
+        self.0.iter().filter_map(field).collect()
+    }
+
+    pub(super) fn write(&self, record: &ConsumerRecord, decoded: &Decoded, out: &mut Vec<u8>) {
         let (key, value) = (record.key.as_deref(), record.value.as_deref());
         for part in &self.0 {
             match part {
@@ -73,8 +85,8 @@ impl Template {
                     Ok(time) => display(format_args!("{time:.3}"), out),
                     Err(_) => display(record.timestamp, out),
                 },
-                Part::Key(encoding) => encoding.write(key.unwrap_or_default(), out),
-                Part::Value(encoding) => encoding.write(value.unwrap_or_default(), out),
+                Part::Key(encoding) => encoding.write_field(key, decoded.key.as_deref(), out),
+                Part::Value(encoding) => encoding.write_field(value, decoded.value.as_deref(), out),
                 Part::KeyLength => display_or_absent(key.map(<[u8]>::len), out),
                 Part::ValueLength => display_or_absent(value.map(<[u8]>::len), out),
                 Part::Headers(encoding) => write_headers(record, *encoding, out),
@@ -107,6 +119,15 @@ impl FromStr for Template {
 }
 
 impl Encoding {
+    const fn is_text(self) -> bool {
+        matches!(self, Self::Raw | Self::Printable)
+    }
+
+    fn write_field(self, stored: Option<&[u8]>, decoded: Option<&str>, out: &mut Vec<u8>) {
+        let decoded = decoded.filter(|_| self.is_text()).map(str::as_bytes);
+        self.write(decoded.or(stored).unwrap_or_default(), out);
+    }
+
     fn write(self, bytes: &[u8], out: &mut Vec<u8>) {
         match self {
             Self::Raw => out.extend_from_slice(bytes),
@@ -200,7 +221,7 @@ mod tests {
 
     fn render(template: &Template, record: &ConsumerRecord) -> Vec<u8> {
         let mut out = Vec::new();
-        template.write(record, &mut out);
+        template.write(record, &Decoded::default(), &mut out);
         out
     }
 

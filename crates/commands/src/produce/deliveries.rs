@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 
-use ottla_client::{Delivery, Producer, Record, RecordMetadata};
+use ottla_client::{Delivery, ErrorCode, Producer, Record, RecordMetadata};
 use serde::Serialize;
 
 use super::input::Location;
@@ -72,7 +72,7 @@ impl Deliveries {
             Ok(delivery) => self.pending.push_back(Pending { delivery, location: location.clone(), bytes }),
             Err(error) => {
                 self.totals.failed += 1;
-                return Err(explain(error, location, bytes, self.batch_size_bytes));
+                return Err(self.explain(error, location, bytes));
             }
         }
         Ok(())
@@ -109,16 +109,25 @@ impl Deliveries {
             }
             Err(error) => {
                 self.totals.failed += 1;
-                self.first_error
-                    .get_or_insert_with(|| explain(error, &oldest.location, oldest.bytes, self.batch_size_bytes));
+                if self.first_error.is_none() {
+                    let (location, bytes) = (oldest.location.clone(), oldest.bytes);
+                    self.first_error = Some(self.explain(error, &location, bytes));
+                }
             }
         }
         self.pending.pop_front();
     }
-}
 
-fn explain(error: ottla_client::Error, location: &Location, bytes: u64, batch_size_bytes: u64) -> Error {
-    // After a timeout, the broker may have stored the record although no acknowledgement arrived.
-    let outcome = if error.is_retriable() { "was not acknowledged" } else { "was not delivered" };
-    delivery_error(error, bytes < batch_size_bytes).context(format!("{location} ({}) {outcome}", format_bytes(bytes)))
+    fn explain(&self, error: ottla_client::Error, location: &Location, bytes: u64) -> Error {
+        // After a timeout, the broker may have stored the record although no acknowledgement arrived.
+        let outcome = if error.is_retriable() { "was not acknowledged" } else { "was not delivered" };
+        let is_invalid = error.code() == Some(ErrorCode::InvalidRecord);
+        let mut error = delivery_error(error, bytes < self.batch_size_bytes);
+        // A broker rejects a whole batch, so the invalid record may be a later one.
+        let mut rejections = self.pending.iter().filter_map(|it| Some((&it.location, it.delivery.rejection()?)));
+        if is_invalid && let Some((invalid, reason)) = rejections.next() {
+            error = error.context(format!("the broker rejected {invalid}: {}", reason.trim_end_matches('.')));
+        }
+        error.context(format!("{location} ({}) {outcome}", format_bytes(bytes)))
+    }
 }

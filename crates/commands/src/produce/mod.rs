@@ -3,6 +3,7 @@
 //! The command stops reading at the first record that fails, and succeeds only if every record was delivered.
 
 mod deliveries;
+mod encoding;
 mod input;
 mod layout;
 
@@ -15,10 +16,11 @@ use std::time::Instant;
 
 use clap::Args;
 use ottla_client::admin::NewTopic;
-use ottla_client::{Acks, ErrorCode, Producer};
+use ottla_client::{Acks, ErrorCode, Producer, Record};
 use serde::Serialize;
 
 use self::deliveries::{Deliveries, Totals};
+use self::encoding::{Encoders, EncodingArgs};
 use self::input::{Input, is_stdin};
 use self::layout::Layout;
 use crate::context::Context;
@@ -39,6 +41,9 @@ use crate::units::{format_bytes, format_duration, plural};
     "ottla produce numbers --create --file numbers.txt --compression zstd",
     "echo '{\"key\": \"ann\", \"value\": {\"base64\": \"/wA=\"}}' | ottla produce orders --json",
     "ottla produce orders --key ann --tombstone",
+    crate::schema::EXAMPLE_FILE,
+    "ottla produce sales --create --schema order.avsc '{\"total\": 12}'",
+    "ottla produce sales --schema latest '{\"total\": 7}'",
 ]))]
 pub(crate) struct ProduceArgs {
     /// The topic.
@@ -57,6 +62,8 @@ pub(crate) struct ProduceArgs {
     null_delimited: bool,
     #[command(flatten)]
     layout: Layout,
+    #[command(flatten)]
+    encoding: EncodingArgs,
     /// Create the topic with the cluster's defaults if it does not exist.
     #[arg(long)]
     create: bool,
@@ -83,6 +90,7 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
     let builder = args.producer.builder(cx, &[("allow.auto.create.topics", "false")])?.set_all(id);
     let producer = cx.connect(builder.connect()).await?;
     let partition_count = find_topic(&args, cx).await?;
+    let encoders = Box::pin(args.encoding.load(&args.topic, cx)).await?;
     let mut input = open_input(&args, cx)?;
     let is_transactional = producer.config().transactional_id.is_some();
     if is_transactional {
@@ -94,10 +102,12 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
     // A progress line would overwrite what the user is typing.
     let progress = (!is_typed(&args)).then(|| cx.progress(&args.topic, input.size_bytes));
     let mut deliveries = Deliveries::new(&producer);
+    let sending =
+        send_all(&args, partition_count, &encoders, &mut input, &producer, &mut deliveries, progress.as_ref());
     let sent = tokio::select! {
         biased;
         signal = interrupt.wait() => Err(signal.into()),
-        sent = send_all(&args, partition_count, &mut input, &producer, &mut deliveries, progress.as_ref()) => sent,
+        sent = sending => sent,
     };
     drop(progress);
 
@@ -169,6 +179,7 @@ fn open_input(args: &ProduceArgs, cx: &Context) -> Result<Input> {
 async fn send_all(
     args: &ProduceArgs,
     partition_count: usize,
+    encoders: &Encoders,
     input: &mut Input,
     producer: &Producer,
     deliveries: &mut Deliveries,
@@ -187,6 +198,9 @@ async fn send_all(
             let invalid = |error: Error| error.context(format!("{location} is invalid"));
             let Some(parsed) = args.layout.parse(entry).map_err(invalid)? else { continue };
             let record = args.layout.record(&args.topic, partition_count, &parsed)?;
+            let encoded = encoders.encode(record.key, record.value).map_err(invalid)?;
+            let (key, value) = (encoded.key.as_deref().or(record.key), encoded.value.as_deref().or(record.value));
+            let record = Record { key, value, ..record };
             if let Some(pace) = &mut pace {
                 pace.forget_backlog();
                 pace.next().await;

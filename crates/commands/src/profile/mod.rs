@@ -25,7 +25,7 @@ enum Verb {
     /// List the profiles.
     #[command(after_help = examples(&["ottla profile list"]))]
     List,
-    /// Create or change a profile, from the values of -b, -X and --config.
+    /// Create or change a profile, from the values of -b, --registry, -X and --config.
     #[command(after_help = examples(&["ottla profile set staging -b kafka-1.example:9092 -X client.id=ann"]))]
     Set {
         /// The name of the profile.

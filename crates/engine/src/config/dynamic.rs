@@ -7,14 +7,17 @@ use super::node::{NodeConfig, Reader};
 pub(crate) const OFFSETS_AUTO_REPLICATION: &str = "ottla.offsets.topic.auto.replication.enable";
 /// The property that sets whether the controller adds replicas to `__transaction_state` as brokers join.
 pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = "ottla.transaction.state.log.auto.replication.enable";
+/// The property that sets whether the controller adds replicas to the schema registry's topic as brokers join.
+pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = "ottla.registry.topic.auto.replication.enable";
 
-const RECONFIGURABLE: [&str; 8] = [
+const RECONFIGURABLE: [&str; 9] = [
     "group.consumer.assignment.interval.ms",
     "log.cleaner.backoff.ms",
     "log.cleaner.dedupe.buffer.size",
     "log.cleaner.threads",
     OFFSETS_AUTO_REPLICATION,
     "producer.id.expiration.ms",
+    SCHEMAS_AUTO_REPLICATION,
     "transaction.partition.verification.enable",
     TRANSACTIONS_AUTO_REPLICATION,
 ];

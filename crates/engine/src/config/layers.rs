@@ -11,11 +11,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::log::{CleanupPolicy, LogConfig};
-use ottla_protocol::records::{Compression, TargetCompression, TimestampType};
+use ottla_protocol::records::{Compression, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType};
 
 use super::key::{ConfigKey, Unit};
 use super::value::ConfigValue;
-use super::{ConfigType, topic};
+use super::{ConfigType, schema_validation, topic};
 
 /// Unparsed config values by name.
 pub type ConfigMap = BTreeMap<String, String>;
@@ -166,6 +166,10 @@ pub struct TopicConfig {
     pub unclean_leader_election_enable: bool,
     /// `max.decompressed.message.bytes`.
     pub max_decompressed_message_bytes: u32,
+    /// How keys are validated against the schema registry, if at all.
+    pub key_schema: Option<SchemaRule>,
+    /// How values are validated against the schema registry, if at all.
+    pub value_schema: Option<SchemaRule>,
 }
 
 /// The topic configs that the controller needs for leader election.
@@ -227,7 +231,19 @@ impl TopicReader<'_> {
             min_insync_replicas: self.unsigned("min.insync.replicas"),
             unclean_leader_election_enable: self.boolean("unclean.leader.election.enable"),
             max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),
+            key_schema: self.schema_rule(schema_validation::FOR_KEYS),
+            value_schema: self.schema_rule(schema_validation::FOR_VALUES),
         }
+    }
+
+    fn schema_rule(&self, [id_validation, strategy, payload_validation]: [&str; 3]) -> Option<SchemaRule> {
+        let validates_payload = self.boolean(payload_validation);
+        if !validates_payload && !self.boolean(id_validation) {
+            return None;
+        }
+        let ConfigValue::Text(class) = self.value(strategy) else { unreachable!("the strategy is a string config") };
+        let strategy = SubjectNameStrategy::from_class_name(&class).expect("the validator accepts only class names");
+        Some(SchemaRule { strategy, validates_payload })
     }
 
     fn value(&self, name: &str) -> ConfigValue {

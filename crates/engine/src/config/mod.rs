@@ -17,13 +17,17 @@ mod key;
 mod layers;
 mod listener;
 mod node;
+mod registry;
+mod schema_validation;
 pub mod topic;
 mod transactions;
 mod value;
 
 pub use client_metrics::CLIENT_METRICS;
 pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
-pub(crate) use dynamic::{OFFSETS_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION, is_reconfigurable};
+pub(crate) use dynamic::{
+    OFFSETS_AUTO_REPLICATION, SCHEMAS_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION, is_reconfigurable,
+};
 pub use error::ConfigError;
 pub use group::GROUP;
 pub use groups::GroupsConfig;
@@ -31,6 +35,7 @@ pub use key::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validato
 pub use layers::{ConfigMap, ElectionConfig, LayerValue, Layers, Properties, Source, TopicConfig, format_value};
 pub use listener::Listener;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
+pub use registry::RegistryConfig;
 pub use transactions::TransactionsConfig;
 pub use value::ConfigValue;
 
@@ -41,7 +46,9 @@ pub const MAX_VALUE_BYTES: usize = 32_767;
 
 /// Returns the names of all broker, topic, group and client metrics configs. A name can appear more than once.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    broker::keys().chain([topic::KEYS, CLIENT_METRICS, GROUP].into_iter().flatten()).map(|key| key.name)
+    broker::keys()
+        .chain([topic::KEYS, topic::EXTENSIONS, CLIENT_METRICS, GROUP].into_iter().flatten())
+        .map(|key| key.name)
 }
 
 #[cfg(test)]

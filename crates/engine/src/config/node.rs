@@ -15,6 +15,7 @@ use super::groups::{GroupsConfig, codec};
 use super::key::Status;
 use super::layers::{ConfigMap, Layers, Properties};
 use super::listener::{self, Listener};
+use super::registry::RegistryConfig;
 use super::transactions::TransactionsConfig;
 use super::value::ConfigValue;
 use super::{GROUP, broker, names, topic};
@@ -168,6 +169,8 @@ pub struct NodeConfig {
     pub groups: GroupsConfig,
     /// Transaction settings.
     pub transactions: TransactionsConfig,
+    /// Schema registry settings.
+    pub registry: RegistryConfig,
     /// The unparsed static properties, used by DescribeConfigs and as a layer of topic defaults.
     pub properties: Properties,
 }
@@ -195,7 +198,10 @@ impl NodeConfig {
         let reader = Reader { layers: Layers { broker: &none, cluster: &none, properties: &properties } };
         let node_id = reader.node_id().map_err(|error| errors.push(error)).unwrap_or_default();
         let listeners = listener::read(&properties).map_err(|error| errors.push(error)).unwrap_or_default();
-        let http_listener = reader.http_listener().map_err(|error| errors.push(error)).unwrap_or_default();
+        let http_listener = reader.host_and_port("ottla.http.listener");
+        let http_listener = http_listener.map_err(|error| errors.push(error)).unwrap_or_default();
+        let registry = reader.registry(&listeners, http_listener.as_ref().map(|(_, port)| *port));
+        let registry = registry.map_err(|error| errors.push(error)).unwrap_or_default();
         let http_allowed_hosts = reader.http_allowed_hosts().map_err(|error| errors.push(error)).unwrap_or_default();
         let (is_broker, is_controller) = (reader.has_role("broker"), reader.has_role("controller"));
         if errors.is_empty() {
@@ -252,6 +258,7 @@ impl NodeConfig {
                 .unwrap_or(0),
             groups: reader.groups(),
             transactions: reader.transactions(),
+            registry,
             properties,
         })
     }
@@ -411,10 +418,10 @@ impl Reader<'_> {
         }
     }
 
-    fn http_listener(&self) -> Result<Option<(String, u16)>, ConfigError> {
-        let Some(text) = self.text("ottla.http.listener") else { return Ok(None) };
+    pub(super) fn host_and_port(&self, name: &str) -> Result<Option<(String, u16)>, ConfigError> {
+        let Some(text) = self.text(name) else { return Ok(None) };
         let error = || ConfigError {
-            key: "ottla.http.listener".to_owned(),
+            key: name.to_owned(),
             message: format!("'{text}' is invalid; expected host:port, for example 127.0.0.1:9080"),
         };
         listener::host_and_port(&text).map(Some).ok_or_else(error)

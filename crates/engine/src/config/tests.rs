@@ -12,7 +12,7 @@ fn properties(pairs: &[(&str, &str)]) -> Properties {
 }
 
 fn every_key() -> Vec<&'static ConfigKey> {
-    broker::keys().chain(topic::KEYS).chain(GROUP).chain(CLIENT_METRICS).collect()
+    broker::keys().chain(topic::KEYS).chain(topic::EXTENSIONS).chain(GROUP).chain(CLIENT_METRICS).collect()
 }
 
 #[test]

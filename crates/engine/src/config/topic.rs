@@ -12,7 +12,11 @@ use super::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator}
 /// The valid values of `compression.type`.
 pub(super) const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
 
-/// All topic configs, sorted by name.
+/// The topic configs that Apache Kafka does not have. They are described only if they are set or requested by name, so
+/// that tools which copy all of a topic's configs to Apache Kafka keep working.
+pub const EXTENSIONS: &[ConfigKey] = super::schema_validation::KEYS;
+
+/// Apache Kafka's topic configs, sorted by name.
 pub const KEYS: &[ConfigKey] = &[
     key(
         "cleanup.policy",
@@ -363,7 +367,13 @@ pub const KEYS: &[ConfigKey] = &[
 /// Looks up a topic config by name.
 #[must_use]
 pub fn find(name: &str) -> Option<&'static ConfigKey> {
-    KEYS.binary_search_by(|key| key.name.cmp(name)).ok().map(|index| &KEYS[index])
+    let standard = KEYS.binary_search_by(|key| key.name.cmp(name)).ok().map(|index| &KEYS[index]);
+    standard.or_else(|| EXTENSIONS.iter().find(|key| key.name == name))
+}
+
+/// Returns the configs that describe a topic with these overrides.
+pub(crate) fn described(overrides: &super::ConfigMap) -> impl Iterator<Item = &'static ConfigKey> {
+    KEYS.iter().chain(EXTENSIONS.iter().filter(|key| overrides.contains_key(key.name)))
 }
 
 /// Validates a single topic override.
@@ -395,7 +405,7 @@ pub fn check_consistency(config: &super::TopicConfig) -> Result<(), alloc::strin
     Ok(())
 }
 
-const fn key(
+pub(super) const fn key(
     name: &'static str,
     kind: ConfigType,
     default: &'static str,

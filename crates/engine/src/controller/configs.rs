@@ -153,6 +153,9 @@ impl Controller {
             };
         }
         self.check_combination(&resource, &result)?;
+        if resource.kind == ResourceType::Topic {
+            self.protect_registry_records(&resource.name, &result)?;
+        }
         let removed = current.keys().filter(|name| !result.contains_key(*name)).map(|name| (name.clone(), None));
         let set = result.iter().filter(|(name, value)| current.get(*name) != Some(*value));
         let records: Vec<(String, Option<String>)> =

@@ -138,7 +138,7 @@ impl Controller {
             change.in_controlled_shutdown = -i8::from(was_shutting_down);
         });
         self.elect_missing_leaders(Some(node));
-        self.expand_coordinator_topics();
+        self.expand_system_topics();
     }
 
     /// Fences a broker, removing it from its leaderships and ISRs. Without ELR, the last member of an ISR stays in it.

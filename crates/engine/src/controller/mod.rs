@@ -7,8 +7,8 @@
 
 mod activation;
 mod alter_partition;
+mod auto_replication;
 mod configs;
-mod coordinator_topics;
 mod directories;
 mod elections;
 mod feature_updates;
@@ -24,6 +24,7 @@ mod racks;
 mod reassignments;
 mod recovery;
 mod registration;
+mod registry_topic;
 mod requests;
 mod sessions;
 #[cfg(test)]

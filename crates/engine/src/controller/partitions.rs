@@ -69,6 +69,7 @@ impl Controller {
                 requested.name, requested.count
             ));
         }
+        self.protect_registry_topic(&requested.name, "add partitions", ErrorCode::InvalidPartitions)?;
         let added = count - current;
         let Some(remaining) = budget.checked_sub(added) else {
             let message =

@@ -333,11 +333,14 @@ impl Controller {
     }
 
     fn check_delete(&self, state: &DeleteTopicState, version: i16) -> Result<TopicId, ApiError> {
+        let disabled = if version < 3 { ErrorCode::InvalidRequest } else { ErrorCode::TopicDeletionDisabled };
         if !self.config.delete_topic_enable {
-            let code = if version < 3 { ErrorCode::InvalidRequest } else { ErrorCode::TopicDeletionDisabled };
-            return Err(ApiError::new(code, "Topic deletion is disabled (delete.topic.enable=false)."));
+            return Err(ApiError::new(disabled, "Topic deletion is disabled (delete.topic.enable=false)."));
         }
         let id = self.resolve(state);
+        if let Some(topic) = id.and_then(|id| self.image.topics.by_id(id)) {
+            self.protect_registry_topic(&topic.name, "delete it", disabled)?;
+        }
         match (&state.name, state.topic_id.is_zero()) {
             (Some(_), false) => {
                 Err(ApiError::new(ErrorCode::InvalidRequest, "You may not specify both topic name and topic id."))

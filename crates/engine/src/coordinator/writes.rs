@@ -243,8 +243,9 @@ impl<S: Shard> WriteQueue<S> {
                 break;
             }
         }
-        (batch.record_count() > 0)
-            .then(|| Next::Append(Append { batch: CheckedBatch::from_built(batch.build()), check }))
+        (batch.record_count() > 0).then(|| {
+            Next::Append(Append { batch: CheckedBatch::from_built(batch.build()), check, expected_offset: None })
+        })
     }
 }
 

@@ -83,5 +83,5 @@ pub(crate) fn topic_entries<'a>(
     layers: &'a Layers<'a>,
     overrides: &'a ConfigMap,
 ) -> impl Iterator<Item = ConfigEntry> + 'a {
-    topic::KEYS.iter().map(move |key| entry(key, layers, Some((overrides, Source::DynamicTopic))))
+    topic::described(overrides).map(move |key| entry(key, layers, Some((overrides, Source::DynamicTopic))))
 }

@@ -14,6 +14,7 @@ pub(crate) fn layers<'a>(image: &'a Image, config: &'a NodeConfig) -> Layers<'a>
 }
 
 /// Returns a topic's effective configuration.
-pub(crate) fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicConfig {
+#[must_use]
+pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicConfig {
     layers(image, config).topic_config(image.configs.get(&ConfigResource::topic(&topic.name)))
 }

@@ -19,7 +19,8 @@ pub(crate) mod tests;
 pub use change::{Change, HostedPartition};
 pub(crate) use coordinator_topics::CoordinatorTopic;
 pub(crate) use describe::topic_entries;
-pub(crate) use effective::{layers, topic_config};
+pub(crate) use effective::layers;
+pub use effective::topic_config;
 pub(crate) use features::{
     ELR_VERSION, FEATURES, Feature, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES, TRANSACTION_VERSION,
 };

@@ -26,7 +26,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::ProducerIdAndEpoch;
+use ottla_protocol::ids::{Offset, ProducerIdAndEpoch};
 use ottla_protocol::log::{LogId, Ticket};
 use ottla_protocol::messages::{ProduceRequest, ProduceResponse};
 use ottla_protocol::records::{CheckedBatch, ValidationError};
@@ -61,6 +61,8 @@ struct Slot {
     /// Whether the partition is still waiting for its result.
     is_open: bool,
     check: TransactionCheck,
+    /// The offset that a conditional append must get.
+    expected_offset: Option<Offset>,
 }
 
 /// A Produce request in flight.
@@ -256,8 +258,8 @@ impl PendingProduce {
         done: &mut Vec<Completion>,
         cx: &mut Context<'_>,
     ) {
-        let Slot { log, check, .. } = self.slots[waiter.slot];
-        let append = Append { batch, check };
+        let Slot { log, check, expected_offset, .. } = self.slots[waiter.slot];
+        let append = Append { batch, check, expected_offset };
         match log.and_then(|log| replicas.get_mut(log)) {
             Some(replica) => replica.append(append, self.acks, Waiter::Produce(waiter), cx.now, done, cx.effects),
             // The partition was deleted while the batch was being validated.

@@ -1,15 +1,19 @@
 //! The checks on a Produce request that precede the validation of its batches.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use ottla_protocol::messages::{ProduceRequest, ProduceResponse};
-use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, ValidationRules};
+use ottla_protocol::records::{
+    MAX_DECOMPRESSED_BYTES, REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition,
+};
 
 use super::{PendingProduce, Slot, Stage};
 use crate::config::TopicConfig;
@@ -51,7 +55,9 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
         stage: Stage::Checking,
     };
     let admin = request.client_id.as_deref() == Some(ADMIN_CLIENT_ID);
-    let mut admitter = Admitter { pending: &mut pending, jobs: Vec::new(), logs: BTreeSet::new(), replicas };
+    let is_registry = request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID);
+    let mut admitter =
+        Admitter { pending: &mut pending, jobs: Vec::new(), logs: BTreeSet::new(), replicas, is_registry };
     for topic in body.topic_data {
         admitter.topic(topic, acks.is_some(), admin, cx);
     }
@@ -64,6 +70,14 @@ struct Admitter<'a> {
     jobs: Vec<CheckJob>,
     logs: BTreeSet<LogId>,
     replicas: &'a Replicas,
+    /// Whether the request is from a schema registry, whose appends are conditional.
+    is_registry: bool,
+}
+
+/// A partition that has passed the checks.
+struct Admitted {
+    job: CheckJob,
+    expected_offset: Option<Offset>,
 }
 
 impl Admitter<'_> {
@@ -97,7 +111,7 @@ impl Admitter<'_> {
         }
     }
 
-    fn admit(&mut self, log: LogId, data: &PartitionProduceData, cx: &Context<'_>) -> Result<CheckJob, ErrorCode> {
+    fn admit(&mut self, log: LogId, data: &PartitionProduceData, cx: &Context<'_>) -> Result<Admitted, ErrorCode> {
         // The results of two entries for the same partition would be indistinguishable in the response.
         if !self.logs.insert(log) {
             return Err(ErrorCode::InvalidRecord);
@@ -105,7 +119,12 @@ impl Admitter<'_> {
         let replica = self.replicas.get_leader(log, None)?;
         let records = data.records.as_ref().and_then(|records| records.in_memory()).ok_or(ErrorCode::InvalidRecord)?;
         let rules = rules(&replica.config, self.pending.version, cx.now.wall);
-        Ok(CheckJob { records: records.clone(), rules })
+        let (expected_offset, records) = match self.is_registry.then(|| split_condition(records)).flatten() {
+            Some((expected, records)) => (Some(expected), records),
+            None => (None, records.clone()),
+        };
+        let schema_rules = schema_rules(&replica.config, &replica.name.topic);
+        Ok(Admitted { job: CheckJob { records, rules, schema_rules }, expected_offset })
     }
 
     fn slot(
@@ -113,17 +132,18 @@ impl Admitter<'_> {
         topic_index: usize,
         index: i32,
         log: Option<LogId>,
-        result: Result<CheckJob, ErrorCode>,
+        result: Result<Admitted, ErrorCode>,
         cx: &mut Context<'_>,
     ) {
         let Some(topic) = self.pending.response.responses.get_mut(topic_index) else { return };
         let position = (topic_index, topic.partition_responses.len());
         topic.partition_responses.push(PartitionProduceResponse { index, base_offset: -1, ..Default::default() });
         let slot = self.pending.slots.len();
-        self.pending.slots.push(Slot { position, log, is_open: true, check: TransactionCheck::None });
+        let expected_offset = result.as_ref().ok().and_then(|admitted| admitted.expected_offset);
+        self.pending.slots.push(Slot { position, log, is_open: true, check: TransactionCheck::None, expected_offset });
         self.pending.open_slots += 1;
         match result {
-            Ok(job) => {
+            Ok(Admitted { job, .. }) => {
                 self.pending.jobs.push(slot);
                 self.jobs.push(job);
             }
@@ -146,4 +166,9 @@ fn rules(config: &TopicConfig, produce_version: i16, now: Timestamp) -> Validati
         max_decompressed_bytes: MAX_DECOMPRESSED_BYTES.min(config.max_decompressed_message_bytes.into()),
         now,
     }
+}
+
+fn schema_rules(config: &TopicConfig, topic: &str) -> Option<Box<SchemaRules>> {
+    let (key, value) = (config.key_schema, config.value_schema);
+    (key.is_some() || value.is_some()).then(|| Box::new(SchemaRules { topic: topic.to_string(), key, value }))
 }

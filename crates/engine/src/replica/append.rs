@@ -34,11 +34,13 @@ pub(super) struct InFlight {
 pub(crate) struct Append {
     pub(crate) batch: CheckedBatch,
     pub(crate) check: TransactionCheck,
+    /// If set, the batch is rejected with OFFSET_OUT_OF_RANGE unless it would get this offset.
+    pub(crate) expected_offset: Option<Offset>,
 }
 
 impl From<CheckedBatch> for Append {
     fn from(batch: CheckedBatch) -> Self {
-        Self { batch, check: TransactionCheck::None }
+        Self { batch, check: TransactionCheck::None, expected_offset: None }
     }
 }
 
@@ -62,7 +64,7 @@ impl Replica {
 
     fn try_append(
         &mut self,
-        Append { batch, check }: Append,
+        Append { batch, check, expected_offset }: Append,
         acks: Acks,
         waiter: Waiter,
         now: Now,
@@ -83,6 +85,9 @@ impl Replica {
         }
         let summary = batch.summary;
         let base_offset = self.next_offset;
+        if expected_offset.is_some_and(|expected| expected != base_offset) {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
         let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
         self.check_transaction(&summary, &check)?;
         let marker = if let TransactionCheck::Marker(marker) = &check { Some(&marker.end) } else { None };

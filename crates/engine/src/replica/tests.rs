@@ -88,6 +88,8 @@ impl Harness {
             min_insync_replicas,
             unclean_leader_election_enable: false,
             max_decompressed_message_bytes: 1 << 30,
+            key_schema: None,
+            value_schema: None,
         };
         let log = DerivedStateWriter::new(state.derived.producers(), state.derived.epochs());
         let state = LogState { derived: log.state().clone(), ..state };

@@ -34,7 +34,7 @@ pub(crate) struct Marker {
 impl From<Marker> for Append {
     fn from(marker: Marker) -> Self {
         let batch = CheckedBatch::from_built(end_txn_batch(&marker.end, marker.result));
-        Self { batch, check: TransactionCheck::Marker(marker) }
+        Self { batch, check: TransactionCheck::Marker(marker), expected_offset: None }
     }
 }
 

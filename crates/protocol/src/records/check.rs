@@ -193,15 +193,16 @@ fn check_records(
 }
 
 /// The invalid records of a well-formed batch (KIP-467).
-#[derive(Default)]
-struct RecordErrors {
+#[derive(Debug, Default)]
+pub struct RecordErrors {
     count: u32,
     has_timestamp_error: bool,
     listed: Vec<(i32, Option<String>)>,
 }
 
 impl RecordErrors {
-    fn add(&mut self, index: u32, reason: impl FnOnce() -> String) {
+    /// Adds the record at `index` in the batch. `reason` is called only for the first [`MAX_RECORD_ERRORS`] records.
+    pub fn add(&mut self, index: u32, reason: impl FnOnce() -> String) {
         self.count += 1;
         if self.listed.len() < MAX_RECORD_ERRORS {
             // The index is below the record count, which is an i32 on the wire.
@@ -209,7 +210,11 @@ impl RecordErrors {
         }
     }
 
-    fn into_result(self, record_count: u32) -> Result<(), ValidationError> {
+    /// Rejects the batch if any record was added.
+    ///
+    /// # Errors
+    /// The partition's error for the Produce response.
+    pub fn into_result(self, record_count: u32) -> Result<(), ValidationError> {
         if self.count == 0 {
             return Ok(());
         }

@@ -20,8 +20,8 @@ const CLUSTER_ID_KEY: &str = "ottla.cluster.id";
 /// The image's cluster id when `CLUSTER_ID` is not set.
 const IMAGE_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// `OTTLA_*` variables that configure the command line rather than the node.
-const NOT_SETTINGS: [&str; 5] =
-    ["OTTLA_BOOTSTRAP", "OTTLA_LOG", "OTTLA_LOG_FORMAT", "OTTLA_NO_EXPLORER", "OTTLA_WEB_DIR"];
+const NOT_SETTINGS: [&str; 6] =
+    ["OTTLA_BOOTSTRAP", "OTTLA_LOG", "OTTLA_LOG_FORMAT", "OTTLA_NO_EXPLORER", "OTTLA_REGISTRY", "OTTLA_WEB_DIR"];
 /// Prefixes of broker properties that also exist in the Java client or librdkafka.
 const SHARED_WITH_CLIENTS: [&str; 13] = [
     "compression.",

@@ -35,6 +35,7 @@ pub(crate) struct Shares {
     pub(crate) total: usize,
     pub(crate) files: FileLimits,
     pub(crate) http_connections: usize,
+    pub(crate) registry_connections: usize,
     /// Connections that only controller listeners may accept, in addition to `client_connections`.
     pub(crate) controller_connections: usize,
     pub(crate) client_connections: usize,
@@ -44,11 +45,12 @@ impl Shares {
     fn from_total(total: usize) -> Self {
         let part = |divisor: usize| (total / divisor).max(1);
         let files = FileLimits { cached: part(4).min(MAX_LOG_FILES), retained: part(16).min(MAX_LOG_FILES) };
-        let (http_connections, controller_connections) = (part(32), part(32));
+        let (http_connections, registry_connections, controller_connections) = (part(32), part(32), part(32));
         let reserve = part(4).min(MAX_RESERVE);
-        let others = reserve + files.cached + files.retained + http_connections + controller_connections;
+        let others =
+            reserve + files.cached + files.retained + http_connections + registry_connections + controller_connections;
         let client_connections = total.saturating_sub(others).max(1);
-        Self { total, files, http_connections, controller_connections, client_connections }
+        Self { total, files, http_connections, registry_connections, controller_connections, client_connections }
     }
 }
 
@@ -91,9 +93,20 @@ mod tests {
     #[test]
     fn the_shares_leave_a_reserve_under_every_limit() {
         for total in [64, 256, 1024, 4096, 65_536, 1 << 20, 1 << 30] {
-            let Shares { files, http_connections, controller_connections, client_connections, .. } =
-                Shares::from_total(total);
-            let used = files.cached + files.retained + http_connections + controller_connections + client_connections;
+            let Shares {
+                files,
+                http_connections,
+                registry_connections,
+                controller_connections,
+                client_connections,
+                ..
+            } = Shares::from_total(total);
+            let used = files.cached
+                + files.retained
+                + http_connections
+                + registry_connections
+                + controller_connections
+                + client_connections;
             assert_eq!(total - used, (total / 4).min(MAX_RESERVE), "limit {total}");
             assert!(client_connections >= total / 3, "limit {total}");
         }

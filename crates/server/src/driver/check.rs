@@ -5,18 +5,22 @@
 //! retried on the light pool with a larger limit. The last attempt runs on the heavy pool, where only the limit in the
 //! batch's validation rules applies. A decompression bomb thus mainly delays other requests that need the heavy pool. A
 //! failed attempt wastes only the work of decompressing up to its limit, rounded up to a whole block of the codec.
+//!
+//! Schema ids are validated along with the batch. Validation that needs parsed schemas has its own pool, so it cannot
+//! delay other topics. If a schema is unknown, the registry catches up once and the batch is checked again.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 
-use bytes::Bytes;
 use ottla_engine::Input;
 use ottla_engine::effect::CheckJob;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::Ticket;
-use ottla_protocol::records::{CheckedBatch, ValidationError, ValidationRules, check};
+use ottla_protocol::records::{
+    BatchView, CheckedBatch, DecompressError, RecordIter, SchemaRules, ValidationError, ValidationRules, check,
+};
 use tokio::runtime::Handle;
 
-use super::{Driver, Pool};
+use super::{Driver, Pool, SchemaValidator};
 
 /// The maximum decompressed size of a batch that is checked on a network thread.
 const INLINE_DECOMPRESSED_BYTES: u64 = 128 * 1024;
@@ -24,6 +28,8 @@ const INLINE_DECOMPRESSED_BYTES: u64 = 128 * 1024;
 const INLINE_BYTES: usize = 2 * 1024 * 1024;
 /// The maximum decompressed size of a batch that is checked on the light pool.
 const LIGHT_DECOMPRESSED_BYTES: u64 = 4 * 1024 * 1024;
+/// The maximum decompressed size of a batch on a topic with schema validation, which holds all records in memory.
+const SCHEMA_DECOMPRESSED_BYTES: u64 = 64 * 1024 * 1024;
 
 type Checked = Result<CheckedBatch, ValidationError>;
 
@@ -32,6 +38,34 @@ type Checked = Result<CheckedBatch, ValidationError>;
 pub(super) struct CheckPools {
     light: Pool,
     heavy: Pool,
+    schemas: Pool,
+    pub(super) schema_validator: OnceLock<Weak<dyn SchemaValidator>>,
+}
+
+/// Where a batch is checked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Tier {
+    Inline,
+    Light,
+    Heavy,
+    Schemas,
+}
+
+impl Tier {
+    /// Returns the limit on a batch's decompressed size, and the tier for batches that exceed it.
+    const fn limit(self) -> Option<(u64, Self)> {
+        match self {
+            Self::Inline => Some((INLINE_DECOMPRESSED_BYTES, Self::Light)),
+            Self::Light => Some((LIGHT_DECOMPRESSED_BYTES, Self::Heavy)),
+            Self::Heavy | Self::Schemas => None,
+        }
+    }
+}
+
+/// Why a batch has no result yet.
+enum Deferral {
+    MoveTo(Tier),
+    CatchUp(Arc<dyn SchemaValidator>),
 }
 
 impl CheckPools {
@@ -39,29 +73,35 @@ impl CheckPools {
         Self {
             light: Pool::new("check", cores, runtime.clone()),
             heavy: Pool::new("heavy-check", (cores / 2).max(1), runtime.clone()),
+            schemas: Pool::new("schema-check", cores, runtime.clone()),
+            schema_validator: OnceLock::new(),
         }
     }
 
     /// Checks cheap batches inline and returns the result. Otherwise returns `None`, and a pool steps the core with the
     /// result later.
     pub(super) fn run(&self, driver: &Arc<Driver>, ticket: Ticket, jobs: Vec<CheckJob>) -> Option<Input> {
-        let mut pending = PendingChecks::new(ticket, jobs);
-        if pending.bytes <= INLINE_BYTES && pending.attempt(INLINE_DECOMPRESSED_BYTES) {
-            return Some(pending.report());
+        let size_bytes: usize = jobs.iter().map(|job| job.records.len()).sum();
+        let pending = PendingChecks { ticket, results: Vec::with_capacity(jobs.len()), jobs, caught_up: None };
+        if size_bytes <= INLINE_BYTES {
+            return pending.advance(driver, Tier::Inline);
         }
-        let driver = Arc::clone(driver);
-        self.light.run(move || {
-            if pending.attempt(LIGHT_DECOMPRESSED_BYTES) {
-                driver.step([pending.report()]);
-                return;
-            }
-            let heavy = driver.checks.heavy.clone();
-            heavy.run(move || {
-                pending.attempt(u64::MAX);
-                driver.step([pending.report()]);
-            });
-        });
+        self.submit(driver, pending, Tier::Light);
         None
+    }
+
+    fn submit(&self, driver: &Arc<Driver>, pending: PendingChecks, tier: Tier) {
+        let pool = match tier {
+            Tier::Inline | Tier::Light => &self.light,
+            Tier::Heavy => &self.heavy,
+            Tier::Schemas => &self.schemas,
+        };
+        let driver = Arc::clone(driver);
+        pool.run(move || {
+            if let Some(report) = pending.advance(&driver, tier) {
+                driver.step([report]);
+            }
+        });
     }
 }
 
@@ -70,35 +110,94 @@ struct PendingChecks {
     ticket: Ticket,
     jobs: Vec<CheckJob>,
     results: Vec<Checked>,
-    bytes: usize,
+    /// The result of letting the schema registry catch up, once that has been tried.
+    caught_up: Option<Result<(), String>>,
 }
 
 impl PendingChecks {
-    fn new(ticket: Ticket, jobs: Vec<CheckJob>) -> Self {
-        let bytes = jobs.iter().map(|job| job.records.len()).sum();
-        Self { ticket, results: Vec::with_capacity(jobs.len()), jobs, bytes }
-    }
-
-    /// Checks the remaining batches until one exceeds the limit. Returns whether all are done.
-    fn attempt(&mut self, limit_bytes: u64) -> bool {
+    /// Checks the remaining batches, and returns the report. Returns `None` if the work continues on another thread.
+    fn advance(mut self, driver: &Arc<Driver>, tier: Tier) -> Option<Input> {
         while let Some(job) = self.jobs.get(self.results.len()) {
-            let Some(result) = attempt(&job.records, &job.rules, limit_bytes) else { return false };
-            self.results.push(result);
+            match self.attempt(job, tier, &driver.checks) {
+                Ok(result) => self.results.push(result),
+                Err(deferral) => {
+                    self.defer(driver, deferral);
+                    return None;
+                }
+            }
         }
-        true
+        Some(Input::RecordsChecked(self.ticket, self.results))
     }
 
-    fn report(self) -> Input {
-        Input::RecordsChecked(self.ticket, self.results)
+    fn defer(self, driver: &Arc<Driver>, deferral: Deferral) {
+        match deferral {
+            Deferral::MoveTo(tier) => driver.checks.submit(driver, self, tier),
+            Deferral::CatchUp(validator) => {
+                let driver = Arc::clone(driver);
+                validator.catch_up(Box::new(move |result| {
+                    driver.checks.submit(&driver, Self { caught_up: Some(result), ..self }, Tier::Schemas);
+                }));
+            }
+        }
+    }
+
+    /// Checks one batch within the limits of `tier`.
+    fn attempt(&self, job: &CheckJob, tier: Tier, pools: &CheckPools) -> Result<Checked, Deferral> {
+        let mut max_decompressed_bytes = job.rules.max_decompressed_bytes;
+        if let Some(rules) = &job.schema_rules {
+            if tier != Tier::Schemas && rules.needs_schemas() {
+                return Err(Deferral::MoveTo(Tier::Schemas));
+            }
+            max_decompressed_bytes = max_decompressed_bytes.min(SCHEMA_DECOMPRESSED_BYTES);
+        }
+        let limit = tier.limit().filter(|(limit_bytes, _)| *limit_bytes < max_decompressed_bytes);
+        let max_decompressed_bytes = limit.map_or(max_decompressed_bytes, |(limit_bytes, _)| limit_bytes);
+        let result = check(&job.records, &ValidationRules { max_decompressed_bytes, ..job.rules });
+        match (result, limit, &job.schema_rules) {
+            (Err(error), Some((_, next)), _) if error.code == ErrorCode::MessageTooLarge => Err(Deferral::MoveTo(next)),
+            (Ok(batch), _, Some(rules)) => Ok(self.check_schemas(&batch, rules, pools)?.map(|()| batch)),
+            (result, _, _) => Ok(result),
+        }
+    }
+
+    fn check_schemas(
+        &self,
+        batch: &CheckedBatch,
+        rules: &SchemaRules,
+        pools: &CheckPools,
+    ) -> Result<Result<(), ValidationError>, Deferral> {
+        let Some(validator) = pools.schema_validator.get().and_then(Weak::upgrade) else {
+            return Ok(Err(unavailable("the schema registry is not running")));
+        };
+        let view = BatchView::parse(&batch.bytes).expect("a checked batch is well-formed");
+        let body = match view.decompressed(SCHEMA_DECOMPRESSED_BYTES) {
+            Ok(body) => body,
+            Err(error) => return Ok(Err(too_large(&error))),
+        };
+        let Err(rejection) = validator.validate(RecordIter::new(view.header(), &body), body.len(), rules) else {
+            return Ok(Ok(()));
+        };
+        match &self.caught_up {
+            None if rejection.has_unknown_schema => Err(Deferral::CatchUp(validator)),
+            Some(Err(reason)) if rejection.has_unknown_schema => Ok(Err(unavailable(reason))),
+            Some(Ok(())) if rejection.has_unknown_schema && validator.is_loading() => {
+                Ok(Err(unavailable("the schema registry is reloading its topic")))
+            }
+            None | Some(_) => {
+                validator.on_rejected();
+                Ok(Err(rejection.error))
+            }
+        }
     }
 }
 
-/// Checks one batch, decompressing at most `limit_bytes`. Returns `None` if the batch exceeds `limit_bytes` but may be
-/// within the limit in `rules`. The caller must then retry with a larger limit.
-fn attempt(records: &Bytes, rules: &ValidationRules, limit_bytes: u64) -> Option<Checked> {
-    let limited = ValidationRules { max_decompressed_bytes: rules.max_decompressed_bytes.min(limit_bytes), ..*rules };
-    let result = check(records, &limited);
-    let is_limited = limited.max_decompressed_bytes < rules.max_decompressed_bytes;
-    let is_too_large = result.as_ref().is_err_and(|error| error.code == ErrorCode::MessageTooLarge);
-    (!(is_limited && is_too_large)).then_some(result)
+/// Returns an error that every client retries, and that guarantees that nothing was appended. Apache Kafka uses the
+/// same code when it cannot reach a transaction coordinator to verify a batch.
+fn unavailable(reason: &str) -> ValidationError {
+    ValidationError { code: ErrorCode::NotEnoughReplicas, message: Some(reason.to_owned()), record_errors: Vec::new() }
+}
+
+/// A checked batch is well-formed, so only its size can prevent decompression.
+fn too_large(error: &DecompressError) -> ValidationError {
+    ValidationError { code: ErrorCode::MessageTooLarge, message: Some(error.to_string()), record_errors: Vec::new() }
 }

@@ -26,13 +26,14 @@ mod job;
 mod log_queue;
 mod machine;
 mod pool;
+mod schema_validator;
 mod timer;
 mod work;
 
 use std::collections::{HashMap, VecDeque};
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 
 use crossbeam_utils::CachePadded;
 use ottla_engine::effect::Response;
@@ -61,6 +62,7 @@ use work::Work;
 pub use clock::{Clock, wall};
 pub use machine::StateMachine;
 pub use pool::Pool;
+pub(crate) use schema_validator::SchemaValidator;
 
 /// The destination of a request's response.
 pub trait Responder: fmt::Debug + Send {
@@ -191,6 +193,12 @@ impl Driver {
         });
         housekeeping::start(Arc::clone(&driver), runtime);
         driver
+    }
+
+    /// Sets the validator for topics with schema validation. The reference is weak because the validator uses the
+    /// driver.
+    pub(crate) fn set_schema_validator(&self, validator: Weak<dyn SchemaValidator>) {
+        self.checks.schema_validator.get_or_init(|| validator);
     }
 
     /// Returns the connections to other nodes.

@@ -347,7 +347,11 @@ async fn validation_result_does_not_depend_on_the_pool() {
         let size = records.len();
         let (driver, inputs) = drive(move |input, effects, _| {
             if let Input::Start(_) = input {
-                let job = ottla_engine::effect::CheckJob { records: records.clone(), rules: rules(allowed) };
+                let job = ottla_engine::effect::CheckJob {
+                    records: records.clone(),
+                    rules: rules(allowed),
+                    schema_rules: None,
+                };
                 effects.push(Effect::CheckRecords(Ticket(5), vec![job]));
             }
         });

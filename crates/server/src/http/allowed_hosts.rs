@@ -9,7 +9,7 @@ use std::sync::{Arc, Once};
 
 use axum::extract::{Request, State};
 use axum::http::uri::Authority;
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use ottla_engine::config::NodeConfig;
@@ -25,10 +25,10 @@ const ADVICE: &str = "This host name is not allowed. If it is yours, add it to o
 pub struct AllowedHosts {
     /// Lowercase patterns: a name, `.domain` for a domain and its subdomains, or `*`.
     patterns: Vec<String>,
-    /// Whether `/metrics` is subject to the allowlist. True if all bound addresses are loopback addresses, or if
-    /// `ottla.http.allowed.hosts` is set. Otherwise `/metrics` is exempt, because remote scrapers use host names that
-    /// the node cannot predict.
-    checks_metrics: bool,
+    /// Whether `/metrics` and the schema registry are subject to the allowlist. True if all bound addresses are
+    /// loopback addresses, or if `ottla.http.allowed.hosts` is set. Otherwise they are exempt, because remote scrapers
+    /// and serializers use host names that the node cannot predict.
+    checks_services: bool,
     first_rejection: Once,
 }
 
@@ -42,13 +42,31 @@ impl AllowedHosts {
         let is_local = addresses.iter().all(|address| address.ip().is_loopback());
         Self {
             patterns: patterns.map(|pattern| normalize(&pattern)).collect(),
-            checks_metrics: is_local || !config.http_allowed_hosts.is_empty(),
+            checks_services: is_local || !config.http_allowed_hosts.is_empty(),
             first_rejection: Once::new(),
         }
     }
 
+    /// Checks a request to a port that only programs use.
+    ///
+    /// # Errors
+    /// The advice for the client.
+    pub(crate) fn check_for_services(&self, headers: &HeaderMap) -> Result<(), &'static str> {
+        if self.checks_services { self.check("/", headers) } else { Ok(()) }
+    }
+
+    /// A request without a `Host` header is allowed, because it cannot come from a browser.
+    fn check(&self, path: &str, headers: &HeaderMap) -> Result<(), &'static str> {
+        let mut hosts = headers.get_all(header::HOST).iter();
+        let Some(host) = hosts.find(|host| !self.allows(path, host.as_bytes())) else { return Ok(()) };
+        self.first_rejection.call_once(|| {
+            tracing::warn!(?host, "Rejected an HTTP request; further rejections are not logged. {ADVICE}");
+        });
+        Err(ADVICE)
+    }
+
     fn allows(&self, path: &str, host: &[u8]) -> bool {
-        if matches!(path, "/healthz" | "/readyz") || (path == "/metrics" && !self.checks_metrics) {
+        if matches!(path, "/healthz" | "/readyz") || (path == "/metrics" && !self.checks_services) {
             return true;
         }
         let Ok(authority) = Authority::try_from(host) else { return false };
@@ -66,17 +84,12 @@ impl AllowedHosts {
     }
 }
 
-/// Middleware that responds with 403 to a host that is not allowed. A request without a `Host` header is allowed,
-/// because it cannot come from a browser.
+/// Middleware that responds with 403 to a host that is not allowed.
 pub(super) async fn check(State(allowed): State<Arc<AllowedHosts>>, request: Request, next: Next) -> Response {
-    let mut hosts = request.headers().get_all(header::HOST).iter();
-    if let Some(host) = hosts.find(|host| !allowed.allows(request.uri().path(), host.as_bytes())) {
-        allowed.first_rejection.call_once(|| {
-            tracing::warn!(?host, "Rejected an HTTP request; further rejections are not logged. {ADVICE}");
-        });
-        return (StatusCode::FORBIDDEN, format!("{ADVICE}\n")).into_response();
+    match allowed.check(request.uri().path(), request.headers()) {
+        Ok(()) => next.run(request).await,
+        Err(advice) => (StatusCode::FORBIDDEN, format!("{advice}\n")).into_response(),
     }
-    next.run(request).await
 }
 
 fn normalize(name: &str) -> String {

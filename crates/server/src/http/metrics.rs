@@ -19,6 +19,7 @@ use crate::driver::Driver;
 use crate::lag::LagMonitor;
 use crate::net::Net;
 use crate::observe::{Counters, DROPPED_LOG_LINES};
+use crate::registry::Registry as SchemaRegistry;
 
 /// The registry of all of a node's metrics.
 #[derive(Debug)]
@@ -35,6 +36,7 @@ impl Metrics {
         driver: Arc<Driver>,
         descriptors: Arc<Descriptors>,
         lag: Arc<LagMonitor>,
+        schemas: Arc<SchemaRegistry>,
     ) -> Self {
         let mut registry = Registry::with_prefix("ottla");
         registry.register(
@@ -48,7 +50,7 @@ impl Metrics {
             Unit::Seconds,
             counters.ack_seconds.clone(),
         );
-        registry.register_collector(Box::new(NodeCollector { counters, net, driver, descriptors, lag }));
+        registry.register_collector(Box::new(NodeCollector { counters, net, driver, descriptors, lag, schemas }));
         Self { registry }
     }
 
@@ -74,6 +76,7 @@ struct NodeCollector {
     driver: Arc<Driver>,
     descriptors: Arc<Descriptors>,
     lag: Arc<LagMonitor>,
+    schemas: Arc<SchemaRegistry>,
 }
 
 impl Collector for NodeCollector {
@@ -86,6 +89,7 @@ impl Collector for NodeCollector {
         self.replication(&mut out)?;
         self.cluster(&mut out)?;
         self.transactions(&mut out)?;
+        self.schema_registry(&mut out)?;
         self.groups(&mut out)
     }
 }
@@ -190,6 +194,36 @@ impl NodeCollector {
             "connections_waiting_for_memory",
             "Connections that are not being read because the request memory limit is reached",
             net.waiting_for_memory as u64,
+        )
+    }
+
+    fn schema_registry(&self, out: &mut MetricWriter<'_>) -> fmt::Result {
+        let stats = self.schemas.stats();
+        out.gauge(
+            "registry_subjects",
+            "Subjects that this node's schema registry has loaded",
+            stats.counts.subjects as u64,
+        )?;
+        out.gauge(
+            "registry_schemas",
+            "Schemas that this node's schema registry has loaded",
+            stats.counts.schemas as u64,
+        )?;
+        out.counter("registry_requests", "Requests to the schema registry's REST API", stats.requests)?;
+        out.counter(
+            "registry_server_errors",
+            "Schema registry requests that failed with status 500, usually because its topic is unavailable",
+            stats.server_errors,
+        )?;
+        out.counter(
+            "registry_write_conflicts",
+            "Schema registry writes that were retried because another node wrote first",
+            stats.write_conflicts,
+        )?;
+        out.counter(
+            "schema_validation_failures",
+            "Produced batches that broker-side schema validation rejected",
+            stats.rejected_batches,
         )
     }
 

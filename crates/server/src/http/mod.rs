@@ -16,18 +16,17 @@ use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
 
 use crate::descriptors::Descriptors;
 use crate::driver::{Driver, NodeState};
 use crate::lag::LagMonitor;
 use crate::net::Net;
 use crate::observe::Counters;
-
-use listener::LimitedListener;
+use crate::registry::Registry;
 
 pub use allowed_hosts::AllowedHosts;
 pub use exposition::Format;
+pub(crate) use listener::{ConnectionLimits, serve_router};
 pub use metrics::Metrics;
 pub use view::NodeView;
 
@@ -43,10 +42,17 @@ pub struct HttpState {
 impl HttpState {
     /// Creates the handler state for one node.
     #[must_use]
-    pub fn new(node: &NodeView, net: Arc<Net>, counters: Arc<Counters>, descriptors: Arc<Descriptors>) -> Self {
+    pub fn new(
+        node: &NodeView,
+        net: Arc<Net>,
+        counters: Arc<Counters>,
+        descriptors: Arc<Descriptors>,
+        registry: Arc<Registry>,
+    ) -> Self {
         let max_connections = descriptors.shares.http_connections;
         let (driver, lag) = (Arc::clone(&node.driver), Arc::clone(&node.lag));
-        let metrics = Arc::new(Metrics::new(counters, net, Arc::clone(&driver), descriptors, Arc::clone(&lag)));
+        let metrics =
+            Arc::new(Metrics::new(counters, net, Arc::clone(&driver), descriptors, Arc::clone(&lag), registry));
         Self { driver, lag, metrics, max_connections }
     }
 }
@@ -54,7 +60,7 @@ impl HttpState {
 /// Serves the built-in routes and `extra_routes`. The server keeps running during shutdown, so that a stopping node can
 /// still be monitored.
 pub fn serve(sockets: Vec<TcpListener>, http_state: HttpState, extra_routes: Router, allowed_hosts: AllowedHosts) {
-    let permits = Arc::new(Semaphore::new(http_state.max_connections));
+    let limits = ConnectionLimits { max_connections: http_state.max_connections, idle_timeout: None };
     let router = Router::new()
         .route("/metrics", get(get_metrics))
         .route("/api/v1/groups", get(groups::list))
@@ -64,15 +70,7 @@ pub fn serve(sockets: Vec<TcpListener>, http_state: HttpState, extra_routes: Rou
         .with_state(http_state)
         .merge(extra_routes)
         .layer(from_fn_with_state(Arc::new(allowed_hosts), allowed_hosts::check));
-    for socket in sockets {
-        let socket = LimitedListener { socket, permits: Arc::clone(&permits) };
-        let server = axum::serve(socket, router.clone());
-        tokio::spawn(async move {
-            if let Err(error) = server.await {
-                tracing::error!(%error, "the HTTP server failed");
-            }
-        });
-    }
+    serve_router(sockets, &router, limits);
 }
 
 async fn get_metrics(State(http_state): State<HttpState>, headers: HeaderMap) -> Response {

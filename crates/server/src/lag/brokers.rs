@@ -8,10 +8,9 @@ use ottla_engine::group::lag::CLIENT_ID;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
-use tokio::time::timeout;
 
 use super::metadata::Metadata;
-use crate::peers::{Connection, Endpoints, PeerError};
+use crate::peers::{Endpoints, Reconnecting};
 
 /// Bounds how long an unresponsive broker can delay an HTTP request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -26,13 +25,16 @@ pub(super) struct Brokers {
 pub(super) struct Session {
     /// `None` after a failure.
     endpoint: Option<Endpoint>,
-    connection: Option<Connection>,
+    connection: Reconnecting,
 }
 
 impl Brokers {
     /// Creates the sessions without connecting.
     pub(super) fn new(metadata: &Metadata, endpoints: &Endpoints) -> Self {
-        let session = |id, broker| Session { endpoint: endpoints.for_broker(id, broker), connection: None };
+        let session = |id, broker| Session {
+            endpoint: endpoints.for_broker(id, broker),
+            connection: Reconnecting::new(CLIENT_ID),
+        };
         Self { sessions: metadata.brokers.iter().map(|(id, broker)| (*id, session(*id, broker))).collect() }
     }
 
@@ -49,17 +51,10 @@ impl Brokers {
 impl Session {
     /// Sends a request. Returns `None` if it fails or times out.
     pub(super) async fn send(&mut self, request: RequestBody) -> Option<ResponseBody> {
-        let (endpoint, connection) = (self.endpoint.take()?, self.connection.take());
-        let exchange = async {
-            let mut connection = match connection {
-                Some(connection) => connection,
-                None => Connection::open(&endpoint, CLIENT_ID.into()).await?,
-            };
-            Ok((connection.send_request(&request).await?, connection))
-        };
-        match timeout(REQUEST_TIMEOUT, Box::pin(exchange)).await.unwrap_or(Err(PeerError::TimedOut)) {
-            Ok((response, connection)) => {
-                (self.endpoint, self.connection) = (Some(endpoint), Some(connection));
+        let endpoint = self.endpoint.take()?;
+        match self.connection.send(&endpoint, &request, REQUEST_TIMEOUT).await {
+            Ok(response) => {
+                self.endpoint = Some(endpoint);
                 Some(response)
             }
             Err(error) => {

@@ -21,6 +21,7 @@ mod channel;
 mod connection;
 mod endpoints;
 mod queue;
+mod reconnecting;
 #[cfg(test)]
 mod tests;
 
@@ -41,6 +42,7 @@ use queue::PendingCall;
 pub use connection::{Connection, PeerError};
 pub use endpoints::Endpoints;
 pub(crate) use queue::Queue;
+pub(crate) use reconnecting::Reconnecting;
 
 /// The channels to all other nodes.
 #[derive(Debug, Clone)]

@@ -90,6 +90,45 @@ pub(super) const KEYS: &[Row] = &[
          topic's replicas.",
     ),
     key(
+        "ottla.registry.enable",
+        Boolean,
+        Some("true"),
+        Any,
+        ReadOnly,
+        Supported,
+        "Whether a broker serves the schema registry's REST API, and whether a controller protects the registry's \
+         topic from deletion and retention. Broker-side schema validation works in either case.",
+    ),
+    key(
+        "ottla.registry.listener",
+        String,
+        None,
+        Any,
+        ReadOnly,
+        Supported,
+        "Address (host:port) of the schema registry. If unset, the registry uses port 8081 on the host of the first \
+         broker listener, and the node also starts if that port is in use.",
+    ),
+    key(
+        "ottla.registry.topic",
+        String,
+        Some("_schemas"),
+        Any,
+        ReadOnly,
+        Supported,
+        "Topic in which the schema registry stores its state. It must be the same on all nodes.",
+    ),
+    key(
+        "ottla.registry.topic.auto.replication.enable",
+        Boolean,
+        Some("true"),
+        Any,
+        ClusterWide,
+        Supported,
+        "Whether the controller adds replicas to the schema registry's topic as brokers join, up to three. The \
+         controller sets this to false when an operator assigns that topic's replicas.",
+    ),
+    key(
         "ottla.request.memory.max.bytes",
         Long,
         Some("268435456"),

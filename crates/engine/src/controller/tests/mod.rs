@@ -2,6 +2,7 @@
 #![allow(clippy::wildcard_enum_match_arm, reason = "tests match only the variants that they expect")]
 
 mod alter_partition;
+mod auto_replication;
 mod broker_lifecycles;
 pub(crate) mod cluster;
 mod connections;
@@ -9,7 +10,6 @@ pub(crate) mod elections;
 mod features;
 mod heartbeats;
 mod listener;
-mod offsets_topic;
 mod reassignments;
 mod recovery;
 mod registration;

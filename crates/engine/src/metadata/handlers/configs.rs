@@ -18,7 +18,7 @@ use ottla_protocol::messages::list_config_resources_response::{
 use super::View;
 use crate::api::{ApiError, MAX_DESCRIBED_CONFIGS, too_many_configs};
 use crate::config::{CLIENT_METRICS, ConfigKey, ConfigMap, GROUP, Source, UpdateMode, broker, topic};
-use crate::metadata::describe::{ConfigEntry, entry};
+use crate::metadata::describe::{ConfigEntry, entry, topic_entries};
 use crate::metadata::effective::layers;
 use crate::metadata::image::{ConfigResource, ResourceType};
 use crate::metadata::names;
@@ -64,11 +64,14 @@ fn entries(
     let names: Option<BTreeSet<&str>> = keys.map(|keys| keys.iter().map(String::as_str).collect());
     let is_requested = |key: &ConfigKey| names.as_ref().is_none_or(|names| names.contains(key.name));
     let own = |source| Some((overrides, source));
-    let of = |keys: &'static [ConfigKey], source| {
+    let of = |keys: &'static [ConfigKey], source| -> Vec<_> {
         keys.iter().filter(|key| is_requested(key)).map(|key| (entry(key, &below, own(source)), false)).collect()
     };
     Ok(match resource.kind {
-        ResourceType::Topic => of(topic::KEYS, Source::DynamicTopic),
+        ResourceType::Topic if names.is_some() => {
+            [topic::KEYS, topic::EXTENSIONS].into_iter().flat_map(|keys| of(keys, Source::DynamicTopic)).collect()
+        }
+        ResourceType::Topic => topic_entries(&below, overrides).map(|entry| (entry, false)).collect(),
         ResourceType::ClientMetrics => of(CLIENT_METRICS, Source::DynamicClientMetrics),
         ResourceType::Group => of(GROUP, Source::DynamicGroup),
         ResourceType::BrokerLogger => Vec::new(),

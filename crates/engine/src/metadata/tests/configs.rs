@@ -330,6 +330,20 @@ fn dynamic_broker_config_sets_topic_default() {
 }
 
 #[test]
+fn registry_topic_can_lose_its_delete_policy_but_not_regain_it() {
+    let invalid_config = ottla_protocol::ErrorCode::InvalidConfig.code();
+    for (is_enabled, expected) in [("true", invalid_config), ("false", 0)] {
+        let mut node = Node::with(&[("ottla.registry.enable", is_enabled)]);
+        node.request(7, create("_schemas", 1));
+        assert_eq!(alter(&mut node, TOPIC, "_schemas", &[(SET, "retention.ms", Some("-1"))]), 0);
+        for (operation, value) in [(SET, Some("delete")), (APPEND, Some("delete")), (DELETE, None)] {
+            assert_eq!(alter(&mut node, TOPIC, "_schemas", &[(SET, "cleanup.policy", Some("compact"))]), 0);
+            assert_eq!(alter(&mut node, TOPIC, "_schemas", &[(operation, "cleanup.policy", value)]), expected);
+        }
+    }
+}
+
+#[test]
 fn describe_configs_returns_topic_broker_and_default_configs() {
     let mut node = Node::new();
     node.request(7, create("t", 1));

@@ -1,13 +1,14 @@
-//! Raises the replication factor of `__consumer_offsets` and `__transaction_state` as brokers join.
+//! Raises the replication factor of `__consumer_offsets`, `__transaction_state` and `_schemas` as brokers join.
 //!
-//! A cluster's first node creates these topics with a single replica. Without expansion, all groups and transactions
-//! would depend on that node permanently. (Apache Kafka instead delays creating a topic until there are enough brokers
-//! for its replication factor.)
+//! A cluster's first node creates these topics with a single replica. Without expansion, all groups, transactions
+//! and schemas would depend on that node permanently. (Apache Kafka instead delays creating a topic until there are
+//! enough brokers for its replication factor.)
 //!
 //! An operator's assignment always wins. If an operator assigns any partition of one of these topics, the controller
 //! disables that topic's expansion. The setting is stored in the cluster's dynamic configuration, so later controllers
 //! do not change the topic either.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::NodeId;
@@ -17,33 +18,55 @@ use super::Controller;
 use super::leadership::Excluded;
 use super::partition_change::Preference;
 use super::reassignments::reassigned;
-use crate::config::{ConfigValue, broker};
+use crate::config::{ConfigValue, RegistryConfig, SCHEMAS_AUTO_REPLICATION, broker};
 use crate::metadata::{ConfigResource, CoordinatorTopic, Partition};
 
+/// A topic that the controller expands.
+struct SystemTopic {
+    name: String,
+    /// The property that enables expansion.
+    property: &'static str,
+    /// The replication factor once there are enough brokers.
+    replication_factor: i16,
+}
+
 impl Controller {
-    /// Disables automatic expansion if an operator has assigned replicas of a coordinator's topic.
+    /// Disables a topic's automatic expansion, because an operator has assigned its replicas.
     pub(super) fn on_explicit_assignment(&mut self, topic: &str) {
-        if let Some(kind) = CoordinatorTopic::by_name(topic).filter(|kind| self.is_auto_replication_enabled(*kind)) {
-            let (name, value) = (kind.auto_replication_property().into(), Some("false".into()));
+        if let Some(topic) = self.expanding_topics().into_iter().find(|system| system.name == topic) {
+            let (name, value) = (topic.property.into(), Some("false".into()));
             let ConfigResource { kind, name: resource_name } = ConfigResource::cluster();
             self.emit(ConfigRecord { resource_type: kind.code(), resource_name, name, value, ..Default::default() });
         }
     }
 
-    fn is_auto_replication_enabled(&self, kind: CoordinatorTopic) -> bool {
-        let key = broker::find(kind.auto_replication_property()).expect("the key is in the table of broker properties");
-        matches!(self.layers().effective(key, None), Some((ConfigValue::Boolean(true), _)))
-    }
-
     /// Adds replicas up to the configured replication factor or the number of active brokers, whichever is smaller.
-    pub(super) fn expand_coordinator_topics(&mut self) {
-        CoordinatorTopic::ALL.into_iter().for_each(|kind| self.expand(kind));
+    pub(super) fn expand_system_topics(&mut self) {
+        self.expanding_topics().iter().for_each(|topic| self.expand(topic));
     }
 
-    fn expand(&mut self, kind: CoordinatorTopic) {
-        let topic = self.image.topics.by_name(kind.name()).filter(|_| self.is_auto_replication_enabled(kind));
-        let Some(topic) = topic.cloned() else { return };
-        let target_count = usize::try_from(kind.definition(&self.config).replication_factor).unwrap_or(1);
+    /// Returns the topics for which expansion is enabled, whether or not they exist.
+    fn expanding_topics(&self) -> Vec<SystemTopic> {
+        let coordinators = CoordinatorTopic::ALL.map(|kind| SystemTopic {
+            name: kind.name().into(),
+            property: kind.auto_replication_property(),
+            replication_factor: kind.definition(&self.config).replication_factor,
+        });
+        let schemas = self.config.registry.is_enabled.then(|| SystemTopic {
+            name: self.config.registry.topic.clone(),
+            property: SCHEMAS_AUTO_REPLICATION,
+            replication_factor: RegistryConfig::REPLICATION_FACTOR,
+        });
+        let is_enabled = |topic: &SystemTopic| {
+            let key = broker::find(topic.property).expect("the key is in the table of broker properties");
+            matches!(self.layers().effective(key, None), Some((ConfigValue::Boolean(true), _)))
+        };
+        coordinators.into_iter().chain(schemas).filter(is_enabled).collect()
+    }
+
+    fn expand(&mut self, system: &SystemTopic) {
+        let Some(topic) = self.image.topics.by_name(&system.name).cloned() else { return };
+        let target_count = usize::try_from(system.replication_factor).unwrap_or(1);
         let brokers: Vec<NodeId> =
             self.image.brokers.iter().filter(|(_, broker)| broker.is_active()).map(|(node, _)| *node).collect();
         let target_count = target_count.min(brokers.len());

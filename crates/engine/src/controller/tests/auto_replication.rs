@@ -1,4 +1,4 @@
-//! Tests for the automatic expansion of `__consumer_offsets` and `__transaction_state`.
+//! Tests for the automatic expansion of `__consumer_offsets`, `__transaction_state` and `_schemas`.
 
 use alloc::vec::Vec;
 
@@ -57,7 +57,7 @@ fn change_membership(cluster: &mut Cluster) {
 
 #[test]
 fn an_explicit_assignment_is_never_changed() {
-    for topic in [OFFSETS, "__transaction_state"] {
+    for topic in [OFFSETS, "__transaction_state", "_schemas"] {
         let mut created = Cluster::new(&[2]);
         created.create(topic, &[&[2, 1], &[2, 1], &[1, 2]]);
         change_membership(&mut created);
@@ -88,5 +88,20 @@ fn transaction_state_topic_expands_by_its_own_settings() {
         cluster.start(2);
         cluster.start(3);
         assert_eq!(cluster.partition("__transaction_state", 0).replicas.len(), expected);
+    }
+}
+
+#[test]
+fn registry_topic_expands_only_while_the_registry_uses_it() {
+    let cases = [
+        (("ottla.registry.enable", "true"), 3),
+        (("ottla.registry.enable", "false"), 1),
+        (("ottla.registry.topic", "other"), 1),
+    ];
+    for (property, expected) in cases {
+        let mut cluster = Cluster::with(&[], &[property]);
+        create_topic(&mut cluster, "_schemas");
+        (2..=4).for_each(|broker| cluster.start(broker));
+        assert_eq!(cluster.partition("_schemas", 0).replicas.len(), expected, "{property:?}");
     }
 }

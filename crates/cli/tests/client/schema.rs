@@ -1,0 +1,218 @@
+//! `ottla schema`, `produce --schema` and decoding in `consume`. Apache Kafka has no registry, so these tests always
+//! start their own node.
+
+use serde_json::{Value, json};
+
+use crate::harness::{Cluster, Outcome, eventually};
+use crate::process::TempDir;
+
+const AVRO: &str = r#"{"type":"record","name":"Order","fields":[{"name":"total","type":"int"}]}"#;
+const PROTOBUF: &str = "syntax = \"proto3\"; message Other { string a = 1; } message Order { int32 total = 1; }";
+const JSON_SCHEMA: &str = r#"{"type":"object","properties":{"total":{"type":"integer"}}}"#;
+const ORDER: &str = r#"{"total":12}"#;
+const UNREACHABLE: &str = "http://127.0.0.1:1";
+
+/// A node with the empty topic `t`, and a directory with the files `order.avsc`, `wider.avsc` and `text.avsc`.
+struct Fixture {
+    cluster: Cluster,
+    dir: TempDir,
+}
+
+impl Fixture {
+    fn new() -> Self {
+        let it = Self { cluster: Cluster::own(1), dir: TempDir::new("schemas") };
+        for (name, total_type) in [("order.avsc", "int"), ("wider.avsc", "long"), ("text.avsc", "string")] {
+            it.write(name, &AVRO.replace("int", total_type));
+        }
+        it.run("topic create t -p 1").success();
+        // A broker may apply a change shortly after it has responded.
+        eventually(|| (it.run("config get --topic t").code == 0).then_some(()));
+        it
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.dir.join(name), text).unwrap();
+    }
+
+    fn run(&self, line: &str) -> Outcome {
+        self.pipe(line, "")
+    }
+
+    /// Runs a command, in which `./NAME` is a file in the directory.
+    fn pipe(&self, line: &str, input: impl AsRef<[u8]>) -> Outcome {
+        let word = |word: &str| word.strip_prefix("./").map_or_else(|| word.to_owned(), |name| self.dir.join(name));
+        let words: Vec<String> = line.split(' ').map(word).collect();
+        self.cluster.ottla_with_input(&words.iter().map(String::as_str).collect::<Vec<_>>(), input)
+    }
+
+    fn item(&self, line: &str) -> Value {
+        self.run(&format!("{line} -o json")).json()["items"][0].take()
+    }
+}
+
+fn parse(json: &str) -> Value {
+    serde_json::from_str(json).unwrap()
+}
+
+#[test]
+fn versions_are_registered_listed_printed_and_deleted() {
+    let it = Fixture::new();
+    for (file, version) in [("order", 1), ("wider", 2), ("order", 1)] {
+        assert_eq!(it.item(&format!("schema register ./{file}.avsc -s a/b"))["version"], version);
+    }
+    assert_eq!(it.run("schema list -o tsv").success(), "SUBJECT\tVERSION\tID\tFORMAT\na/b\t2\t2\tAVRO\n");
+    assert_eq!(it.run("schema list a/b -o ndjson").success().lines().count(), 2);
+    let text = it.run("schema get a/b:1").success();
+    assert!(text.lines().count() > 1 && parse(&text) == parse(AVRO), "{text}");
+
+    it.run("schema delete a/b:1").failure(11);
+    it.run("schema delete a/b:1 --yes").success();
+    it.run("schema get a/b:1").failure(3);
+    assert_eq!(it.item("schema get --id 1")["schema"], AVRO);
+    assert_eq!(it.item("schema delete a/b --permanent --yes")["versions"], json!([1, 2]));
+    it.run("schema get --id 1").failure(3);
+}
+
+#[test]
+fn check_and_register_explain_an_incompatibility() {
+    let it = Fixture::new();
+    assert!(it.run("schema check ./order.avsc -s s").stderr.contains("has no versions"));
+    it.run("schema register ./order.avsc -s s").success();
+    it.run("schema check ./wider.avsc -s s").success();
+    it.pipe("schema check - --format avro -s s", "{").failure(2);
+    for verb in ["check", "register"] {
+        let outcome = it.run(&format!("schema {verb} ./text.avsc -s s"));
+        outcome.failure(10);
+        for part in ["Order.total", "TYPE_MISMATCH", "BACKWARD", "int", "string", "Fix"] {
+            assert!(outcome.text().contains(part), "{part} is not in {}", outcome.text());
+        }
+    }
+    let document = parse(&it.run("schema check ./text.avsc -s s:1 -o json").text());
+    assert_eq!(document["items"][0]["incompatibilities"][0]["version"], 1);
+}
+
+#[test]
+fn diff_shows_the_lines_and_both_directions() {
+    let it = Fixture::new();
+    it.run("schema register ./order.avsc -s s").success();
+    let with_file = it.item("schema diff s ./wider.avsc");
+    it.run("schema register ./wider.avsc -s s").success();
+    for item in [with_file, it.item("schema diff s"), it.item("schema diff id:1 s:2")] {
+        let diff = item["diff"].as_str().unwrap();
+        assert!(diff.contains("\n-      \"type\": \"int\"\n+      \"type\": \"long\"\n"), "{diff}");
+        assert_eq!(json!([item["is_backward_compatible"], item["is_forward_compatible"]]), json!([true, false]));
+    }
+}
+
+#[test]
+fn settings_are_inherited_changed_and_reset() {
+    let it = Fixture::new();
+    let config = |args: &str| it.run(&format!("schema config {args} -o tsv")).success();
+    let inherited = "SETTING\tVALUE\tSOURCE\ncompatibility\tFULL\tglobal\nmode\tREADWRITE\tglobal\n";
+    assert_eq!(config("--compatibility FULL"), inherited);
+    let own = config("s --compatibility none --mode readonly");
+    assert!(own.ends_with("compatibility\tNONE\tsubject\nmode\tREADONLY\tsubject\n"), "{own}");
+    it.run("schema register ./order.avsc -s s").failure(8);
+    assert_eq!(config("s --reset"), inherited);
+    assert!(config("--reset").contains("BACKWARD"));
+}
+
+#[test]
+fn registry_urls_fail_over_and_may_have_a_path() {
+    let it = Fixture::new();
+    let url = it.cluster.registry().unwrap();
+    it.run(&format!("schema register ./order.avsc -s s --registry {UNREACHABLE},{url}/contexts/.c")).success();
+    assert_eq!(it.run("schema list -o name").success(), ":.c:s\n");
+    assert!(it.run(&format!("schema list --registry {UNREACHABLE}")).failure(5).contains(UNREACHABLE));
+    assert!(it.run("schema list --registry https://a").failure(2).contains("not supported yet"));
+}
+
+#[test]
+fn all_formats_are_encoded_and_decoded() {
+    let it = Fixture::new();
+    it.write("order.proto", PROTOBUF);
+    it.write("order.json", JSON_SCHEMA);
+    for (topic, schema, stored) in [
+        ("avro", "./order.avsc", "000000000118"),
+        ("protobuf", "./order.proto --message Order", "00000000020202080c"),
+        ("json", "./order.json", "00000000037b22746f74616c223a31327d"),
+    ] {
+        let produce = format!("produce {topic} --create --schema {schema}");
+        let error = it.pipe(&produce, format!("{ORDER}\n{{\"total\":\"many\"}}\n")).failure(9);
+        assert!(error.contains("line 2") && error.contains("total"), "{error}");
+        let output = it.run(&format!("consume {topic} -e --decode always -f %v{{hex}}=%v")).success();
+        assert_eq!(output, format!("{stored}={ORDER}"));
+    }
+}
+
+#[test]
+fn references_keys_and_headers_are_decoded_and_copies_stay_exact() {
+    let it = Fixture::new();
+    it.write("orders.avsc", r#"{"type":"array","items":"Order"}"#);
+    it.run("schema register ./order.avsc -s order").success();
+    it.run("schema register ./orders.avsc -s t-value --reference Order=order").success();
+    it.run(&format!("produce t --key-schema id:1 --schema latest --key {ORDER} [{ORDER}]")).success();
+    let in_header = json!({ "value": "\u{18}", "headers": [{ "key": "__value_schema_id", "value": "\0\0\0\0\u{1}" }] });
+    it.pipe("produce t --json", in_header.to_string()).success();
+    assert_eq!(it.run("consume t -e --key-sep =").success(), format!("{ORDER}=[{ORDER}]\n={ORDER}\n"));
+
+    let records = it.run("consume t -e -o json").success();
+    assert_eq!(parse(records.lines().next().unwrap())["decoded_value"], json!([{ "total": 12 }]));
+    it.pipe("produce copy --create --json --partition 0", records).success();
+    let stored = |topic: &str| it.run(&format!("consume {topic} -e --decode never -f %k%h%v")).stdout;
+    assert_eq!(stored("copy"), stored("t"));
+}
+
+#[test]
+fn undecodable_data_is_a_warning_or_an_error_that_commits_nothing_unprinted() {
+    let it = Fixture::new();
+    it.run(&format!("produce t --schema ./order.avsc {ORDER}")).success();
+    let unknown_ids = "\0\0\0\0a\n\0\0\0\0b\n";
+    it.pipe("produce t", unknown_ids).success();
+    for (flags, first) in [("-e".to_owned(), ORDER), (format!("-e --registry {UNREACHABLE}"), "\0\0\0\0\u{1}\u{18}")] {
+        let outcome = it.run(&format!("consume t {flags}"));
+        assert_eq!(outcome.success(), format!("{first}\n{unknown_ids}"));
+        assert_eq!(outcome.stderr.matches("warning:").count(), 1, "{}", outcome.stderr);
+    }
+    assert!(it.run("consume t -e -g g --decode always").failure(3).contains("offset 1 of partition t"));
+    assert_eq!(it.run("consume t -e -g g --decode never").success(), unknown_ids);
+}
+
+#[test]
+fn registry_loads_a_topic_that_does_not_start_at_offset_0() {
+    let it = Fixture::new();
+    it.run("topic create _schemas -p 1 -c cleanup.policy=compact,delete").success();
+    let record = |subject: &str, id: i32| {
+        let key = format!(r#"{{"keytype":"SCHEMA","subject":"{subject}","version":1,"magic":1}}"#);
+        format!(r#"{key}|{{"subject":"{subject}","version":1,"id":{id},"schema":"\"int\""}}"#) + "\n"
+    };
+    it.pipe("produce _schemas --key-sep | -X linger.ms=10000", record("trimmed", 1) + &record("kept", 2)).success();
+    it.run("topic trim _schemas --before 1 --yes").success();
+    it.run("config set --topic _schemas cleanup.policy=compact").success();
+    // The registry is read-only (exit code 8) until the broker has applied the new policy.
+    eventually(|| Some(it.run("schema register ./order.avsc -s new")).filter(|outcome| outcome.code != 8)).success();
+    assert_eq!(it.run("schema list -o name").success(), "kept\nnew\n");
+}
+
+#[test]
+fn validation_configs_can_be_read_and_set_before_they_are_listed() {
+    let it = Fixture::new();
+    for key in ["confluent.key.schema.validation", "ottla.value.payload.validation"] {
+        assert!(!it.run("config get --topic t --all").success().contains(key));
+        assert!(it.run(&format!("config get --topic t {key}")).success().contains("false"));
+        it.run(&format!("config explain --topic t {key}")).success();
+        it.run(&format!("config set --topic t {key}=true")).success();
+        eventually(|| it.run("config get --topic t").success().contains(key).then_some(()));
+    }
+}
+
+#[test]
+fn broker_names_the_record_and_the_field_of_a_poison_pill() {
+    let it = Fixture::new();
+    it.run("topic create strict -p 1 -c ottla.value.payload.validation=true").success();
+    it.run(&format!("produce strict --schema ./order.avsc {ORDER}")).success();
+    // The second record has a valid id, but ends before its field. Lingering puts both records into one batch.
+    let error = it.pipe("produce strict -X linger.ms=10000", "\0\0\0\0\u{1}\u{18}\n\0\0\0\0\u{1}\n").failure(1);
+    assert!(error.contains("the broker rejected line 2") && error.contains("total"), "{error}");
+    assert_eq!(it.run("consume strict -e").success(), format!("{ORDER}\n"));
+}

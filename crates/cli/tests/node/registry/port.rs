@@ -1,0 +1,87 @@
+//! The registry's port, and hostile requests to it.
+
+use std::io::ErrorKind;
+use std::net::TcpListener;
+
+use serde_json::json;
+
+use super::harness::{eventually, leader, record, schema, start, start_with};
+use crate::client::Client;
+use crate::process::{KillOnDrop, TempDir, spawn};
+
+#[test]
+fn only_a_write_creates_the_topic() {
+    let dir = TempDir::new("unused");
+    let (node, registry) = start(&dir);
+    let mut client = Client::connect(node.kafka);
+    assert_eq!(registry.get("/subjects"), json!([]));
+    assert_eq!(registry.send("GET /schemas/ids/1", "").0, 404);
+    assert_eq!(leader(&mut client), None);
+    assert_eq!(registry.register("s", &record("A")), 1);
+    assert!(leader(&mut client).is_some());
+}
+
+#[test]
+fn disabled_registry_has_no_port() {
+    let dir = TempDir::new("disabled");
+    assert!(start_with(&dir, &["--no-registry"]).1.is_none());
+}
+
+#[test]
+fn taken_default_port_is_only_a_warning() {
+    let dir = TempDir::new("default-port");
+    let held = TcpListener::bind("127.0.0.1:8081");
+    let (node, registry) = start_with(&dir, &["--set", "ottla.registry.enable=true"]);
+    if registry.is_some() {
+        assert!(held.is_err(), "the node can only have the port if another process held it and released it");
+    } else {
+        let is_warning = |line: String| line.contains("8081") && line.to_uppercase().contains("WARN");
+        eventually(|| node.lines.all().iter().map(ToString::to_string).any(is_warning).then_some(()));
+    }
+    Client::connect(node.kafka).create_topic("orders", &[]);
+}
+
+#[test]
+fn taken_explicit_port_is_an_error() {
+    let dir = TempDir::new("explicit-port");
+    let held = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = held.local_addr().unwrap().port().to_string();
+    let (child, lines) =
+        spawn(&["--data", &dir.join("data"), "--port", "0", "--http-port", "0", "--registry-port", &port]);
+    let mut child = KillOnDrop(child);
+    assert_eq!(lines.find("Node is ready"), None);
+    assert_eq!(child.0.wait().unwrap().code(), Some(1));
+    assert!(lines.find(&format!(":{port}")).is_some(), "{:#?}", lines.all());
+}
+
+#[test]
+fn hostile_requests_are_rejected_without_harm() {
+    let dir = TempDir::new("hostile-schemas");
+    let (node, registry) = start(&dir);
+    let post = |body: &str| registry.send("POST /subjects/s/versions", body).0;
+    assert_eq!(post(&" ".repeat((4 << 20) + 1)), 413);
+
+    let nest = |open: &str, core: &str| format!("{}{core}{}", open.repeat(10_000), "}".repeat(10_000));
+    assert_eq!(post(&schema("AVRO", &nest(r#"{"type":"array","items":"#, r#""int""#))), 422);
+    assert_eq!(post(&schema("JSON", &nest(r#"{"not":"#, "{}"))), 422);
+    assert_eq!(post(&schema("PROTOBUF", &nest("message M {", ""))), 422);
+
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let url = format!("http://{}/schema.json", listener.local_addr().unwrap());
+    assert_eq!(post(&schema("JSON", &json!({"$ref": url}).to_string())), 422);
+    assert!(post(&schema("JSON", &json!({"$schema": url}).to_string())) < 500);
+    assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock, "the node opened a connection");
+
+    assert!(node.get("/healthz").0.contains("200"));
+    registry.register("t", &record("A"));
+}
+
+#[test]
+fn page_of_another_origin_cannot_write() {
+    let dir = TempDir::new("origin");
+    let (_node, registry) = start(&dir);
+    let origin = "Origin: http://attacker.example\r\n";
+    assert_eq!(eventually(|| registry.attempt("POST /subjects/s/versions", origin, &record("A"))).0, 403);
+    assert_eq!(registry.get("/subjects"), json!([]));
+}

@@ -1,0 +1,155 @@
+//! The `_schemas` topic: durability, migration, other writers and conditional appends.
+
+use std::io::Write as _;
+
+use bytes::Bytes;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
+use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
+use ottla_protocol::messages::leave_group_request::MemberIdentity;
+use ottla_protocol::messages::{
+    ApiKey, CreatePartitionsRequest, DeleteTopicsRequest, JoinGroupRequest, LeaveGroupRequest, ResponseBody,
+    SyncGroupRequest,
+};
+use ottla_protocol::records::{BatchBuilder, NewRecord};
+use serde_json::json;
+
+use super::harness::{TOPIC, eventually, record, record_text, start};
+use crate::client::{Client, FETCH_VERSION, PRODUCE_VERSION, error_codes, fetch_request, produce_request};
+use crate::members::{JOIN_VERSION, SYNC_VERSION, expect_join_response, find_coordinator, join, sync};
+use crate::process::TempDir;
+
+const REGISTER: &str = "POST /subjects/new/versions";
+const GROUP: &str = "schema-registry";
+
+#[test]
+fn highest_id_survives_permanent_deletion_and_a_crash() {
+    let dir = TempDir::new("highest-id");
+    let (node, registry) = start(&dir);
+    assert_eq!(registry.register("a", &record("A")), 1);
+    assert_eq!(registry.register("b", &record("B")), 2);
+    registry.send("DELETE /subjects/b", "");
+    registry.send("DELETE /subjects/b?permanent=true", "");
+    node.kill();
+    let (_node, registry) = start(&dir);
+    assert_eq!(registry.get("/subjects?deleted=true"), json!(["a"]));
+    assert_eq!(registry.register("c", &record("C")), 3);
+}
+
+#[test]
+fn log_of_confluents_registry_keeps_its_ids() {
+    let dir = TempDir::new("migration");
+    let (node, registry) = start(&dir);
+    write_confluent_log(&mut Client::connect(node.kafka));
+    assert_eq!(registry.get("/schemas/ids/41")["schema"], record_text("Old"));
+    assert_eq!(registry.register("other", &record("Old")), 41);
+    assert_eq!(registry.register("new", &record("New")), 42);
+}
+
+#[test]
+fn writes_are_rejected_while_another_registry_uses_the_topic() {
+    let dir = TempDir::new("other-writer");
+    let (node, registry) = start(&dir);
+    let mut client = Client::connect(node.kafka);
+    let member_id = join_registry_group(&mut client);
+    write_confluent_log(&mut client);
+
+    let (status, error) = registry.send(REGISTER, &record("New"));
+    assert_eq!((status, error["error_code"].as_i64()), (422, Some(42205)), "{error}");
+    assert!(error["message"].as_str().unwrap().contains(GROUP), "{error}");
+    assert_eq!(registry.get("/subjects"), json!(["old"]));
+
+    let members = vec![MemberIdentity { member_id, ..Default::default() }];
+    let leave = LeaveGroupRequest { group_id: GROUP.to_owned(), members, ..Default::default() };
+    assert!(error_codes(&client.request(5, &leave.into()).unwrap()).is_empty());
+    eventually(|| (registry.send(REGISTER, &record("New")).0 == 200).then_some(()));
+    assert_eq!(registry.get("/subjects/new/versions/1")["id"], 42);
+}
+
+#[test]
+fn writes_are_rejected_if_the_topic_would_expire_schemas() {
+    let dir = TempDir::new("retention");
+    let (node, registry) = start(&dir);
+    Client::connect(node.kafka).create_topic(TOPIC, &[("cleanup.policy", "compact,delete")]);
+    let (status, error) = registry.send(REGISTER, &record("New"));
+    assert_eq!((status, error["error_code"].as_i64()), (422, Some(42205)), "{error}");
+    assert!(error["message"].as_str().unwrap().contains("compact"), "{error}");
+}
+
+#[test]
+fn topic_cannot_be_deleted_or_given_more_partitions() {
+    let dir = TempDir::new("protected");
+    let (node, registry) = start(&dir);
+    registry.register("s", &record("A"));
+    let request = DeleteTopicsRequest { topic_names: vec![TOPIC.to_owned()], ..Default::default() };
+    let response = Client::connect(node.kafka).request(5, &request.into()).unwrap();
+    assert_eq!(error_codes(&response), [ErrorCode::TopicDeletionDisabled.code()]);
+    let topic = CreatePartitionsTopic { name: TOPIC.to_owned(), count: 2, assignments: None, ..Default::default() };
+    let request = CreatePartitionsRequest { topics: vec![topic], timeout_ms: 30_000, ..Default::default() };
+    let response = Client::connect(node.kafka).request(3, &request.into()).unwrap();
+    assert_eq!(error_codes(&response), [ErrorCode::InvalidPartitions.code()]);
+    assert_eq!(registry.get("/subjects"), json!(["s"]));
+}
+
+#[test]
+fn conditional_append_succeeds_only_at_the_log_end_offset() {
+    let dir = TempDir::new("conditional");
+    let (node, registry) = start(&dir);
+    registry.register("s", &record("A"));
+    let mut client = Client::connect(node.kafka);
+    let end = high_watermark(&mut client);
+    for offset in [0, end - 1, end + 1] {
+        assert_eq!(append_at(&mut client, offset), [ErrorCode::OffsetOutOfRange.code()], "{offset}");
+    }
+    assert!(append_at(&mut client, end).is_empty());
+    assert_eq!(high_watermark(&mut client), end + 1, "a rejected append must write nothing");
+}
+
+fn keyed_batch(mut builder: BatchBuilder, key: &str, value: Option<&str>) -> Bytes {
+    let (key, value) = (Some(key.as_bytes()), value.map(str::as_bytes));
+    builder.push(&NewRecord { timestamp: Timestamp::new(1_700_000_000_000), key, value, headers: &[] });
+    builder.build()
+}
+
+/// Creates the topic with one schema, which has id 41.
+fn write_confluent_log(client: &mut Client) {
+    client.create_topic(TOPIC, &[("cleanup.policy", "compact")]);
+    let key = r#"{"keytype":"SCHEMA","subject":"old","version":1,"magic":1}"#;
+    let value = json!({"subject": "old", "version": 1, "id": 41, "schema": record_text("Old"), "deleted": false});
+    let batch = keyed_batch(BatchBuilder::new(), key, Some(&value.to_string()));
+    eventually(|| client.produce(TOPIC, batch.clone()).unwrap().ok());
+}
+
+/// Joins the group in which Confluent's registry elects its leader, and returns the member id.
+fn join_registry_group(client: &mut Client) -> String {
+    find_coordinator(client, GROUP);
+    let mut send_join = |member_id: &str| {
+        let request =
+            JoinGroupRequest { protocol_type: "sr".to_owned(), session_timeout_ms: 600_000, ..join(GROUP, member_id) };
+        expect_join_response(client.request(JOIN_VERSION, &request.into()).unwrap())
+    };
+    let member_id = send_join("").member_id;
+    let generation_id = send_join(&member_id).generation_id;
+    let request =
+        SyncGroupRequest { protocol_type: Some("sr".to_owned()), ..sync(GROUP, &member_id, generation_id, &[]) };
+    assert!(error_codes(&client.request(SYNC_VERSION, &request.into()).unwrap()).is_empty());
+    member_id
+}
+
+/// Appends a record on the condition that it gets `offset`. Returns the error codes.
+fn append_at(client: &mut Client, offset: i64) -> Vec<i16> {
+    let builder = BatchBuilder::new().base_offset(Offset::new(offset + 1));
+    let body = produce_request(TOPIC, -1, keyed_batch(builder, r#"{"keytype":"NOOP","magic":0}"#, None));
+    let client_id = Some("ottla-registry".to_owned());
+    let header = RequestHeader { api_key: ApiKey::Produce, version: PRODUCE_VERSION, correlation_id: 0, client_id };
+    client.stream.write_all(&encode_request(&header, &body).unwrap().to_bytes()).unwrap();
+    error_codes(&decode_response(ApiKey::Produce, PRODUCE_VERSION, client.read_frame().unwrap()).unwrap().1)
+}
+
+fn high_watermark(client: &mut Client) -> i64 {
+    let ResponseBody::Fetch(response) = client.request(FETCH_VERSION, &fetch_request(TOPIC, 0, 0)).unwrap() else {
+        panic!("unexpected response type")
+    };
+    response.responses[0].partitions[0].high_watermark
+}

@@ -1,0 +1,73 @@
+//! Fetches the schemas that a schema depends on, and parses it.
+
+use std::collections::HashSet;
+
+use ottla_schema::limits::{MAX_REFERENCED_BYTES, MAX_REFERENCES};
+use ottla_schema::{Schema, Strictness};
+
+use super::{Definition, Entry, Reference, Registry, escape};
+use crate::error::{Error, Exit, Result};
+
+/// A step of the depth-first traversal of the references.
+enum Step {
+    Fetch(Reference),
+    /// All dependencies of this schema have been fetched.
+    Finish {
+        name: String,
+        text: String,
+    },
+}
+
+impl Registry {
+    /// Parses a schema with its direct and indirect references. `subject` is the schema's subject, if it is known. It
+    /// determines the context in which the references are resolved.
+    pub(crate) async fn parse(&mut self, definition: &Definition, subject: Option<&str>) -> Result<Schema> {
+        let texts = self.fetch_references(definition, subject).await?;
+        let references: Vec<_> = texts.iter().map(|(name, text)| ottla_schema::Reference { name, text }).collect();
+        Schema::parse(definition.format, &definition.text, &references, Strictness::Stored)
+            .map_err(|error| Error::usage(format!("invalid {} schema", definition.format)).why(error))
+    }
+
+    /// Returns the name and text of each reference, before those of the schemas that depend on it.
+    async fn fetch_references(&mut self, root: &Definition, subject: Option<&str>) -> Result<Vec<(String, String)>> {
+        let mut steps = fetch_steps(root, subject.unwrap_or_default());
+        let (mut texts, mut names, mut size_bytes) = (Vec::new(), HashSet::new(), 0);
+        while let Some(step) = steps.pop() {
+            let Reference { name, subject, version } = match step {
+                Step::Fetch(reference) if names.contains(&reference.name) => continue,
+                Step::Fetch(reference) => reference,
+                Step::Finish { name, text } => {
+                    texts.push((name, text));
+                    continue;
+                }
+            };
+            // Old records need their schema's references even after those have been soft-deleted.
+            let path = format!("/subjects/{}/versions/{version}?deleted=true", escape(&subject));
+            let entry = self.get::<Entry>(&path).await;
+            let entry = entry.map_err(|error| error.context(format!("cannot get the reference \"{name}\"")))?;
+            size_bytes += entry.definition.text.len();
+            names.insert(name.clone());
+            if names.len() > MAX_REFERENCES || size_bytes > MAX_REFERENCED_BYTES {
+                return Err(Error::new(Exit::Failure, "the schema's references are too many or too large"));
+            }
+            let dependencies = fetch_steps(&entry.definition, &subject);
+            steps.push(Step::Finish { name, text: entry.definition.text });
+            steps.extend(dependencies);
+        }
+        Ok(texts)
+    }
+}
+
+/// Returns the steps for a schema's direct references, last first. An unqualified reference is in the context of
+/// `referrer`, which is the schema's subject.
+fn fetch_steps(definition: &Definition, referrer: &str) -> Vec<Step> {
+    let context = referrer.strip_prefix(":.").and_then(|rest| rest.split_once(':')).map(|(context, _)| context);
+    let step = |reference: &Reference| {
+        let mut reference = reference.clone();
+        if let Some(context) = context.filter(|_| !reference.subject.starts_with(":.")) {
+            reference.subject = format!(":.{context}:{}", reference.subject);
+        }
+        Step::Fetch(reference)
+    };
+    definition.references.iter().rev().map(step).collect()
+}

@@ -1,0 +1,148 @@
+//! The handlers of the REST API. They read the state and never change it.
+
+mod candidate;
+mod compatibility;
+mod contexts;
+mod deletion;
+mod entry;
+mod listings;
+mod registration;
+mod schemas;
+mod settings;
+mod versions;
+
+use crate::config::Mode;
+use crate::error::{ApiError, ApiResult, Code};
+use crate::request::{Operation, Query, SubjectOperation};
+use crate::response::{Decision, Response};
+use crate::state::{Allowance, State};
+use crate::subject::SubjectName;
+
+/// The maximum size of a new subject's context and name together. The name is repeated in records and in listings.
+const MAX_NAME_BYTES: usize = 2_000;
+
+/// Returns the response if it needs neither current state nor a parsed schema.
+pub(crate) fn respond_immediately(state: &State, operation: &Operation, query: &Query) -> Option<Response> {
+    if let Operation::Schema(key, view) = operation {
+        schemas::get_immediately(state, *key, *view, query)
+    } else if let Operation::Constant(body) = operation {
+        Some(Response::text((*body).to_owned()))
+    } else {
+        None
+    }
+}
+
+pub(crate) fn handle(state: &State, operation: &Operation, query: &Query) -> ApiResult<Decision> {
+    Ok(match operation {
+        Operation::Constant(body) => Response::text((*body).to_owned()).into(),
+        Operation::ListSubjects => listings::subjects(state, query).into(),
+        Operation::ListSchemas => listings::schemas(state, query)?.into(),
+        Operation::Schema(key, view) => schemas::get(state, *key, *view, query)?.into(),
+        Operation::Subject(subject, operation) => {
+            let call = Call::new(state, subject, query);
+            let result = handle_subject(&call, operation);
+            // A handler that could not parse everything may have missed a version, so its result does not count.
+            call.allowance.check().map_err(ApiError::invalid_schema)?;
+            result?
+        }
+        Operation::GetConfig(scope) => settings::get_config(state, scope, query)?.into(),
+        Operation::UpdateConfig(scope, update) => settings::update_config(state, scope, update)?,
+        Operation::DeleteConfig(scope) => settings::delete_config(state, scope)?,
+        Operation::GetMode(scope) => settings::get_mode(state, scope, query)?.into(),
+        Operation::SetMode(scope, mode) => settings::set_mode(state, scope, *mode, query)?,
+        Operation::DeleteMode(scope) => settings::delete_mode(state, scope)?,
+        Operation::ListContexts => contexts::list(state, query).into(),
+        Operation::DeleteContext(name) => contexts::delete(state, name)?,
+    })
+}
+
+fn handle_subject(call: &Call<'_>, operation: &SubjectOperation) -> ApiResult<Decision> {
+    Ok(match operation {
+        SubjectOperation::Register(submission) => registration::register(call, submission)?,
+        SubjectOperation::LookUp(submission) => versions::look_up(call, submission)?.into(),
+        SubjectOperation::CheckCompatibility(version, submission) => {
+            compatibility::check(call, *version, submission)?.into()
+        }
+        SubjectOperation::ListVersions => listings::versions(call)?.into(),
+        SubjectOperation::GetVersion(version) => versions::get(call, *version)?.into(),
+        SubjectOperation::GetText(version) => versions::get_text(call, *version)?.into(),
+        SubjectOperation::ListReferrers(version) => versions::list_referrers(call, *version)?.into(),
+        SubjectOperation::FindByMetadata => versions::find_by_metadata(call)?.into(),
+        SubjectOperation::Delete => deletion::delete_subject(call)?,
+        SubjectOperation::DeleteVersion(version) => deletion::delete_version(call, *version)?,
+    })
+}
+
+/// The inputs of a handler for one subject.
+struct Call<'a> {
+    state: &'a State,
+    query: &'a Query,
+    /// The subject, after following its alias.
+    subject: SubjectName,
+    /// Whether the request or the alias names a context.
+    is_qualified: bool,
+    allowance: Allowance,
+}
+
+impl<'a> Call<'a> {
+    /// Follows at most one alias, so aliases cannot form a loop.
+    fn new(state: &'a State, text: &str, query: &'a Query) -> Self {
+        let named = SubjectName::parse(text, query.context());
+        let alias = state.alias(&named);
+        let is_qualified = query.is_qualified(text) || alias.is_some_and(|alias| query.is_qualified(alias));
+        let subject = alias.map(|alias| SubjectName::parse(alias, &named.context)).unwrap_or(named);
+        Self { state, query, subject, is_qualified, allowance: Allowance::default() }
+    }
+
+    /// Runs `read` on the subject. If that fails for an unqualified subject, tries its name in the other contexts.
+    ///
+    /// # Errors
+    /// The error for the subject itself.
+    fn read_with_fallback<T>(&self, read: impl Fn(&SubjectName) -> ApiResult<T>) -> ApiResult<T> {
+        let result = read(&self.subject);
+        if result.is_ok() || self.is_qualified {
+            return result;
+        }
+        let name = &self.subject.name;
+        let found = self
+            .state
+            .contexts()
+            .filter(|(other, context)| *other != self.subject.context && context.subjects.contains_key(name))
+            .find_map(|(other, _)| read(&SubjectName { context: other.to_owned(), name: name.clone() }).ok());
+        found.map_or(result, Ok)
+    }
+}
+
+/// Rejects a write to a scope that is read-only.
+fn require_writable(state: &State, scope: &SubjectName) -> ApiResult<()> {
+    if matches!(state.mode(scope), Mode::ReadOnly | Mode::ReadOnlyOverride) {
+        return Err(Code::NotPermitted.with(format!("{} is in read-only mode.", describe(scope))));
+    }
+    Ok(())
+}
+
+/// Rejects a write under a reserved or unprintable name, or under a new one that is too long.
+fn require_valid_name(state: &State, scope: &SubjectName) -> ApiResult<()> {
+    if !scope.is_valid() {
+        return Err(invalid_subject(scope));
+    }
+    let exists = state.subject(scope).is_some()
+        || state.own_config(scope).is_some()
+        || state.own_mode(scope).is_some()
+        || (scope.is_context() && state.context(&scope.context).is_some());
+    if !exists && scope.context.len() + scope.name.len() > MAX_NAME_BYTES {
+        let expected = format!("at most {MAX_NAME_BYTES} bytes for the context and the name together");
+        return Err(ApiError::invalid_value(Code::InvalidSubject, "subject", &scope.to_string(), &expected));
+    }
+    Ok(())
+}
+
+fn invalid_subject(subject: &SubjectName) -> ApiError {
+    let expected = "a name that is not empty, is not reserved and has no control characters";
+    ApiError::invalid_value(Code::InvalidSubject, "subject", &subject.to_string(), expected)
+}
+
+/// Names a scope at the start of a sentence.
+fn describe(scope: &SubjectName) -> String {
+    if scope.is_context() { format!("Context '{}'", scope.context) } else { format!("Subject '{scope}'") }
+}

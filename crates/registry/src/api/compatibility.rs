@@ -1,0 +1,204 @@
+//! Compares a schema with the versions of a subject, and explains the result.
+
+use ottla_schema::limits::MAX_INCOMPATIBILITIES;
+use ottla_schema::{Budget, Comparison, Direction, Incompatibility};
+use serde::Serialize;
+
+use super::Call;
+use super::candidate::Candidate;
+use crate::config::Level;
+use crate::error::{ApiError, ApiResult, Code};
+use crate::request::{Submission, VersionSelector};
+use crate::response::Response;
+use crate::state::{Version, Visibility};
+
+/// The size of the messages at which a report stops growing.
+const MAX_REPORT_BYTES: usize = 32 << 10;
+/// The maximum size of one part of a finding, such as its path.
+const MAX_PART_CHARS: usize = 1_000;
+
+/// `POST /compatibility/subjects/{subject}/versions[/{version}]`
+pub(super) fn check(
+    call: &Call<'_>,
+    selector: Option<VersionSelector>,
+    submission: &Submission,
+) -> ApiResult<Response> {
+    #[derive(Serialize)]
+    struct Body {
+        is_compatible: bool,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        messages: Option<Vec<String>>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        incompatibilities: Option<Vec<Finding>>,
+    }
+    let is_explained = call.query.flag("explain");
+    let is_verbose = is_explained || call.query.flag("verbose");
+    let chosen = selector.map(|selector| chosen_version(call, selector)).transpose()?;
+    let candidate = Candidate::new(call, &call.subject, submission)
+        .and_then(|candidate| candidate.valid_schema().map(drop).map(|()| candidate));
+    let report = match candidate {
+        Ok(candidate) => {
+            let versions = chosen.map_or_else(|| required_versions(call, &candidate), Vec::from_iter);
+            compare(call, &candidate, &versions)?
+        }
+        Err(error) if is_verbose => Report { messages: vec![error.message], ..Report::default() },
+        Err(error) => return Err(error),
+    };
+    Ok(Response::json(&Body {
+        is_compatible: report.messages.is_empty(),
+        messages: is_verbose.then_some(report.messages),
+        incompatibilities: is_explained.then_some(report.findings),
+    }))
+}
+
+/// Rejects a schema that does not meet the subject's compatibility level.
+pub(super) fn require_compatible(call: &Call<'_>, candidate: &Candidate<'_>) -> ApiResult<()> {
+    let report = compare(call, candidate, &required_versions(call, candidate))?;
+    if report.messages.is_empty() {
+        return Ok(());
+    }
+    // Clients and scripts match on the start of this message.
+    Err(Code::Incompatible.with(format!(
+        "Schema being registered is incompatible with an earlier schema for subject \"{}\", details: [{}]",
+        call.subject,
+        report.messages.join(", ")
+    )))
+}
+
+/// Returns the version in the path, or `None` for the latest version of a subject that has none.
+fn chosen_version<'a>(call: &Call<'a>, selector: VersionSelector) -> ApiResult<Option<&'a Version>> {
+    let VersionSelector::Number(number) = selector else {
+        return Ok(call.state.latest(&call.subject, Visibility::Live));
+    };
+    let version = call.state.version(&call.subject, number).filter(|version| !version.is_deleted);
+    version.map(Some).ok_or_else(|| ApiError::version_not_found(number))
+}
+
+/// Returns the versions that the level and the compatibility group select, latest first.
+fn required_versions<'a>(call: &Call<'a>, candidate: &Candidate<'_>) -> Vec<&'a Version> {
+    let config = call.state.config(&call.subject);
+    let Some(subject) = call.state.subject(&call.subject) else { return Vec::new() };
+    // A schema without the group's property belongs to no group, and is compared with all of them.
+    let group = config.compatibility_group.as_deref().and_then(|name| Some((name, candidate.content.property(name)?)));
+    subject
+        .versions(Visibility::Live)
+        .rev()
+        .filter(|version| group.is_none_or(|(name, value)| version.schema.content.property(name) == Some(value)))
+        .take(if config.level().is_transitive() { usize::MAX } else { 1 })
+        .collect()
+}
+
+fn compare(call: &Call<'_>, candidate: &Candidate<'_>, versions: &[&Version]) -> ApiResult<Report> {
+    let (config, new) = (call.state.config(&call.subject), candidate.schema()?);
+    let (mut report, mut budget) = (Report::default(), Budget::for_comparisons());
+    let directions = config.level().directions();
+    if directions.is_empty() {
+        return Ok(report);
+    }
+    for version in versions {
+        let failure = |reason: String| {
+            ApiError::invalid_schema(format!(
+                "it cannot be compared with version {}: {reason}. Delete that version, or set the compatibility \
+                 level to NONE",
+                version.number
+            ))
+        };
+        let earlier_count = report.findings.len();
+        let old = version.parse(call.state, &call.allowance).map_err(failure)?;
+        for &direction in directions {
+            let found = new.compare(&old, Comparison { direction, policy: config.policy() }, &mut budget);
+            for incompatibility in found.map_err(|error| failure(error.to_string()))? {
+                report.add(Finding::new(version.number, direction, &incompatibility));
+            }
+        }
+        if report.findings.len() > earlier_count {
+            report.messages.push(format!("{{oldSchemaVersion: {}}}", version.number));
+        }
+        if report.is_full() {
+            break;
+        }
+    }
+    Ok(report.finish(config.level()))
+}
+
+/// The result of all comparisons. The schema is compatible if there are no messages.
+#[derive(Default)]
+struct Report {
+    findings: Vec<Finding>,
+    /// The findings in the shape of Confluent's messages.
+    messages: Vec<String>,
+    size_bytes: usize,
+}
+
+impl Report {
+    fn add(&mut self, finding: Finding) {
+        if !self.is_full() {
+            let message = finding.message();
+            self.size_bytes += message.len();
+            self.messages.push(message);
+            self.findings.push(finding);
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        self.findings.len() >= MAX_INCOMPATIBILITIES || self.size_bytes >= MAX_REPORT_BYTES
+    }
+
+    fn finish(mut self, level: Level) -> Self {
+        if self.is_full() {
+            self.messages.push("{truncated: 'There may be more incompatibilities'}".to_owned());
+        }
+        if !self.findings.is_empty() {
+            self.messages.push(format!("{{compatibility: '{}'}}", level.name()));
+        }
+        self
+    }
+}
+
+/// An incompatibility with one version, as `explain=true` returns it.
+#[derive(Serialize)]
+struct Finding {
+    version: i32,
+    direction: &'static str,
+    rule: &'static str,
+    path: String,
+    description: String,
+    old: Option<String>,
+    new: Option<String>,
+    fix: String,
+}
+
+impl Finding {
+    fn new(version: i32, direction: Direction, incompatibility: &Incompatibility) -> Self {
+        let Incompatibility { rule, path, description, old, new, fix } = incompatibility;
+        Self {
+            version,
+            direction: match direction {
+                Direction::Backward => Level::Backward.name(),
+                Direction::Forward => Level::Forward.name(),
+            },
+            rule,
+            path: shorten(path),
+            description: shorten(description),
+            old: old.as_deref().map(shorten),
+            new: new.as_deref().map(shorten),
+            fix: shorten(fix),
+        }
+    }
+
+    fn message(&self) -> String {
+        let Self { version, direction, rule, path, description, old, new, fix } = self;
+        let (old, new) = (old.as_deref().unwrap_or("absent"), new.as_deref().unwrap_or("absent"));
+        format!(
+            "{{errorType:'{rule}', description:'{path}: {description} ({direction} check against version {version})', \
+             additionalInfo:'version {version}: {old}; new schema: {new}. {fix}'}}"
+        )
+    }
+}
+
+fn shorten(text: &str) -> String {
+    match text.char_indices().nth(MAX_PART_CHARS) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}

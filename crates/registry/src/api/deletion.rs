@@ -1,0 +1,106 @@
+//! Soft and permanent deletion of subjects and versions.
+
+use super::versions::select;
+use super::{Call, require_writable};
+use crate::batch::Batch;
+use crate::error::{ApiResult, Code};
+use crate::record::{Key, LogRecord};
+use crate::request::VersionSelector;
+use crate::response::{Decision, Response};
+use crate::state::{State, Version, Visibility};
+use crate::subject::SubjectName;
+
+/// `DELETE /subjects/{subject}`
+pub(super) fn delete_subject(call: &Call<'_>) -> ApiResult<Decision> {
+    let (state, subject, is_permanent) = (call.state, &call.subject, call.query.flag("permanent"));
+    select(state, subject, VersionSelector::Latest, Visibility::All)?;
+    let is_live = state.latest(subject, Visibility::Live).is_some();
+    if is_permanent && is_live {
+        let message = format!("Subject '{subject}' must be soft-deleted before it is deleted permanently.");
+        return Err(Code::SubjectNotSoftDeleted.with(message));
+    }
+    if !is_permanent && !is_live {
+        let message = format!("Subject '{subject}' was soft deleted. Set permanent=true to delete it permanently.");
+        return Err(Code::SubjectSoftDeleted.with(message));
+    }
+    require_writable(state, subject)?;
+    let visibility = if is_permanent { Visibility::All } else { Visibility::Live };
+    let versions = state.versions(subject, visibility);
+    for version in &versions {
+        require_unreferenced(state, version, |it| it.is_visible(visibility) && it.subject != *subject)?;
+    }
+    let mut batch = Batch::new(state);
+    if is_permanent {
+        remove_subject(&mut batch, subject);
+    } else {
+        soft_delete_subject(state, &mut batch, subject, &versions);
+    }
+    let numbers: Vec<i32> = versions.iter().map(|version| version.number).collect();
+    batch.finish(Response::json(&numbers), "Delete some of the subject's versions one at a time, then try again.")
+}
+
+/// `DELETE /subjects/{subject}/versions/{version}`
+pub(super) fn delete_version(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Decision> {
+    let (state, subject, is_permanent) = (call.state, &call.subject, call.query.flag("permanent"));
+    let visibility = if is_permanent { Visibility::All } else { Visibility::Live };
+    // A number also selects a soft-deleted version, so that deleting it again gets its own error code.
+    let selectable = if selector == VersionSelector::Latest { visibility } else { Visibility::All };
+    let version = select(state, subject, selector, selectable)?;
+    let name = format!("Version {} of subject '{subject}'", version.number);
+    if is_permanent && !version.is_deleted {
+        let message = format!("{name} must be soft-deleted before it is deleted permanently.");
+        return Err(Code::VersionNotSoftDeleted.with(message));
+    }
+    if !is_permanent && version.is_deleted {
+        let message = format!("{name} was soft deleted. Set permanent=true to delete it permanently.");
+        return Err(Code::VersionSoftDeleted.with(message));
+    }
+    require_writable(state, subject)?;
+    require_unreferenced(state, version, |referrer| referrer.is_visible(visibility))?;
+    let mut batch = Batch::new(state);
+    if !is_permanent {
+        batch.soft_delete_version(version);
+    } else if state.subject(subject).is_some_and(|it| it.versions(Visibility::All).nth(1).is_some()) {
+        batch.remove_version(version);
+    } else {
+        remove_subject(&mut batch, subject);
+    }
+    batch.finish(Response::json(&version.number), "Delete the whole subject instead.")
+}
+
+/// Rejects the deletion of a version that has a referrer for which `is_blocking` holds.
+pub(super) fn require_unreferenced(
+    state: &State,
+    version: &Version,
+    is_blocking: impl Fn(&Version) -> bool,
+) -> ApiResult<()> {
+    let Some(referrer) = state.referrers(version).find(|&referrer| is_blocking(referrer)) else { return Ok(()) };
+    Err(Code::StillReferenced.with(format!(
+        "Version {} of subject '{}' is referenced by version {} of subject '{}'. Delete that version {}first.",
+        version.number,
+        version.subject,
+        referrer.number,
+        referrer.subject,
+        if referrer.is_deleted { "permanently " } else { "" }
+    )))
+}
+
+fn soft_delete_subject(state: &State, batch: &mut Batch<'_>, subject: &SubjectName, live: &[&Version]) {
+    // An earlier `CLEAR_SUBJECT` record would purge these versions, unless their records move behind it.
+    for version in live.iter().filter(|version| state.precedes_clear(version)) {
+        batch.soft_delete_version(version);
+    }
+    // This record supersedes the previous one, so it must also cover the versions that are already deleted or purged.
+    if let Some((&highest, _)) = state.subject(subject).and_then(|subject| subject.records.last_key_value()) {
+        batch.push(LogRecord::delete_subject(subject, highest));
+    }
+}
+
+fn remove_subject(batch: &mut Batch<'_>, subject: &SubjectName) {
+    batch.remove_versions(subject);
+    // Another registry may have stored versions under the empty name, whose settings are those of the context.
+    if !subject.is_context() {
+        batch.remove(&Key::Config(subject.clone()));
+        batch.remove(&Key::Mode(subject.clone()));
+    }
+}

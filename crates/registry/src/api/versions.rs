@@ -1,0 +1,84 @@
+//! Reads one version of a subject: by number, by schema or by metadata.
+
+use std::collections::BTreeSet;
+
+use super::Call;
+use super::candidate::Candidate;
+use super::entry::Entry;
+use crate::error::{ApiError, ApiResult, Code};
+use crate::request::{Submission, VersionSelector};
+use crate::response::Response;
+use crate::state::{State, Version, Visibility};
+use crate::subject::SubjectName;
+
+/// `GET /subjects/{subject}/versions/{version}`
+pub(super) fn get(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Response> {
+    Ok(Response::json(&Entry::formatted(call.state, find(call, selector)?, call.query)?))
+}
+
+/// `GET /subjects/{subject}/versions/{version}/schema`
+pub(super) fn get_text(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Response> {
+    Ok(Response::text(Entry::formatted(call.state, find(call, selector)?, call.query)?.content.into_owned().text))
+}
+
+/// `GET /subjects/{subject}/versions/{version}/referencedby`
+pub(super) fn list_referrers(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Response> {
+    let visibility = call.query.visibility();
+    let referrers = call.state.referrers(find(call, selector)?);
+    let ids: BTreeSet<i32> = referrers.filter(|it| it.is_visible(visibility)).map(|it| it.id).collect();
+    Ok(Response::json(&call.query.page.of(ids)))
+}
+
+/// `POST /subjects/{subject}`
+pub(super) fn look_up(call: &Call<'_>, submission: &Submission) -> ApiResult<Response> {
+    let visibility = call.query.visibility();
+    let version = call.read_with_fallback(|subject| {
+        select(call.state, subject, VersionSelector::Latest, visibility)?;
+        let candidate = Candidate::new(call, subject, submission)?;
+        // A live version takes precedence over a soft-deleted one with the same schema.
+        let live = candidate.find(|version| !version.is_deleted);
+        if let Some(version) = live.or_else(|| candidate.find(|it| it.is_deleted && it.is_visible(visibility))) {
+            return Ok(version);
+        }
+        candidate.schema()?;
+        Err(schema_not_found())
+    })?;
+    Ok(Response::json(&Entry { ts: None, deleted: None, ..Entry::formatted(call.state, version, call.query)? }))
+}
+
+/// `GET /subjects/{subject}/metadata`
+pub(super) fn find_by_metadata(call: &Call<'_>) -> ApiResult<Response> {
+    let Call { state, query, subject, .. } = call;
+    if query.all("key").count() != query.all("value").count() {
+        return Err(Code::BadRequest.with("Each 'key' parameter needs one 'value' parameter."));
+    }
+    select(state, subject, VersionSelector::Latest, query.visibility())?;
+    let found = state.versions(subject, query.visibility()).into_iter().rfind(|version| {
+        query.all("key").zip(query.all("value")).all(|(key, value)| version.schema.content.property(key) == Some(value))
+    });
+    Ok(Response::json(&Entry::formatted(state, found.ok_or_else(schema_not_found)?, query)?))
+}
+
+/// Returns a version of exactly this subject.
+///
+/// # Errors
+/// The subject has no visible versions, or not this one.
+pub(super) fn select<'a>(
+    state: &'a State,
+    subject: &SubjectName,
+    selector: VersionSelector,
+    visibility: Visibility,
+) -> ApiResult<&'a Version> {
+    let latest = state.latest(subject, visibility).ok_or_else(|| ApiError::subject_not_found(subject))?;
+    let VersionSelector::Number(number) = selector else { return Ok(latest) };
+    let version = state.version(subject, number).filter(|version| version.is_visible(visibility));
+    version.ok_or_else(|| ApiError::version_not_found(number))
+}
+
+fn find<'a>(call: &Call<'a>, selector: VersionSelector) -> ApiResult<&'a Version> {
+    call.read_with_fallback(|subject| select(call.state, subject, selector, call.query.visibility()))
+}
+
+fn schema_not_found() -> ApiError {
+    Code::SchemaNotFound.with("Schema not found")
+}

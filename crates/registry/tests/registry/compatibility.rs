@@ -1,0 +1,114 @@
+//! Compatibility levels, and the configs that select them.
+
+use serde_json::{Value, json};
+
+use crate::harness::{Registry, avro, primitive, record, schema};
+
+const CHECK: &str = "/compatibility/subjects/s/versions";
+
+/// An enum reads another if it has all of its symbols. Each letter of `symbols` is one.
+fn enumeration(symbols: &str) -> Value {
+    avro(&json!({"type": "enum", "name": "E", "symbols": symbols.chars().collect::<Vec<_>>()}).to_string())
+}
+
+#[test]
+fn each_level_checks_its_directions_and_versions() {
+    let levels: [(&str, &[&str]); 7] = [
+        ("NONE", &["Z", "BCD", "ABC", "C", "B", "CB"]),
+        ("BACKWARD", &["BCD", "ABC", "CB"]),
+        ("BACKWARD_TRANSITIVE", &["ABC"]),
+        ("FORWARD", &["C", "B", "CB"]),
+        ("FORWARD_TRANSITIVE", &["B"]),
+        ("FULL", &["CB"]),
+        ("FULL_TRANSITIVE", &[]),
+    ];
+    for (level, accepted) in levels {
+        for symbols in ["Z", "BCD", "ABC", "C", "B", "CB"] {
+            let mut registry = Registry::unchecked();
+            registry.register("s", &enumeration("AB")).unwrap();
+            registry.register("s", &enumeration("BC")).unwrap();
+            registry.set_level("/config", level);
+            let (new, expected) = (enumeration(symbols), accepted.contains(&symbols));
+            assert_eq!(registry.post(CHECK, &new), Ok(json!({"is_compatible": expected})), "{level} {symbols}");
+            assert_eq!(registry.register("s", &new), if expected { Ok(3) } else { Err(40901) }, "{level} {symbols}");
+        }
+    }
+}
+
+#[test]
+fn check_against_one_version_ignores_the_others_and_deleted_versions_do_not_count() {
+    let mut registry = Registry::unchecked();
+    registry.register("s", &enumeration("A")).unwrap();
+    registry.register("s", &enumeration("B")).unwrap();
+    registry.set_level("/config", "BACKWARD_TRANSITIVE");
+    let new = enumeration("BC");
+    assert_eq!(registry.post(&format!("{CHECK}/1"), &new).unwrap()["is_compatible"], false);
+    assert_eq!(registry.post(&format!("{CHECK}/2"), &new).unwrap()["is_compatible"], true);
+    registry.delete("/subjects/s/versions/1").unwrap();
+    assert_eq!(registry.register("s", &new), Ok(3));
+}
+
+#[test]
+fn unknown_subject_is_compatible_but_an_invalid_schema_or_another_format_is_not() {
+    let mut registry = Registry::default();
+    assert_eq!(registry.post(CHECK, &primitive("int")), Ok(json!({"is_compatible": true})));
+    assert_eq!(registry.post(&format!("{CHECK}/1"), &primitive("int")), Err(40402));
+    registry.register("s", &primitive("int")).unwrap();
+    assert_eq!(registry.post(CHECK, &avro("{")), Err(42201));
+    assert_eq!(registry.post(&format!("{CHECK}?verbose=true"), &avro("{")).unwrap()["is_compatible"], false);
+    assert_eq!(registry.register("s", &schema("JSON", "{}")), Err(40901));
+}
+
+#[test]
+fn rejection_names_the_rule_the_field_and_the_version() {
+    let mut registry = Registry::default();
+    registry.register("s", &record("Order", "")).unwrap();
+    let new = record("Order", r#"{"name":"grams","type":"int"}"#);
+    let rejected = registry.send("POST /subjects/s/versions", &new.to_string()).body;
+    for part in ["READER_FIELD_MISSING_DEFAULT_VALUE", "grams", "{oldSchemaVersion: 1}"] {
+        assert!(rejected.contains(part), "{part}: {rejected}");
+    }
+    let verbose = registry.post(&format!("{CHECK}?verbose=true"), &new).unwrap();
+    assert!(verbose["messages"].is_array() && verbose.get("incompatibilities").is_none(), "{verbose}");
+    let explained = registry.post(&format!("{CHECK}?explain=true"), &new).unwrap();
+    assert_eq!(explained["incompatibilities"][0]["path"], "Order.grams");
+}
+
+#[test]
+fn config_is_merged_inherited_and_deleted() {
+    let mut registry = Registry::default();
+    assert_eq!(registry.get("/config").unwrap()["compatibilityLevel"], "BACKWARD");
+    assert_eq!(registry.put("/config", &json!({"compatibility": "FULL"})), Ok(json!({"compatibility": "FULL"})));
+    assert_eq!(registry.put("/config", &json!({"compatibility": "SIDEWAYS"})), Err(42203));
+    assert_eq!(registry.get("/config/s"), Err(40408));
+    assert_eq!(registry.get("/config/s?defaultToGlobal=true").unwrap()["compatibilityLevel"], "FULL");
+    registry.set_level("/config/s", "none");
+    registry.put("/config/s", &json!({"normalize": true})).unwrap();
+    assert_eq!(registry.get("/config/s"), Ok(json!({"compatibilityLevel": "NONE", "normalize": true})));
+    assert_eq!(registry.delete("/config/s").unwrap()["compatibilityLevel"], "NONE");
+    assert_eq!(registry.delete("/config/s"), Err(40401));
+}
+
+#[test]
+fn first_config_found_applies_as_a_whole() {
+    let mut registry = Registry::unchecked();
+    let mut accepts_anything = |path: &str, config: Value, subject: &str| {
+        registry.put(path, &config).unwrap();
+        registry.register(subject, &primitive("int")).unwrap();
+        registry.register(subject, &primitive("string")).is_ok()
+    };
+    assert!(!accepts_anything("/config/s", json!({"normalize": true}), "s"));
+    assert!(!accepts_anything("/config", json!({"compatibility": "NONE"}), ":.c:a"));
+    assert!(accepts_anything("/config/:.__GLOBAL:", json!({"compatibility": "NONE"}), ":.c:b"));
+    assert!(!accepts_anything("/config/:.c:", json!({"compatibility": "FULL"}), ":.c:c"));
+}
+
+#[test]
+fn lenient_policy_allows_a_new_property_in_an_open_object() {
+    let mut registry = Registry::default();
+    registry.register("s", &schema("JSON", r#"{"type":"object","properties":{"a":{"type":"string"}}}"#)).unwrap();
+    let new = schema("JSON", r#"{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}}}"#);
+    assert_eq!(registry.register("s", &new), Err(40901));
+    registry.put("/config/s", &json!({"compatibilityPolicy": "LENIENT"})).unwrap();
+    assert_eq!(registry.register("s", &new), Ok(2));
+}

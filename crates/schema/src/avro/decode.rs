@@ -1,0 +1,76 @@
+//! Converts a binary payload to plain JSON.
+//!
+//! Records and maps are objects. `bytes` and fixed values are strings of the code points 0 to 255. Non-finite numbers
+//! are `"NaN"`, `"Infinity"` and `"-Infinity"`. A logical type appears as its underlying type. A union's value is
+//! wrapped as `{"type": value}` only if it would otherwise encode as another branch.
+
+use super::number::non_finite;
+use super::read::{Builder, Scalar, read};
+use super::tree::{Tree, Union};
+use super::union::{plain_branch, unwrap_branch};
+use crate::json::Json;
+use crate::{Budget, PayloadError, TooComplex};
+
+/// The maximum size of a decoded value in memory. A few bytes of payload can repeat field names any number of times.
+const MAX_DECODED_BYTES: u64 = 128 << 20;
+
+pub(super) fn decode(tree: &Tree, payload: &[u8], budget: &mut Budget) -> Result<String, PayloadError> {
+    let builder = JsonBuilder { tree, memory: Budget::new(MAX_DECODED_BYTES) };
+    Ok(read(tree, payload, builder, budget)?.to_string())
+}
+
+struct JsonBuilder<'a> {
+    tree: &'a Tree,
+    /// Counts bytes.
+    memory: Budget,
+}
+
+impl JsonBuilder<'_> {
+    fn charge(&mut self, text_bytes: usize) -> Result<(), TooComplex> {
+        self.memory.spend(size_of::<Json>() + text_bytes)
+    }
+}
+
+impl Builder for JsonBuilder<'_> {
+    type Value = Json;
+    type Member = (String, Json);
+
+    fn scalar(&mut self, scalar: Scalar<'_>) -> Result<Json, TooComplex> {
+        let value = match scalar {
+            Scalar::Null => Json::Null,
+            Scalar::Boolean(value) => Json::Bool(value),
+            Scalar::Integer(value) => Json::Number(value.to_string()),
+            // `Debug` prints the shortest digits that parse back, always with a fraction or an exponent.
+            Scalar::Float(value) => non_finite(value.into()).unwrap_or_else(|| Json::Number(format!("{value:?}"))),
+            Scalar::Double(value) => non_finite(value).unwrap_or_else(|| Json::Number(format!("{value:?}"))),
+            Scalar::Bytes(bytes) => Json::String(bytes.iter().copied().map(char::from).collect()),
+            Scalar::String(text) => Json::String(text.to_owned()),
+        };
+        self.charge(value.as_str().map_or(0, str::len))?;
+        Ok(value)
+    }
+
+    fn array(&mut self, items: Vec<Json>) -> Result<Json, TooComplex> {
+        self.charge(0)?;
+        Ok(Json::Array(items))
+    }
+
+    fn member(&mut self, key: &str, value: Json) -> Result<(String, Json), TooComplex> {
+        self.charge(key.len())?;
+        Ok((key.to_owned(), value))
+    }
+
+    fn object(&mut self, members: Vec<(String, Json)>) -> Result<Json, TooComplex> {
+        self.charge(0)?;
+        Ok(Json::Object(members))
+    }
+
+    fn branch(&mut self, union: &Union, position: usize, value: Json, budget: &mut Budget) -> Result<Json, TooComplex> {
+        if unwrap_branch(union, &value).is_none() && plain_branch(self.tree, union, &value, budget)? == Some(position) {
+            return Ok(value);
+        }
+        let name = self.tree[union.branches[position]].branch_name().to_string();
+        let wrapper = self.member(&name, value)?;
+        self.object(vec![wrapper])
+    }
+}

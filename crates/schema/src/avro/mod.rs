@@ -1,0 +1,87 @@
+//! Apache Avro: schemas, schema resolution and the binary encoding.
+//!
+//! This module does not use the `apache-avro` crate. That crate's tree loses attributes that are part of a schema's
+//! identity, and its decoder has no depth limit and does not report the path of an invalid field.
+
+mod comments;
+mod compare;
+mod decode;
+mod defaults;
+mod encode;
+mod explain;
+mod name;
+mod number;
+mod parse;
+mod print;
+mod read;
+mod resolution;
+#[cfg(test)]
+mod tests;
+mod tree;
+mod union;
+
+use self::print::Style;
+use self::tree::Tree;
+use crate::json::Json;
+use crate::limits::MAX_SCHEMA_BYTES;
+use crate::{Budget, Direction, Incompatibility, PayloadError, Reference, SchemaError, Strictness, TooComplex};
+
+/// An Avro schema and the types that it references. [`crate::Schema`] documents the methods.
+#[derive(Debug)]
+pub(crate) struct AvroSchema {
+    tree: Tree,
+}
+
+impl AvroSchema {
+    pub(crate) fn parse(text: &str, references: &[Reference<'_>], strictness: Strictness) -> Result<Self, SchemaError> {
+        let schema = Self { tree: parse::parse(text, references, strictness)? };
+        if strictness == Strictness::New {
+            defaults::check(&schema.tree)?;
+            // Printing can lengthen a schema, and the stored text must parse again.
+            let canonical = schema.canonical();
+            if canonical.len() > MAX_SCHEMA_BYTES {
+                return Err(SchemaError::new(format!("the canonical text is larger than {MAX_SCHEMA_BYTES} bytes")));
+            }
+            // Moving each definition to its first use can deepen the nesting.
+            Json::parse(&canonical).map_err(|_| TooComplex)?;
+        }
+        Ok(schema)
+    }
+
+    pub(crate) fn canonical(&self) -> String {
+        print::print(&self.tree, Style::Canonical)
+    }
+
+    pub(crate) fn normalized(&self) -> String {
+        print::print(&self.tree, Style::Normalized)
+    }
+
+    pub(crate) fn resolved(&self) -> Result<String, TooComplex> {
+        print::print_resolved(&self.tree)
+    }
+
+    pub(crate) fn record_name(&self) -> Option<String> {
+        self.tree[self.tree.root].named.as_ref().map(|named| named.name.to_string())
+    }
+
+    pub(crate) fn compare(
+        &self,
+        old: &Self,
+        direction: Direction,
+        budget: &mut Budget,
+    ) -> Result<Vec<Incompatibility>, TooComplex> {
+        compare::compare(&self.tree, &old.tree, direction, budget)
+    }
+
+    pub(crate) fn validate(&self, payload: &[u8], budget: &mut Budget) -> Result<(), PayloadError> {
+        read::read(&self.tree, payload, read::Discard, budget)
+    }
+
+    pub(crate) fn decode(&self, payload: &[u8], budget: &mut Budget) -> Result<String, PayloadError> {
+        decode::decode(&self.tree, payload, budget)
+    }
+
+    pub(crate) fn encode(&self, json: &str, budget: &mut Budget) -> Result<Vec<u8>, PayloadError> {
+        encode::encode(&self.tree, json, budget)
+    }
+}

@@ -1,0 +1,74 @@
+//! Chooses the branch of a union for a JSON value. Encoding follows this choice, and decoding predicts it.
+//!
+//! The choice depends only on the outermost level of the value. Trying each branch in full would take exponential time.
+
+use super::name::Name;
+use super::number::{float_literal, integer};
+use super::tree::{Kind, Primitive, Record, Tree, Union};
+use crate::json::Json;
+use crate::{Budget, TooComplex};
+
+/// Returns the position of the branch and its value, if `value` has the form `{"type": value}`.
+pub(super) fn unwrap_branch<'a>(union: &Union, value: &'a Json) -> Option<(usize, &'a Json)> {
+    let ((name, inner), others) = value.as_object()?.split_last()?;
+    // A decoded map can repeat its only key, and then has one member when it is parsed again.
+    if others.iter().any(|(other, _)| other != name) {
+        return None;
+    }
+    union.positions.get(&Name::full(name)).map(|position| (*position, inner))
+}
+
+/// Returns the position of the first branch that accepts the outermost level of `value`.
+pub(super) fn plain_branch(
+    tree: &Tree,
+    union: &Union,
+    value: &Json,
+    budget: &mut Budget,
+) -> Result<Option<usize>, TooComplex> {
+    let text_bytes = value.as_str().or_else(|| float_literal(value)).map_or(0, str::len);
+    for (position, branch) in union.branches.iter().enumerate() {
+        budget.spend(1 + text_bytes / 64)?;
+        let accepts = match (&tree[*branch].kind, value) {
+            (Kind::Primitive(Primitive::Null), Json::Null)
+            | (Kind::Primitive(Primitive::Boolean), Json::Bool(_))
+            | (Kind::Primitive(Primitive::String), Json::String(_))
+            | (Kind::Array(_), Json::Array(_))
+            | (Kind::Map(_), Json::Object(_)) => true,
+            (Kind::Primitive(Primitive::Int), _) => integer::<i32>(value).is_some(),
+            (Kind::Primitive(Primitive::Long), _) => integer::<i64>(value).is_some(),
+            (Kind::Primitive(Primitive::Float), _) => as_float(value).is_some(),
+            (Kind::Primitive(Primitive::Double), _) => float_literal(value).is_some(),
+            (Kind::Primitive(Primitive::Bytes), _) => as_bytes(value).is_some(),
+            (Kind::Fixed(size), _) => as_bytes(value).is_some_and(|bytes| bytes.len() == *size),
+            (Kind::Enum(it), Json::String(symbol)) => it.positions.contains_key(symbol),
+            (Kind::Record(record), Json::Object(members)) => has_fields_of(record, members, budget)?,
+            _ => false,
+        };
+        if accepts {
+            return Ok(Some(position));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the value of a `float`, unless it is a number that would overflow to infinity.
+pub(super) fn as_float(value: &Json) -> Option<f32> {
+    float_literal(value)?.parse::<f32>().ok().filter(|float| float.is_finite() || value.as_str().is_some())
+}
+
+/// Returns the bytes that a string of the code points 0 to 255 stands for.
+pub(super) fn as_bytes(value: &Json) -> Option<Vec<u8>> {
+    value.as_str()?.chars().map(|it| u8::try_from(it).ok()).collect()
+}
+
+/// Returns whether every member is a field, and every field without a default is a member.
+fn has_fields_of(record: &Record, members: &[(String, Json)], budget: &mut Budget) -> Result<bool, TooComplex> {
+    for (name, _) in members {
+        budget.spend(1)?;
+        if record.field(name).is_none() {
+            return Ok(false);
+        }
+    }
+    budget.spend(record.fields.len())?;
+    Ok(record.fields.iter().zip(record.arrange(members)).all(|(field, it)| it.is_some() || field.default.is_some()))
+}

@@ -1,0 +1,86 @@
+//! The interface to the `jsonschema` crate.
+
+use std::sync::Arc;
+
+use jsonschema::error::ValidationErrorKind;
+use jsonschema::{Draft, PatternOptions, ValidationError, ValidationOptions};
+use serde_json::Value;
+
+use super::lower::lower;
+use super::model::Model;
+use super::pattern::MAX_PROGRAM_BYTES;
+use crate::PayloadError;
+use crate::limits::excerpt;
+
+/// The maximum size of the states that one pattern caches between searches.
+pub(super) const PATTERN_CACHE_BYTES: usize = 64 << 10;
+
+/// A compiled schema.
+#[derive(Debug)]
+pub(super) struct Validator(jsonschema::Validator);
+
+impl Validator {
+    /// Compiles a model. The error applies to every payload.
+    pub(super) fn compile(model: &Model) -> Result<Self, PayloadError> {
+        // The library has one engine for all patterns of a schema. To keep that one linear, each backtracking pattern
+        // is a format, named by its source. The cost walk has already paid for the search, and seen it finish.
+        let mut options = linear_options(MAX_PROGRAM_BYTES).should_validate_formats(true);
+        for pattern in model.nodes.iter().filter_map(|node| node.pattern.as_ref()).filter(|it| it.backtracks()) {
+            let (name, pattern) = (pattern.source.clone(), Arc::clone(pattern));
+            options = options.with_format(name, move |text: &str| pattern.search(text, |_| Ok(())) == Ok(Some(true)));
+        }
+        let compiled = lower(model)
+            .and_then(|schema| options.build(&schema).map_err(|error| excerpt(&error.masked().to_string())));
+        compiled.map(Self).map_err(|reason| PayloadError::new(format!("the schema cannot validate payloads: {reason}")))
+    }
+
+    /// Returns the first violation. The caller must have charged the value's [cost](super::cost).
+    pub(super) fn validate(&self, value: &Value) -> Result<(), PayloadError> {
+        self.0.validate(value).map_err(|error| locate(reason(&error), value, error.instance_path().as_str()))
+    }
+}
+
+/// Returns the options for a generated schema.
+pub(super) fn options() -> ValidationOptions<'static> {
+    jsonschema::options().offline().with_draft(Draft::Draft202012)
+}
+
+/// Like [`options`], with the linear-time engine, in which each pattern may take up to `program_bytes`.
+pub(super) fn linear_options(program_bytes: usize) -> ValidationOptions<'static> {
+    options()
+        .with_pattern_options(PatternOptions::regex().size_limit(program_bytes).dfa_size_limit(PATTERN_CACHE_BYTES))
+}
+
+/// Describes a violation without the value, which may be large or confidential.
+fn reason(error: &ValidationError<'_>) -> PayloadError {
+    let kind = error.kind();
+    if matches!(kind, ValidationErrorKind::FalseSchema) && is_union(error.schema_path().as_str()) {
+        PayloadError::new("value must match at least one branch of `anyOf`, or exactly one of `oneOf`")
+    } else if matches!(kind, ValidationErrorKind::Not { .. }) {
+        // The library would quote the generated schema.
+        PayloadError::new("value must not match the schema of `not`")
+    } else if let ValidationErrorKind::Format { format: source } = kind {
+        PayloadError::new(format!("value does not match \"{}\"", excerpt(source)))
+    } else if let ValidationErrorKind::Required { property: Value::String(name) } = kind {
+        PayloadError::new("the required property is missing").in_field(name)
+    } else {
+        PayloadError::new(excerpt(&error.masked().to_string()))
+    }
+}
+
+/// Returns whether a path in the generated schema is that of a union's verdict: `/allOf/<index>/else`.
+fn is_union(schema_path: &str) -> bool {
+    let mut tokens = schema_path.rsplit('/');
+    tokens.next() == Some("else") && tokens.nth(1) == Some("allOf")
+}
+
+/// Adds the path that `pointer` names. Only the value tells an array index from a numeric property name.
+fn locate(error: PayloadError, value: &Value, pointer: &str) -> PayloadError {
+    let Some(pointer) = pointer.strip_prefix('/') else { return error };
+    let (token, rest) = pointer.split_at(pointer.find('/').unwrap_or(pointer.len()));
+    if let (Value::Array(elements), Ok(index)) = (value, token.parse::<usize>()) {
+        return locate(error, elements.get(index).unwrap_or(&Value::Null), rest).at_index(index);
+    }
+    let name = token.replace("~1", "/").replace("~0", "~");
+    locate(error, &value[name.as_str()], rest).in_field(&name)
+}

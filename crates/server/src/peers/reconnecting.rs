@@ -1,0 +1,42 @@
+//! A connection that is opened on demand.
+
+use std::time::Duration;
+
+use ottla_engine::peer::Endpoint;
+use ottla_protocol::messages::{RequestBody, ResponseBody};
+use tokio::time::timeout;
+
+use super::{Connection, PeerError};
+
+/// Sends requests over a connection that is reopened after a failure or a change of endpoint.
+#[derive(Debug)]
+pub(crate) struct Reconnecting {
+    client_id: &'static str,
+    open: Option<(Endpoint, Connection)>,
+}
+
+impl Reconnecting {
+    pub(crate) const fn new(client_id: &'static str) -> Self {
+        Self { client_id, open: None }
+    }
+
+    /// Sends a request and waits for its response, for at most `limit`. Cancelling this closes the connection.
+    pub(crate) async fn send(
+        &mut self,
+        to: &Endpoint,
+        request: &RequestBody,
+        limit: Duration,
+    ) -> Result<ResponseBody, PeerError> {
+        let open = self.open.take().filter(|(endpoint, _)| endpoint == to);
+        let exchange = async {
+            let (endpoint, mut connection) = match open {
+                Some(open) => open,
+                None => (to.clone(), Connection::open(to, self.client_id.into()).await?),
+            };
+            let response = connection.send_request(request).await?;
+            self.open = Some((endpoint, connection));
+            Ok(response)
+        };
+        timeout(limit, Box::pin(exchange)).await.unwrap_or(Err(PeerError::TimedOut))
+    }
+}

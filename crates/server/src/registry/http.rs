@@ -1,0 +1,124 @@
+//! The registry's HTTP port. Routing is part of `ottla-registry`; this module reads requests within bounds.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::{Body, HttpBody as _};
+use axum::extract::{Request as AxumRequest, State};
+use axum::http::request::Parts;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse as _, Response as AxumResponse};
+use futures_util::StreamExt as _;
+use ottla_registry::{HttpRequest, MAX_BODY_BYTES, Request, Response};
+use tokio::net::TcpListener;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::{Instant, timeout_at};
+
+use super::{REQUEST_TIMEOUT, Registry, overloaded};
+use crate::http::{AllowedHosts, ConnectionLimits, serve_router};
+
+/// The number of connections already bounds the memory for bodies up to this size.
+const SMALL_BODY_BYTES: usize = 64 * 1024;
+/// The number of larger bodies that may be in memory at once.
+const MAX_LARGE_BODIES: usize = 8;
+/// Every serializer keeps a connection open, although it is silent once it has cached its schemas.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
+#[derive(Debug)]
+struct Port {
+    registry: Arc<Registry>,
+    allowed_hosts: AllowedHosts,
+    large_bodies: Semaphore,
+}
+
+/// Serves the REST API until the runtime shuts down.
+pub(crate) fn serve(
+    sockets: Vec<TcpListener>,
+    registry: Arc<Registry>,
+    allowed_hosts: AllowedHosts,
+    max_connections: usize,
+) {
+    let port = Arc::new(Port { registry, allowed_hosts, large_bodies: Semaphore::new(MAX_LARGE_BODIES) });
+    let limits = ConnectionLimits { max_connections, idle_timeout: Some(IDLE_TIMEOUT) };
+    serve_router(sockets, &Router::new().fallback(handle).with_state(port), limits);
+}
+
+async fn handle(State(port): State<Arc<Port>>, request: AxumRequest) -> AxumResponse {
+    let (parts, body) = request.into_parts();
+    let (Ok(response) | Err(response)) = port.respond(parts, body).await;
+    let status = StatusCode::from_u16(response.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+    let counters = &port.registry.counters;
+    counters.requests.fetch_add(1, Ordering::Relaxed);
+    if status.is_server_error() {
+        counters.server_errors.fetch_add(1, Ordering::Relaxed);
+    }
+    (status, [(header::CONTENT_TYPE, response.content_type)], response.body).into_response()
+}
+
+impl Port {
+    async fn respond(&self, parts: Parts, body: Body) -> Result<Response, Response> {
+        self.allowed_hosts.check_for_services(&parts.headers).map_err(|advice| Response::error(403, advice))?;
+        check_origin(&parts)?;
+        if !body.is_end_stream() {
+            return Box::pin(self.respond_with_body(parts, body)).await;
+        }
+        let request = parse(&parts, &[])?;
+        match self.registry.respond_immediately(&request) {
+            Some(response) => Ok(response),
+            None => Box::pin(self.registry.handle(request, Instant::now() + REQUEST_TIMEOUT)).await,
+        }
+    }
+
+    async fn respond_with_body(&self, parts: Parts, body: Body) -> Result<Response, Response> {
+        let deadline = Instant::now() + REQUEST_TIMEOUT;
+        let (body, _permit) = self.read(body, deadline).await?;
+        let request = self.registry.on_thread(deadline, move || parse(&parts, &body)).await??;
+        self.registry.handle(request, deadline).await
+    }
+
+    /// Reads a body. A large one comes with a permit, which is taken only once that many bytes have really arrived.
+    async fn read(&self, body: Body, deadline: Instant) -> Result<(Vec<u8>, Option<SemaphorePermit<'_>>), Response> {
+        let (mut chunks, mut bytes, mut permit) = (body.into_data_stream(), Vec::new(), None);
+        let timed_out = |_| Response::error(408, "The request body did not arrive in time");
+        while let Some(chunk) = timeout_at(deadline, chunks.next()).await.map_err(timed_out)? {
+            let chunk =
+                chunk.map_err(|error| Response::error(400, &format!("Cannot read the request body: {error}")))?;
+            let size_bytes = bytes.len() + chunk.len();
+            if size_bytes > MAX_BODY_BYTES {
+                return Err(Response::error(413, &format!("The request body is larger than {MAX_BODY_BYTES} bytes")));
+            }
+            if size_bytes > SMALL_BODY_BYTES && permit.is_none() {
+                permit = timeout_at(deadline, self.large_bodies.acquire()).await.map_err(|_| overloaded())?.ok();
+            }
+            bytes.extend_from_slice(&chunk);
+        }
+        Ok((bytes, permit))
+    }
+}
+
+/// Rejects a write from a web page of another origin. A browser sends a POST without a content type to any address,
+/// including `localhost`, without a preflight request.
+fn check_origin(parts: &Parts) -> Result<(), Response> {
+    let Some(origin) = text(parts, header::ORIGIN).filter(|_| !parts.method.is_safe()) else { return Ok(()) };
+    let authority = origin.split_once("://").map(|(_, authority)| authority);
+    let is_same_origin = parts.headers.get("sec-fetch-site").is_some_and(|site| site == "same-origin")
+        || authority.is_some_and(|authority| Some(authority) == text(parts, header::HOST));
+    if is_same_origin { Ok(()) } else { Err(Response::error(403, "Web pages of other origins cannot write schemas")) }
+}
+
+fn parse(parts: &Parts, body: &[u8]) -> Result<Request, Response> {
+    Request::parse(&HttpRequest {
+        method: parts.method.as_str(),
+        path: parts.uri.path(),
+        query: parts.uri.query().unwrap_or_default(),
+        content_type: text(parts, header::CONTENT_TYPE),
+        accept: text(parts, header::ACCEPT),
+        body,
+    })
+}
+
+fn text(parts: &Parts, name: header::HeaderName) -> Option<&str> {
+    parts.headers.get(name)?.to_str().ok()
+}
