@@ -107,3 +107,54 @@ pub fn clients() -> Vec<Vec<u8>> {
     let selectors = (0..crate::clients::WORKLOAD_COUNT).flat_map(|workload| [[workload, 0], [workload, 1]]);
     selectors.map(|selector| [&selector[..], &faults].concat()).collect()
 }
+
+/// Returns, for each format, a schema with most kinds of type, a changed version of it, and a valid payload.
+pub fn schemas() -> Vec<Vec<u8>> {
+    let json = r##"{"type":"object","required":["a"],"additionalProperties":false,"patternProperties":{"^x":{}},
+        "properties":{"a":{"type":"integer","minimum":1},"b":{"oneOf":[{"enum":[1.50]},{"$ref":"#/definitions/L"}]}},
+        "definitions":{"L":{"type":"array","items":{"$ref":"#"}}}}"##;
+    let protobuf = r#"syntax = "proto3"; package p; import "google/protobuf/timestamp.proto";
+        message M { int32 a = 1; map<string, M> b = 2; oneof c { E d = 3; google.protobuf.Timestamp e = 4; }
+        repeated double f = 5 [deprecated = true]; reserved 9 to 11; enum E { Z = 0; } }"#;
+    let avro = r#"{"type":"record","name":"p.R","fields":[{"name":"a","type":"int","default":1,"aliases":["z"]},
+        {"name":"b","type":["null","R",{"type":"fixed","name":"F","size":2,"logicalType":"decimal","precision":3}]},
+        {"name":"c","type":{"type":"map","values":{"type":"array",
+        "items":{"type":"enum","name":"E","symbols":["A"]}}}}]}"#;
+    let formats: [(u8, &str, &str, &[u8]); 3] = [
+        (0, json, "integer", br#"{"a":1,"b":[{"a":2}]}"#),
+        (1, protobuf, "int32", b"\x08\x01\x12\x05\x0a\x01k\x12\x00\x18\x00"),
+        (2, avro, "int", b"\x02\x04ab\x02\x02k\x02\x00\x00\x00"),
+    ];
+    let seed = |(pick, text, number, payload): (u8, &str, &str, &[u8])| {
+        let changed = text.replace(number, "string");
+        [vec![pick], [text.as_bytes(), changed.as_bytes(), payload].join(&crate::schemas::SEPARATOR)].concat()
+    };
+    formats.map(seed).into()
+}
+
+/// Returns sessions that cover registration, references, deletion, imports, contexts and each type of record.
+pub fn registry() -> Vec<Vec<u8>> {
+    let evolve = r#"PUT /config/s {"compatibility":"FULL_TRANSITIVE","normalize":true}
+POST /subjects/s/versions {"schema":"\"int\"","metadata":{"properties":{"k":"v"}}}
+POST /compatibility/subjects/s/versions/latest?explain=true {"schema":"\"long\""}
+GET /subjects/s/metadata?key=k&value=v
+DELETE /subjects/s/versions/1
+GET /schemas?deleted=true&offset=0&limit=1
+DELETE /subjects/s?permanent=true"#;
+    let import = r#"PUT /mode/:.c:?force=true {"mode":"IMPORT"}
+POST /contexts/.c/subjects/a/versions {"schemaType":"JSON","schema":"{}","id":2147483647,"version":2147483647}
+DELETE /mode/:.c:
+POST /subjects/:.c:a/versions {"schemaType":"JSON","schema":"true"}
+GET /schemas/ids/2147483647?subject=:.c:&fetchMaxId=true
+DELETE /contexts/.c"#;
+    let replay = r#"
+LOG {"keytype":"SCHEMA","subject":"a","version":1,"magic":1} {"subject":"a","version":1,"id":1,"schema":"\"int\""}
+POST /subjects/b/versions {"schema":"[\"a\"]","references":[{"name":"a","subject":"a","version":-1}]}
+GET /subjects/a/versions/1/referencedby
+LOG {"keytype":"CONFIG","subject":"b","magic":0} {"alias":"a"}
+POST /subjects/b?format=resolved {"schema":"\"int\""}
+LOG {"keytype":"DELETE_SUBJECT","subject":"a","magic":0} {"subject":"a","version":1}
+LOG {"keytype":"CLEAR_SUBJECT","subject":"a","magic":0} {"subject":"a"}
+LOG {"keytype":"NOOP","magic":0}"#;
+    [evolve, import, replay].map(|session| session.as_bytes().to_vec()).into()
+}
