@@ -151,16 +151,24 @@ class Broker:
 
 class Ottla(Broker):
     name = "ottla"
+    flags = ()
+
+    @staticmethod
+    def binary():
+        return os.environ.get("OTTLA_BINARY") or TARGET_DIR / "release" / "ottla"
+
+    @property
+    def ready_file(self):
+        return self.dir / "ready.json"
 
     def start(self):
-        ready = self.dir / "ready.json"
-        ready.unlink(missing_ok=True)
+        self.ready_file.unlink(missing_ok=True)
         sets = [part for k, v in self.settings.items() for part in ("--set", f"{k}={v}")]
         if self.cluster_id:
             sets += ["--set", f"ottla.cluster.id={self.cluster_id}"]
         self.launch(
             [
-                os.environ.get("OTTLA_BINARY") or TARGET_DIR / "release" / "ottla",
+                self.binary(),
                 "start",
                 "--data",
                 self.dir / "data",
@@ -169,7 +177,8 @@ class Ottla(Broker):
                 "--http-port",
                 "0",
                 "--ready-file",
-                ready,
+                self.ready_file,
+                *self.flags,
                 *sets,
             ]
         )

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- One profile for each application of conformance/exactly-once. -->
+<!-- One profile for each application of conformance/exactly-once and conformance/registry. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>conformance</groupId>
@@ -10,6 +10,7 @@
     <!-- The worker and the file connector must have the same version. -->
     <connect.version>4.3.1</connect.version>
     <flink.version>2.2.1</flink.version>
+    <flink-avro.version>2.1.0</flink-avro.version>
     <log4j.version>2.25.4</log4j.version>
   </properties>
   <dependencies>
@@ -57,6 +58,31 @@
           <groupId>org.apache.flink</groupId>
           <artifactId>flink-connector-kafka</artifactId>
           <version>5.0.0-2.2</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <!-- Apart from the flink profile, because the format's jar bundles its own versions of that profile's libraries. -->
+    <profile>
+      <id>flink-avro</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.flink</groupId>
+          <artifactId>flink-core</artifactId>
+          <version>${flink-avro.version}</version>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.flink</groupId>
+          <artifactId>flink-sql-avro-confluent-registry</artifactId>
+          <version>${flink-avro.version}</version>
+          <!-- The jar includes Confluent's client, so nothing has to come from Confluent's repository. -->
+          <exclusions>
+            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.kafka</groupId>
+          <artifactId>kafka-clients</artifactId>
+          <version>4.4.0</version>
         </dependency>
       </dependencies>
     </profile>

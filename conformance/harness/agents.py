@@ -21,12 +21,10 @@ class AgentDied(Exception):
 
 
 class Agent:
-    def __init__(self, name, bootstrap, log):
+    def __init__(self, name, command, log):
         self.name = name
         self.log = open(log, "ab")
-        self.process = subprocess.Popen(
-            command(name, bootstrap), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.log
-        )
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.log)
 
     def request(self, **message):
         """Sends one request and returns the response, either {"ok": ...} or {"error": ...}."""
@@ -86,4 +84,4 @@ def java_program(main, heap="1g"):
 
 
 def start(name, bootstrap, log):
-    return Kcat(bootstrap) if name == "kcat" else Agent(name, bootstrap, log)
+    return Kcat(bootstrap) if name == "kcat" else Agent(name, command(name, bootstrap), log)

@@ -26,24 +26,24 @@ def run_if_changed(name, inputs, action):
     stamp.write_text(digest.hexdigest())
 
 
-def python_clients(newest="", lock=CLIENTS / "python" / "requirements.txt"):
-    directory = WORK_DIR / f"python{newest}"
+def python_clients(suffix="", lock=CLIENTS / "python" / "requirements.txt"):
+    directory = WORK_DIR / f"python{suffix}"
 
     def action():
         shutil.rmtree(directory, ignore_errors=True)
         run(sys.executable, "-m", "venv", directory)
         run(directory / "bin" / "python", "-m", "pip", "install", "--quiet", "-r", lock)
 
-    run_if_changed(f"python-clients{newest}", [lock], action)
+    run_if_changed(f"python-clients{suffix}", [lock], action)
 
 
 def newest_python_clients():
     python_clients("-newest", CLIENTS / "python" / "newest.txt")
 
 
-def node_clients():
-    directory = WORK_DIR / "node"
-    sources = [CLIENTS / "node" / name for name in ("package.json", "package-lock.json", "kafkajs_client.js")]
+def node_clients(suffix="", agent=CLIENTS / "node" / "kafkajs_client.js"):
+    directory = WORK_DIR / f"node{suffix}"
+    sources = [agent.with_name("package.json"), agent.with_name("package-lock.json"), agent]
 
     def install():
         shutil.rmtree(directory, ignore_errors=True)
@@ -52,22 +52,22 @@ def node_clients():
             shutil.copy(source, directory)
         run("npm", "ci", "--no-audit", "--no-fund", cwd=directory)
 
-    run_if_changed("node-clients", sources[:2], install)
+    run_if_changed(f"node-clients{suffix}", sources[:2], install)
     shutil.copy(sources[2], directory)
 
 
-def go_clients(newest="", lock="go", programs=GO_PROGRAMS):
+def go_clients(suffix="", lock="go", programs=GO_PROGRAMS):
     directory = CLIENTS / "go"
     build = [
         "go",
         "build",
         f"-modfile={lock}.mod",
         "-o",
-        f"{WORK_DIR / f'go{newest}'}/",
+        f"{WORK_DIR / f'go{suffix}'}/",
         *(f"./{program}" for program in programs),
     ]
     run_if_changed(
-        f"go-clients{newest}",
+        f"go-clients{suffix}",
         [*directory.glob(f"{lock}.*"), *directory.rglob("*.go")],
         lambda: run(*build, cwd=directory, env={**os.environ, "GOFLAGS": "-mod=mod"}),
     )

@@ -19,6 +19,7 @@
  *   -c 0|1        whether librdkafka copies each value when it is queued (default 1)
  *   -w 0|1        whether to warm up before measuring (default 0): a producer writes one record to each partition, and
  *                 a consumer fetches the topic's metadata
+ *   -f FILE       the value of every produced record, instead of the generated one; must have SIZE bytes
  *   -X key=value  a librdkafka property
  */
 #include <errno.h>
@@ -36,6 +37,7 @@
 static uint64_t delivered, failed, delivered_bytes, checksum;
 static double first_record_seconds;
 static uint64_t max_records = UINT64_MAX, run_length = 64, batch_records = BATCH_MAX, copies = 1, warms_up;
+static const char *value_path;
 
 static double now(void) {
     struct timespec t;
@@ -87,6 +89,12 @@ static void enqueue(rd_kafka_t *rk, rd_kafka_topic_t *t, int32_t partition, char
     }
 }
 
+static void read_value(char *value, size_t size) {
+    FILE *file = fopen(value_path, "rb");
+    if (!file || fread(value, 1, size, file) != size || fgetc(file) != EOF) die("-f needs a file of SIZE bytes");
+    fclose(file);
+}
+
 static void produce(rd_kafka_t *rk, const char *topic, int partitions, size_t size, double limit) {
     rd_kafka_topic_t *t = rd_kafka_topic_new(rk, topic, NULL);
     char *value = calloc(1, size);
@@ -95,6 +103,7 @@ static void produce(rd_kafka_t *rk, const char *topic, int partitions, size_t si
         x ^= x << 13, x ^= x >> 7, x ^= x << 17;
         value[i] = (char)x;
     }
+    if (value_path) read_value(value, size);
     if (warms_up) {
         for (int p = 0; p < partitions; p++) enqueue(rk, t, p, value, size);
         if (rd_kafka_flush(rk, 60000) || failed) die("the warm-up records were not delivered");
@@ -187,6 +196,10 @@ int main(int argc, char **argv) {
         uint64_t *option = numeric_option(argv[i]);
         if (option) {
             *option = strtoull(argv[i + 1], NULL, 10);
+            continue;
+        }
+        if (!strcmp(argv[i], "-f")) {
+            value_path = argv[i + 1];
             continue;
         }
         char *eq = strchr(argv[i + 1], '=');

@@ -61,6 +61,13 @@ type Request struct {
 	Instance            string   `json:"instance"`
 	SessionTimeoutMs    int      `json:"session_timeout_ms"`
 	HeartbeatIntervalMs int      `json:"heartbeat_interval_ms"`
+
+	// For the schema registry's operations, which also use Topic and Count.
+	Schema struct {
+		Format string `json:"format"`
+		Text   string `json:"text"`
+	} `json:"schema"`
+	Orders []json.RawMessage `json:"orders"`
 }
 
 // ProducerKey returns a cache key for the request's producer: its name if it has one, otherwise its configuration.

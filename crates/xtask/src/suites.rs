@@ -37,6 +37,8 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("sweep", "600 more simulated runs", sweep).needs(&[CC]),
         Step::new("browser", "the web pages in Chromium, against a real node", web::test).needs(&[CC, CHROMIUM, NODE]),
         Step::new("conformance", "real clients, compared with Apache Kafka", conformance).needs(CLIENT_TOOLS),
+        Step::new("registry", "the schema registry, with Python's serializers and the commands", registry)
+            .needs(&[CC, PYTHON]),
         Step::new("fuzz", "the fuzz corpus, and 5 s of fuzzing per target", |workspace| fuzz(workspace, "5"))
             .needs(&[CXX])
             .prebuild(|workspace| Some(workspace.command("fuzz/run", &["--build"]))),
@@ -52,6 +54,8 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
         Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
             .needs(&[CC, JAVA, MAVEN, PYTHON]),
+        Step::new("registry", "the schema registry, with serializers in four languages", soak_registry)
+            .needs(&[CC, GO, JAVA, MAVEN, NODE, PYTHON]),
         Step::new("pipeline", "examples/pipeline, with Kafka Streams and with Flink", pipeline)
             .needs(&[CC, JAVA, MAVEN, POSTGRES, PYTHON]),
         Step::new("client", "the client library and commands on Apache Kafka, and in mixed groups", client)
@@ -152,6 +156,14 @@ fn soak_conformance(workspace: &Workspace) -> Result<()> {
         workspace,
         &[("run", &["--nodes", "3"]), ("cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "1000"])],
     )
+}
+
+fn registry(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("registry", &["--clients", "confluent-kafka,ottla"])])
+}
+
+fn soak_registry(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("registry", &[])])
 }
 
 fn exactly_once(workspace: &Workspace) -> Result<()> {

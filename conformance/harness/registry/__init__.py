@@ -1,0 +1,1 @@
+"""Tests of the schema registry with real serializers (`conformance/registry`)."""
