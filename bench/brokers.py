@@ -66,9 +66,13 @@ class Broker:
         self.process = subprocess.Popen(command, stdout=self.log, stderr=self.log, stdin=subprocess.DEVNULL)
 
     def cpu(self):
-        """Returns the process's user and system CPU time, in seconds."""
+        """Returns the process's total CPU time, in seconds."""
+        return sum(self.cpu_times())
+
+    def cpu_times(self):
+        """Returns the process's user CPU time and its system CPU time, in seconds."""
         fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / TICKS_PER_SECOND
+        return int(fields[11]) / TICKS_PER_SECOND, int(fields[12]) / TICKS_PER_SECOND
 
     def rss(self):
         """Returns the total and the anonymous resident memory, in bytes."""
