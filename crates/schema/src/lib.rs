@@ -7,14 +7,19 @@
 //! untrusted, so every function bounds its recursion and its work (see [`limits`]).
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
+#![cfg_attr(target_family = "wasm", allow(dead_code, reason = "some shared code serves only the omitted formats"))]
 
 mod avro;
 mod compatibility;
 mod error;
 mod format;
 pub mod json;
+#[cfg(not(target_family = "wasm"))]
 mod json_schema;
 pub mod limits;
+#[cfg(target_family = "wasm")]
+mod omitted;
+#[cfg(not(target_family = "wasm"))]
 mod protobuf;
 mod schema;
 pub mod wire;

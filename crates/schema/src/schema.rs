@@ -1,8 +1,12 @@
 //! A parsed schema of any format.
 
+use crate::avro;
 use crate::limits::{MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES};
+#[cfg(target_family = "wasm")]
+use crate::omitted::{JsonSchema, ProtobufSchema};
 use crate::{Budget, Comparison, Format, Incompatibility, PayloadError, SchemaError, TooComplex};
-use crate::{avro, json_schema, protobuf};
+#[cfg(not(target_family = "wasm"))]
+use crate::{json_schema::JsonSchema, protobuf::ProtobufSchema};
 
 /// Another schema of the same format that a schema depends on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,8 +36,8 @@ pub struct Schema(Parsed);
 #[derive(Debug)]
 enum Parsed {
     Avro(Box<avro::AvroSchema>),
-    Protobuf(Box<protobuf::ProtobufSchema>),
-    Json(Box<json_schema::JsonSchema>),
+    Protobuf(Box<ProtobufSchema>),
+    Json(Box<JsonSchema>),
 }
 
 impl Schema {
@@ -52,10 +56,8 @@ impl Schema {
         check_size(text, references)?;
         Ok(Self(match format {
             Format::Avro => Parsed::Avro(Box::new(avro::AvroSchema::parse(text, references, strictness)?)),
-            Format::Protobuf => {
-                Parsed::Protobuf(Box::new(protobuf::ProtobufSchema::parse(text, references, strictness)?))
-            }
-            Format::Json => Parsed::Json(Box::new(json_schema::JsonSchema::parse(text, references, strictness)?)),
+            Format::Protobuf => Parsed::Protobuf(Box::new(ProtobufSchema::parse(text, references, strictness)?)),
+            Format::Json => Parsed::Json(Box::new(JsonSchema::parse(text, references, strictness)?)),
         }))
     }
 
@@ -167,7 +169,7 @@ impl Schema {
         match &self.0 {
             Parsed::Avro(schema) => schema.decode(payload, budget),
             Parsed::Protobuf(schema) => schema.decode(indexes, payload, budget),
-            Parsed::Json(_) => json_schema::JsonSchema::decode(payload),
+            Parsed::Json(_) => JsonSchema::decode(payload),
         }
     }
 

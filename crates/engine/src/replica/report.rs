@@ -13,6 +13,8 @@ use crate::time::Mono;
 pub struct LeaderReport {
     /// The end of the committed records, exclusive.
     pub high_watermark: Offset,
+    /// The end of the records that `read_committed` consumers can read, exclusive.
+    pub last_stable_offset: Offset,
     /// When each follower was last caught up. `replica.lag.time.max.ms` is measured from this time.
     pub caught_up: Vec<(NodeId, Mono)>,
 }
@@ -21,7 +23,11 @@ impl Replica {
     /// Returns `None` if this replica is not the leader.
     pub(crate) fn leader_report(&self) -> Option<LeaderReport> {
         let caught_up = self.leadership.as_ref()?.caught_up().collect();
-        Some(LeaderReport { high_watermark: self.high_watermark, caught_up })
+        Some(LeaderReport {
+            high_watermark: self.high_watermark,
+            last_stable_offset: self.last_stable_offset(),
+            caught_up,
+        })
     }
 }
 
