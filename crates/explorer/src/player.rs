@@ -13,6 +13,7 @@ use crate::contract::{
     StopReason, TimedCommand, VERSION, check_range,
 };
 use crate::recording::Recording;
+use crate::scenario_runner::refresh_narration;
 use crate::simulation::Simulation;
 use crate::{ENGINE, scenarios};
 
@@ -54,10 +55,11 @@ impl Player {
         let spec = resolve_spec(&run)?;
         check_range("The number of commands", run.commands.len(), 0..=LIMITS.commands)?;
         if !run.commands.is_sorted_by_key(|command| command.at_us) {
-            return Err(Code::InvalidSpec.error("The commands of this run are not in the order of time."));
+            return Err(Code::InvalidSpec.error("The commands of this run are not sorted by time."));
         }
         let simulation = Simulation::new(&spec, &run.commands)?;
-        let (seq, state) = (simulation.recording().last(), simulation.recording().state().clone());
+        let (seq, mut state) = (simulation.recording().last(), simulation.recording().state().clone());
+        refresh_narration(&mut state, 0);
         Ok(Self { run, spec, simulation, t_us: 0, seq, state })
     }
 
@@ -233,6 +235,7 @@ impl Player {
 
     fn set_position(&mut self, t_us: u64, seq: Seq) {
         self.simulation.recording().move_state(&mut self.state, self.seq, seq);
+        refresh_narration(&mut self.state, t_us);
         (self.t_us, self.seq) = (t_us, seq);
     }
 
@@ -247,12 +250,11 @@ fn resolve_spec(run: &Run) -> Result<Spec, RequestError> {
             scenarios::find(slug).ok_or_else(|| Code::InvalidSpec.error(format!("There is no scenario {slug:?}.")))?
         }
         (None, Some(spec)) => spec.clone(),
-        _ => return Err(Code::InvalidSpec.error("A run names a scenario or has a spec: one of the two.")),
+        _ => return Err(Code::InvalidSpec.error("A run must have either a scenario or a spec.")),
     };
     if let Some(other) = [run.v, spec.v].into_iter().find(|v| *v != VERSION) {
-        return Err(
-            Code::InvalidSpec.error(format!("This run is of version {other}. Ottla {ENGINE} reads version {VERSION}."))
-        );
+        return Err(Code::InvalidSpec
+            .error(format!("This run has version {other}, but Ottla {ENGINE} supports only version {VERSION}.")));
     }
     let spec = spec.with_variant(run.variant.as_deref())?;
     Ok(Spec { seed: run.seed.unwrap_or(spec.seed), ..spec })

@@ -87,7 +87,7 @@ impl Session {
     fn serve(&mut self, request: Request) -> Result<Outcome, RequestError> {
         let before = self.player.as_ref().map_or(0, Player::seq);
         let player =
-            self.player.as_mut().ok_or_else(|| Code::NoSimulation.error("There is no world yet: send init first."));
+            self.player.as_mut().ok_or_else(|| Code::NoSimulation.error("No simulation is running. Send init first."));
         Ok(match request {
             Request::Catalogue => (catalogue(), None),
             Request::Init { run } => {
@@ -128,13 +128,13 @@ impl Session {
 
 fn parse_json(request: &str) -> Result<Value, RequestError> {
     if request.len() > REQUEST_BYTES_MAX {
-        return Err(Code::Limit.error("A request can have 1 MiB at most."));
+        return Err(Code::Limit.error("The request is larger than 1 MiB."));
     }
     serde_json::from_str(request).map_err(|error| parse_error(&error))
 }
 
 fn parse_error(error: &serde_json::Error) -> RequestError {
-    Code::BadRequest.error(format!("This cannot be read: {:.200}.", error.to_string()))
+    Code::BadRequest.error(format!("The request is malformed: {:.200}.", error.to_string()))
 }
 
 fn catalogue() -> Value {

@@ -13,9 +13,16 @@ use crate::workspace::Workspace;
 
 const MIN_NODE_VERSION: u32 = 20;
 const WASM_TARGET: &str = "wasm32-unknown-unknown";
-/// The bundle's inputs, relative to `web/`.
-const SOURCES: [&str; 6] =
-    ["src", "index.html", "package.json", "package-lock.json", "tsconfig.json", "vite.config.ts"];
+/// The bundle's inputs, relative to `web/`. The menus take their titles from the scenario files.
+const SOURCES: [&str; 7] = [
+    "src",
+    "../crates/explorer/scenarios",
+    "index.html",
+    "package.json",
+    "package-lock.json",
+    "tsconfig.json",
+    "vite.config.ts",
+];
 
 /// Returns when the bundle was built, or `None` if it does not exist.
 pub(crate) fn built_at(workspace: &Workspace) -> Option<SystemTime> {

@@ -1,8 +1,8 @@
 // The events of a simulation.
 
 import type { Config, Id, Part, Rec } from "./names";
-import type { Command, Fault, GroupSpec, ProducerSpec } from "./spec";
-import type { Cell, Ending, MetadataRecord, Move } from "./state";
+import type { Command, Compatibility, ErrorPolicy, Fault, GroupSpec, OrderSchema, ProducerSpec } from "./spec";
+import type { Cell, Ending, MetadataRecord, Move, Partition, Transaction } from "./state";
 
 /** trace: heartbeats and samples. info: per-record events. notice: role changes. alarm: faults and data loss. */
 export type Level = "trace" | "info" | "notice" | "alarm";
@@ -38,7 +38,8 @@ export interface Details {
   /** A command from a scenario or a replay could not be executed, or the cluster rejected it. */
   "command.rejected": { reason: string };
   "fault.injected": { fault: Fault; target: Id; from: string | null; by: "you" | "scenario" };
-  "fault.cleared": { target: Id; by: "you" | "scenario" };
+  /** `is_restart` means that the target was not running. */
+  "fault.cleared": { target: Id; by: "you" | "scenario"; is_restart: boolean };
   "entity.removed": { target: Id };
   /** A node or consumer hit a fatal error, or an invariant was violated. */
   "node.failed": { reason: string };
@@ -70,8 +71,14 @@ export interface Details {
   "elr.changed": { part: Part; elr: number[] };
 
   "producer.configured": { spec: ProducerSpec };
-  "producer.send": { prod: string; key: string | null; value: string };
-  "producer.serialized": { prod: string; key_bytes: number | null; value_bytes: number };
+  /** The producer crashed. `recs` are the records that were still unacknowledged. */
+  "producer.stopped": { prod: string };
+  /**
+   * For a group's output, the `prod` of this and the following events is the group, and `node` is the consumer. `input`
+   * is the record that it was derived from. `is_manual` means that the user sent the record.
+   */
+  "producer.send": { prod: string; key: string | null; value: string; input: Rec | null; is_manual: boolean };
+  "producer.serialized": { prod: string; key_bytes: number | null; value_bytes: number; schema_id: number | null };
   "producer.partitioned": {
     prod: string;
     part: Part;
@@ -98,21 +105,49 @@ export interface Details {
   "producer.retry": OfBatch & { code: string };
   /** The producer sent a batch to a different broker than in its previous request for this partition. */
   "producer.redirected": { prod: string; part: Part; from: number; to: number };
-  "producer.failed": { prod: string; batch: number | null; code: string };
+  /**
+   * `code` is a Kafka error, or one of the serializer's: SERIALIZATION_ERROR (the value does not match the schema),
+   * INCOMPATIBLE_SCHEMA or REGISTRY_UNAVAILABLE. `message` is the serializer's explanation.
+   */
+  "producer.failed": { prod: string; batch: number | null; code: string; message: string | null };
+  /** A source connector has read `rows` rows in total. Also emitted when it restarts from its stored offset. */
+  "source.read": { prod: string; rows: number };
+  "source.stored": { prod: string; rows: number };
   /** The leader recognized a duplicate batch by its sequence number and did not append it. */
   "log.deduplicated": OfReplica & { base: number };
 
-  /** The leader appended records. `twice` counts the records that were already in its log. */
-  "log.appended": OfReplica & { base: number; leo: number; epoch: number; twice: number };
+  /**
+   * The leader appended records. `twice` counts the records that were already in its log. `txn_pid` is the producer id,
+   * if the batch is transactional.
+   */
+  "log.appended": OfReplica & {
+    base: number;
+    leo: number;
+    epoch: number;
+    twice: number;
+    txn_pid: number | null;
+    top_key: Partition["top_key"];
+  };
   /** A follower replicated records. `gaps` lists the offsets that compaction has removed. */
-  "log.copied": OfReplica & { from: number; base: number; leo: number; epoch: number; gaps: number[] };
+  "log.copied": OfReplica & {
+    from: number;
+    base: number;
+    leo: number;
+    epoch: number;
+    gaps: number[];
+    txn_pid: number | null;
+  };
+  /** The leader or a follower appended a transaction marker. `recs` are the records that it commits or aborts. */
+  "log.marked": OfReplica & { offset: number; epoch: number; pid: number; is_commit: boolean; is_leader: boolean };
   "log.rolled": OfReplica & { segment: number };
-  "log.truncated": OfReplica & { from: number; to: number; tail: Cell[] };
+  /** `is_wiped` means that the broker has lost its disk. */
+  "log.truncated": OfReplica & { from: number; to: number; tail: Cell[]; is_wiped: boolean };
   "log.expired": OfReplica & { new_start: number; reason: string };
   /** The log cleaner removed the superseded records `recs`. The offsets below `to` now form one segment. */
   "log.compacted": OfReplica & { to: number; tail: Cell[] };
   "follower.caught_up": OfReplica & { at_us: number };
-  "hw.advanced": { part: Part; from: number; to: number };
+  /** `lso` is the last stable offset after the advance. */
+  "hw.advanced": { part: Part; from: number; to: number; lso: number };
   /** Records were lost: they are no longer in the leader's log, or never reached it. */
   "loss.detected": { part: Part; acked: boolean; cells: Cell[] };
 
@@ -141,6 +176,10 @@ export interface Details {
   };
   /** A poll returned the offsets from `offset` to `next` (exclusive). `again` counts the redelivered records. */
   "consumer.polled": OfMember & { part: Part; from: number; offset: number; next: number; again: number };
+  /** A poll moved the position to `next` past markers or aborted records, without returning a record. */
+  "consumer.advanced": OfMember & { part: Part; next: number };
+  /** The consumer could not deserialize a record, and applies `policy`. */
+  "consumer.poisoned": OfMember & { part: Part; offset: number; reason: string; policy: ErrorPolicy };
   "consumer.processed": OfMember & {
     part: Part;
     offset: number;
@@ -148,7 +187,8 @@ export interface Details {
     is_out_of_order: boolean;
     is_overtaken: boolean;
   };
-  "commit.requested": OfMember & { part: Part; offset: number };
+  /** With `is_transactional`, the offset was sent to the open transaction. */
+  "commit.requested": OfMember & { part: Part; offset: number; is_transactional: boolean };
   "commit.failed": OfMember & { code: string };
   /**
    * `log_offset` is the commit's offset in `__consumer_offsets`, or `null` if the coordinator has changed since the
@@ -160,6 +200,35 @@ export interface Details {
   /** Emitted once per second. `processed` is cumulative. */
   "lag.sampled": { group: string; lag: number; processed: number };
 
-  "scenario.step": { id: string; text: [string, string]; highlight: string | null };
+  "txn.configured": { id: string; owner: Id; state_partition: number; timeout_us: number };
+  "txn.coordinator_moved": { id: string; to: number | null };
+  /** The coordinator has stored a new state. */
+  "txn.state": { id: string; state: Transaction["state"]; pid: number; epoch: number };
+  /** The transaction exceeded `transaction.timeout.ms`, so the coordinator aborts it. */
+  "txn.timed_out": { id: string; timeout_us: number };
+  /** The coordinator fenced a producer, because a newer one has the same transactional id. */
+  "txn.fenced": { id: string };
+  /** The application's transaction failed. It aborts and rewinds, or restarts if `is_fatal`. */
+  "txn.failed": OfMember & { code: string; is_fatal: boolean };
+
+  "registry.started": object;
+  "registry.stopped": object;
+  /** `_schemas` ends before the records that the registry has read, so the registry reads it from the start. */
+  "registry.reloaded": object;
+  /** The leader of `_schemas` changed. */
+  "registry.leader_moved": { to: number | null };
+  "registry.configured": { compatibility: Compatibility };
+  /** A serializer requests the id of `schema`, or a deserializer requests the schema with `id`. `node` is the client. */
+  "schema.requested": { subject: string | null; schema: OrderSchema | null; id: number | null };
+  /** The registry stored a new version in `_schemas`. */
+  "schema.registered": { subject: string; version: number; id: number; schema: OrderSchema };
+  "schema.rejected": { subject: string; schema: OrderSchema; message: string };
+  /** The client `node` received an id or a schema, which it caches from now on. */
+  "schema.resolved": { id: number; schema: OrderSchema };
+  /** The client `node` could not reach the registry, or the registry could not reach its topic. */
+  "schema.unavailable": object;
+
+  /** `text` is the narration when the step began, or `null` if its preconditions did not hold then. */
+  "scenario.step": { id: string; text: [string, string] | null; highlight: string | null };
   "scenario.ended": Ending;
 }

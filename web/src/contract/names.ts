@@ -1,6 +1,6 @@
 /**
  * An entity id: `broker:2`, `ctrl:101`, `prod:Orders`, `group:billing`, `cons:billing/C1`, `topic:orders`,
- * `part:orders/0`, `rep:orders/0@2` or `cluster`.
+ * `part:orders/0`, `rep:orders/0@2`, `txn:enricher-C1` (a transactional id), `registry` or `cluster`.
  */
 export type Id = string;
 /** A partition: `orders/0`. */

@@ -9,11 +9,13 @@ export interface Spec {
   summary?: string;
   seed?: number;
   /** The scene used to display the spec. */
-  stage?: "cluster" | "replication" | "groups" | "offsets" | "produce";
+  stage?: "cluster" | "replication" | "groups" | "offsets" | "produce" | "pipeline";
   /** The initial length of the timeline. All steps must finish within it. Default: 60 s. */
   duration_us?: number;
   /** Broker ids start at 1. Controllers (1 or 3) run on dedicated nodes with ids starting at 101. */
   cluster: { brokers: number; controllers?: number; racks?: string[]; config?: Config };
+  /** Runs a schema registry, which stores its state in the topic `_schemas`. Default compatibility: BACKWARD. */
+  registry?: { compatibility?: Compatibility };
   topics: TopicSpec[];
   producers?: ProducerSpec[];
   groups?: GroupSpec[];
@@ -28,6 +30,20 @@ export interface Spec {
   /** Versions of the scenario with different settings. `set` overrides values in the spec, keyed by JSON pointer. */
   variants?: { id: string; name: string; set?: Record<string, unknown> }[];
 }
+
+export type Compatibility = "BACKWARD" | "FORWARD" | "FULL" | "NONE";
+
+/**
+ * A version of the Avro record `Order`.
+ *
+ * | version | fields | reads `base` | is read by `base` |
+ * |---|---|---|---|
+ * | base | `id: string`, `amount: int` | yes | yes |
+ * | optional_field | adds `coupon: ["null", "string"]` with the default null | yes | yes |
+ * | required_field | adds `currency: string` without a default | no | yes |
+ * | changed_type | `amount: string` | no | no |
+ */
+export type OrderSchema = "base" | "optional_field" | "required_field" | "changed_type";
 
 export interface TopicSpec {
   id: string;
@@ -48,6 +64,13 @@ export interface ProducerSpec {
   /** The producer stops after generating this many records. */
   limit?: number;
   keys?: Keys;
+  /**
+   * Stands in for a Kafka Connect source connector that reads this external table. Rows keep arriving at `rate` while
+   * the connector is down. It stores its source offset every 2 s, and after a crash sends the later rows again.
+   */
+  source?: string;
+  /** Serializes values with this schema, which it first registers under `<topic>-value`. Requires a registry. */
+  schema?: OrderSchema;
   /**
    * Supports `acks`, `enable.idempotence` (default: on with acks=all), `linger.ms`, `batch.size`, `retries`,
    * `retry.backoff.ms`, `request.timeout.ms`, `delivery.timeout.ms`, `metadata.max.age.ms` and `partitioner` (murmur2,
@@ -77,6 +100,17 @@ export type Keys =
  */
 export type CommitMode = "sync" | "before" | "auto" | "background" | "manual";
 
+export type GroupRole = "sink" | "processor";
+
+/**
+ * What a consumer does with a record that it cannot deserialize.
+ *
+ * - crash: commits the records before it and exits; a supervisor restarts it after 2 s
+ * - skip: continues with the next record
+ * - dead_letter: copies the record to the topic `dead_letters`, and continues
+ */
+export type ErrorPolicy = "crash" | "skip" | "dead_letter";
+
 export interface GroupSpec {
   id: string;
   topic: string;
@@ -87,13 +121,35 @@ export interface GroupSpec {
   process_us?: number;
   /** Members have a `group.instance.id`. */
   is_static?: boolean;
-  /** The group's sink deduplicates records by id. */
+  /** The external system deduplicates records by id. */
   is_idempotent?: boolean;
+  /** What the group stands in for: a Kafka Connect sink connector, or a stream processor. Affects only the drawing. */
+  role?: GroupRole;
+  /** The name of the external system in which processing has its effect, such as "email". Affects only the drawing. */
+  external?: string;
+  /**
+   * Each processed record yields one record with the same key in `topic`, serialized with `schema` if that is set. A
+   * `sync` commit waits for these records to be acknowledged.
+   */
+  output?: { topic: string; schema?: OrderSchema };
+  /**
+   * Each consumer commits its output and its offsets in one transaction, with the transactional id
+   * `<group>-<member>`. Requires the commit mode `sync` or `manual`. `transaction.timeout.ms` is 10 s.
+   */
+  is_transactional?: boolean;
+  /** In `sync` mode, the minimum time from processing a record to committing it. Default: 0. */
+  commit_interval_us?: number;
+  /** Deserializes values with this reader schema. Requires a registry. */
+  schema?: OrderSchema;
+  /** Default: "crash". */
+  on_error?: ErrorPolicy;
+  /** The topic for `on_error: "dead_letter"`. */
+  dead_letters?: string;
   /**
    * Supports `group.protocol` (classic, consumer), `partition.assignment.strategy` (range, roundrobin, sticky,
    * cooperative-sticky), `group.remote.assignor` (range, uniform), `auto.offset.reset`, `session.timeout.ms`,
    * `heartbeat.interval.ms`, `max.poll.interval.ms`, `max.poll.records`, `auto.commit.interval.ms`,
-   * `request.timeout.ms`, `metadata.max.age.ms` and `client.rack`.
+   * `request.timeout.ms`, `metadata.max.age.ms`, `client.rack` and `isolation.level` (default: read_uncommitted).
    */
   config?: Config;
 }
@@ -105,10 +161,16 @@ export interface Step {
   /** The step starts as soon as all given conditions hold. `after_us` is relative to the previous step. */
   when?: { event?: Filter; that?: string; after_us?: number };
   /**
-   * Two sentences of narration. Placeholders such as `{groups.billing.lag}` and `{event.to}` refer to the state and to
-   * the event's `d`.
+   * Two sentences of narration. A placeholder such as `{groups.billing.lag}` shows the value in the current frame.
+   * `{groups.billing.lag|record}` appends a noun, in the plural unless the value is 1. `{then.groups.billing.lag}` is
+   * the value when the step began, and `{event.to}` is a field of the event that triggered it.
    */
   text?: [string, string];
+  /**
+   * The conditions under which `text` is true, such as `topics.orders.partitions.1.leader == event.to`. They are
+   * checked in every frame.
+   */
+  requires?: string[];
   /** The subject of the narration: an entity id, or a record such as `rec:17`. */
   highlight?: string;
   /** A multiple-choice question for the user. `answered_in` is the later step whose narration gives the answer. */
@@ -129,25 +191,39 @@ export interface Step {
  * | slow | messages from brokers (controller: from all nodes) arrive `delay_us` late | each record takes `delay_us` |
  * | cut | partitioned from `from` (default "all") | same; also applies to producers |
  * | deaf | like cut, but only inbound messages are dropped | same; also applies to producers |
+ *
+ * A producer can also crash, which loses the records in its buffer. The registry can crash or be cut.
  */
 export type Fault = "crash" | "kill" | "wipe" | "stop" | "freeze" | "slow" | "cut" | "deaf";
 
 /**
  * A `target` is an entity id or a role: `leader:orders/1`, `owner:billing/1` (the consumer that owns P1),
- * `coordinator:billing` or `ctrl:active`.
+ * `coordinator:billing`, `txn-coordinator:enricher-C1` or `ctrl:active`.
  */
 export type Command =
   /**
    * If `key` is omitted, the producer generates keys; if it is `null`, the records have no key. `to` names a broker
-   * that the producer treats as the leader, and requires `partition`.
+   * that the producer treats as the leader, and requires `partition`. If the producer has a schema, `value` is JSON,
+   * which the serializer rejects unless it matches the schema. `is_raw` bypasses the serializer, which yields a poison
+   * pill.
    */
-  | { type: "send"; prod: string; key?: string | null; value?: string; count?: number; partition?: number; to?: number }
+  | {
+      type: "send";
+      prod: string;
+      key?: string | null;
+      value?: string;
+      count?: number;
+      partition?: number;
+      to?: number;
+      is_raw?: boolean;
+    }
   /**
-   * Changes a setting. Topic: `partitions` or a topic config. Producer: `rate`, `keys` or a config. Group: `members`,
-   * `commit`, `process_us`, `is_static`, `is_idempotent` or a config. Cluster: `latency_us`. A client restarts when its
-   * config changes. Changing `rf` requires a new run.
+   * Changes a setting. Topic: `partitions` or a topic config. Producer: `rate`, `keys`, `schema` or a config. Group:
+   * `members`, `commit`, `process_us`, `is_static`, `is_idempotent`, `is_transactional`, `commit_interval_us`,
+   * `schema`, `on_error` or a config. Registry: `compatibility`. Cluster: `latency_us`. `null` removes a schema. A
+   * client restarts when its config changes. Changing `rf` requires a new run.
    */
-  | { type: "set"; target: Id; key: string; value: string | number | boolean | Keys }
+  | { type: "set"; target: Id; key: string; value: string | number | boolean | Keys | null }
   | { type: "add"; what: "broker" }
   | { type: "add"; what: "topic"; spec: TopicSpec }
   | { type: "add"; what: "producer"; spec: ProducerSpec }
@@ -167,6 +243,11 @@ export type Command =
   /** `poll`, `process` and `commit` require the commit mode "manual". `commit` commits the current position. */
   | { type: "poll" | "process"; target: Id; count?: number }
   | { type: "commit"; target: Id }
+  /**
+   * Aborts an open transaction. For a consumer or group, the application aborts and rewinds to its committed offsets.
+   * For `txn:<id>`, an operator terminates the transaction, which fences its producer.
+   */
+  | { type: "abort"; target: Id }
   /**
    * Moves the position of a consumer or a whole group, on one or all partitions: to an offset, to either end of the
    * log, to the first record sent at or after `t_us`, or backward by `back` records.

@@ -1,7 +1,7 @@
 // The cluster state. `GET api/v1/state` returns the same structure for the live cluster.
 
 import type { Config, Id, Part, Rec } from "./names";
-import type { CommitMode, Fault, Keys } from "./spec";
+import type { CommitMode, Compatibility, ErrorPolicy, Fault, GroupRole, Keys, OrderSchema } from "./spec";
 
 /** The response to `GET api/v1/state`. A group that consumes several topics appears in `state` once per topic. */
 export interface Live {
@@ -31,14 +31,21 @@ export interface State {
   topics: Topic[];
   producers: Producer[];
   groups: Group[];
+  /** One entry per transactional id. Empty for the live cluster. */
+  transactions: Transaction[];
+  /** `null` if the run has no schema registry, and for the live cluster. */
+  registry: Registry | null;
   ledger: Ledger;
   /**
    * Metrics with Kafka's names. `moved_us` is when the value last changed, and `from` is its value before it began to
    * change.
    */
   metrics: { id: string; value: number; from: number; moved_us: number | null }[];
-  /** The narration of the latest scenario step that has narration text. */
-  narration: { id: string; text: [string, string]; highlight: string | null; t_us: number } | null;
+  /**
+   * The latest scenario step that has narration. `text` describes this frame. It is `null` whenever the step's
+   * preconditions do not hold or a fault by the user is active, and the page must then derive a narration itself.
+   */
+  narration: { id: string; text: [string, string] | null; highlight: string | null; t_us: number } | null;
   /** Set once the scenario's last step has finished. */
   ending: Ending | null;
 }
@@ -98,7 +105,14 @@ export interface Partition {
   start: number;
   hw: number;
   leo: number;
-  /** The number of records. For the live cluster this is the number of offsets, including compacted ones. */
+  /**
+   * The last stable offset, below which no transaction is open. `read_committed` consumers read no further. It is at
+   * most `hw`, and equals `hw` for the live cluster.
+   */
+  lso: number;
+  /** The key that was appended most often, and how often. `null` without keys, and for the live cluster. */
+  top_key: { key: string; records: number } | null;
+  /** The number of records, excluding markers. For the live cluster this is the number of offsets, including compacted ones. */
   records: number;
   /** The preferred leader comes first. */
   replicas: Replica[];
@@ -122,12 +136,59 @@ export interface Replica {
   tail: Cell[];
 }
 
+/** A record or a transaction marker. */
 export interface Cell {
   offset: number;
-  rec: Rec;
+  /** `null` for a marker. */
+  rec: Rec | null;
   key: string | null;
   /** The leader epoch in which the record was written. */
   epoch: number;
+  /** The outcome of the record's transaction on this replica, or the kind of marker. Absent outside transactions. */
+  txn?: "open" | "committed" | "aborted" | "commit_marker" | "abort_marker";
+  /** The id of the value's schema. Absent if the value was not written by a schema registry serializer. */
+  schema_id?: number;
+  /**
+   * The record repeats an earlier one that was not aborted: it is a second output for one input, or a source row that
+   * was sent again.
+   */
+  is_duplicate?: true;
+}
+
+/** A transactional id, as its coordinator has stored it in `__transaction_state`. */
+export interface Transaction {
+  id: string;
+  /** The consumer that uses the id. */
+  owner: Id;
+  /** The leader of the id's partition of `__transaction_state`. */
+  coordinator: number | null;
+  state_partition: number;
+  state: "Empty" | "Ongoing" | "PrepareCommit" | "PrepareAbort" | "CompleteCommit" | "CompleteAbort";
+  /** The producer id and epoch, once the coordinator has assigned them. */
+  pid: number | null;
+  epoch: number | null;
+  /** When the open transaction began. */
+  began_us: number | null;
+  /** `transaction.timeout.ms`. */
+  timeout_us: number;
+  /** The numbers of completed transactions. */
+  committed: number;
+  aborted: number;
+}
+
+/** The schema registry. */
+export interface Registry {
+  is_running: boolean;
+  faults: ActiveFault[];
+  /** The leader of the only partition of `_schemas`. */
+  leader: number | null;
+  compatibility: Compatibility;
+  /** `id` is the subject's name. A version's `id` is its schema id. */
+  subjects: { id: string; versions: { version: number; id: number; schema: OrderSchema }[] }[];
+  /** The number of responses that serializers and deserializers have received from it. */
+  requests: number;
+  /** The last schema that was rejected as incompatible, with the registry's message. */
+  rejection: { subject: string; schema: OrderSchema; message: string } | null;
 }
 
 export interface Producer {
@@ -136,6 +197,11 @@ export interface Producer {
   note: string | null;
   rate: number;
   keys: Keys;
+  /** Set for a source connector. `read` counts the rows that it has sent, and `stored` is its stored source offset. */
+  source: { table: string; read: number; stored: number } | null;
+  schema: OrderSchema | null;
+  /** The id of `schema`, once the serializer has received it. */
+  schema_id: number | null;
   /** All settings, including defaults. */
   config: Config;
   pid: number | null;
@@ -147,7 +213,7 @@ export interface Producer {
   batches: Batch[];
   sent: number;
   acked: number;
-  /** The name of the last error. Cleared by the next acknowledgement. */
+  /** The name of the last error: a code of `producer.retry` or `producer.failed`. Cleared by the next acknowledgement. */
   error: string | null;
 }
 
@@ -178,6 +244,15 @@ export interface Group {
   process_us: number | null;
   is_static: boolean;
   is_idempotent: boolean;
+  role: GroupRole | null;
+  external: string | null;
+  /** The topic that the group writes to. */
+  output: string | null;
+  is_transactional: boolean;
+  commit_interval_us: number;
+  schema: OrderSchema | null;
+  on_error: ErrorPolicy;
+  dead_letters: string | null;
   /** All settings, including defaults. */
   config: Config;
   coordinator: number | null;
@@ -198,11 +273,19 @@ export interface Group {
   processed: number;
   /** Records that were redelivered to the group. */
   duplicates: number;
-  /** Reprocessed records that took effect twice. `absorbed` counts those that an idempotent sink ignored. */
+  /**
+   * Records that took effect twice in the external system, because they were reprocessed or repeat an earlier record.
+   * `absorbed` counts those that an idempotent system ignored.
+   */
   applied_twice: number;
   absorbed: number;
   /** Records that were committed but never processed because their consumer stopped. */
   skipped: number;
+  /** Failed attempts to deserialize a record. */
+  deserialization_errors: number;
+  /** Records that were skipped, or copied to the dead letter topic, after such a failure. */
+  discarded: number;
+  dead_lettered: number;
   /** Records that were processed after a later record with the same key. */
   out_of_order: number;
   /** Records that were processed after a later record from another partition, which Kafka allows. */
@@ -239,6 +322,8 @@ export interface Member {
   faults: ActiveFault[];
   last_heartbeat_us: number | null;
   processed: number;
+  /** Why the consumer is not progressing. Cleared by the next record that it processes. */
+  error: "DESERIALIZATION_ERROR" | "REGISTRY_UNAVAILABLE" | null;
 }
 
 export interface GroupOffset {
@@ -254,6 +339,12 @@ export interface GroupOffset {
   last_processed: number | null;
   /** All lower offsets have been delivered at least once. */
   delivered_to: number;
+  /** The latest range of offsets that was delivered again (`to` is exclusive). */
+  redelivered: { from: number; to: number } | null;
+  /** The offset that was sent to the open transaction. It becomes `committed` if the transaction commits. */
+  pending: number | null;
+  /** The offset of the last record that could not be deserialized. */
+  poisoned: number | null;
   /**
    * The log end offset minus the committed offset, or minus the group's starting offset if nothing is committed. For
    * the live cluster, this is the lag reported by `api/v1/groups`, or `null` if unknown.
@@ -276,7 +367,7 @@ export interface BlockingTransaction {
 export interface Ledger {
   sent: number;
   acked: number;
-  /** Records whose send failed permanently. */
+  /** Records whose send failed permanently, or whose producer crashed before the acknowledgement. */
   rejected: number;
   retried: number;
   lost_acked: number;

@@ -147,8 +147,11 @@ fn print_run(player: &Player, with_events: bool) -> Result<Box<dyn Write>> {
 fn summary_lines(player: &Player) -> Vec<String> {
     let mut lines = vec![format!("{}, seed {}", player.spec().name, player.spec().seed)];
     for entry in player.events(&["scenario.step", "command.rejected"].map(Filter::of_kind)) {
-        let text =
-            if let Detail::ScenarioStep { text, .. } = &entry.event.detail { text.join(" ") } else { entry.text };
+        let text = if let Detail::ScenarioStep { id, text, .. } = &entry.event.detail {
+            text.as_ref().map_or_else(|| format!("(The preconditions of step {id:?} do not hold.)"), |it| it.join(" "))
+        } else {
+            entry.text
+        };
         lines.push(format!("{:>10}  {text}", seconds(entry.event.t_us)));
     }
     if let Some(ending) = &player.state().ending {

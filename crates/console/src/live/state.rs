@@ -121,6 +121,7 @@ fn partition(id: PartitionId, metadata: &image::Partition, offsets: Option<&Offs
         elr: ids(&metadata.eligible_leader_replicas),
         start,
         hw,
+        lso: hw,
         leo,
         records: usize::try_from(leo - start).unwrap_or(0),
         replicas: metadata.replicas.iter().map(replica).collect(),

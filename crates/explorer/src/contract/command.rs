@@ -32,9 +32,12 @@ pub enum Command {
         /// Makes the producer treat this broker as the leader of `partition`.
         #[serde(skip_serializing_if = "Option::is_none")]
         to: Option<i32>,
+        /// Bypasses the producer's schema, so that deserializers cannot read the value.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_raw: bool,
     },
-    /// Changes a spec field or config of a topic, producer or group, or the cluster's `latency_us`. A client restarts
-    /// when its config changes.
+    /// Changes a spec field or config of a topic, producer or group, the registry's `compatibility`, or the cluster's
+    /// `latency_us`. A client restarts when its config changes.
     Set {
         target: Target,
         key: String,
@@ -75,6 +78,11 @@ pub enum Command {
     Commit {
         target: Target,
     },
+    /// Aborts an open transaction. A consumer aborts its own and rewinds. For a transactional id, an operator
+    /// terminates the transaction, which fences its producer.
+    Abort {
+        target: Target,
+    },
     /// Moves the position of a consumer or a whole group, on one partition or on all.
     Seek {
         target: Target,
@@ -106,6 +114,7 @@ impl Command {
             | Self::Poll { target, .. }
             | Self::Process { target, .. }
             | Self::Commit { target }
+            | Self::Abort { target }
             | Self::Seek { target, .. }
             | Self::Elect { target, .. } => Some(target),
         }
@@ -127,7 +136,7 @@ pub enum Addition {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Fault {
-    /// A machine or consumer stops without closing its connections, so the failure is detected only through missed
+    /// A machine or client stops without closing its connections, so the failure is detected only through missed
     /// heartbeats.
     Crash,
     /// A node's process dies and its sockets close.
@@ -168,7 +177,7 @@ impl Peers {
             Self::Nodes => matches!(id, Id::Broker(_) | Id::Controller(_)),
             Self::Brokers => matches!(id, Id::Broker(_)),
             Self::Controllers => matches!(id, Id::Controller(_)),
-            Self::Clients => matches!(id, Id::Producer(_) | Id::Consumer(..)),
+            Self::Clients => matches!(id, Id::Producer(_) | Id::Consumer(..) | Id::Registry),
             Self::One(one) => one.contains(id),
         }
     }

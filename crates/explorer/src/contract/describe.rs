@@ -1,7 +1,9 @@
 //! Human-readable descriptions of events. Each description is a clause that also reads correctly after the word
 //! "because", so that it can be shown as the cause of another event.
 
-use super::command::{Addition, Author, Command, Fault};
+use serde_json::Value;
+
+use super::command::{Addition, Author, Command, Fault, Peers};
 use super::event::Detail::*;
 use super::event::{Event, EventView};
 use super::id::{Id, Target};
@@ -15,10 +17,16 @@ impl Event {
             ([rec], None) => format!("record {rec}"),
             (recs, _) => format!("{} records", recs.len()),
         };
-        let (node, subject) = (self.node.label(), on.label());
+        let node = match &self.node {
+            Id::Consumer(group, member) => format!("{member} of {group}"),
+            other => other.label(),
+        };
+        let subject = on.label();
         let text = self
             .describe_record_event(&node, &subject, &records)
             .or_else(|| self.describe_group_event(&node, &subject, &records))
+            .or_else(|| self.describe_transaction_event(&node, &subject))
+            .or_else(|| self.describe_schema_event(&node))
             .or_else(|| self.describe_cluster_event(&node, &subject))
             .unwrap_or_else(|| self.detail.kind().to_owned());
         EventView { event: self, on, level: self.detail.level(), text }
@@ -28,106 +36,168 @@ impl Event {
         Some(match &self.detail {
             Send { .. } => format!("{node} called send() for {records}"),
             Serialized { key_bytes, value_bytes, .. } => {
-                format!("{records} became {} bytes", key_bytes.unwrap_or(0) + value_bytes)
+                format!("The serializer turned {records} into {} bytes", key_bytes.unwrap_or(0) + value_bytes)
             }
-            Partitioned { hash: Some(_), .. } => format!("The key {records} belongs to {subject}"),
+            Partitioned { hash: Some(_), .. } => format!("The key {records} hashes to {subject}"),
             Partitioned { .. } => format!("{node} chose {subject} for {records}"),
-            Batched { .. } => format!("{records} joined the batch for {subject}"),
+            Batched { .. } => format!("The accumulator added {records} to a batch for {subject}"),
             Request { to, attempt: ..=1, .. } => format!("{node} sent {records} to Broker {to}"),
-            Request { to, .. } => format!("{node} sent {records} to Broker {to} again"),
-            Acked { base_offset: None, .. } => format!("{node} waits for no answer"),
-            Acked { .. } => format!("{node} heard “written” for {records}"),
+            Request { to, .. } => format!("{node} resent {records} to Broker {to}"),
+            Acked { base_offset: None, .. } => format!("{node} does not wait for an ack"),
+            Acked { .. } => format!("{node} received the ack for {records}"),
             Retry { code, .. } => format!("{node} will retry after {code}"),
             Redirected { to, .. } => format!("{node} learned that Broker {to} leads {subject}"),
-            Failed { code, .. } => format!("{node} gave up on {records}: {code}"),
-            Deduplicated { .. } => format!("{node} had {records} already"),
-            Appended { base, .. } => format!("{node} stored {records} at offset {}", format_thousands(*base)),
-            Copied { .. } => format!("{node} copied {records}"),
-            Rolled { .. } => format!("{subject} began a new segment"),
-            Truncated { .. } => format!("{subject} dropped {records}"),
-            Expired { new_start, .. } => format!("{subject} deleted all below {}", format_thousands(*new_start)),
-            Compacted { .. } if self.recs.is_empty() => format!("{subject} had nothing to compact"),
-            Compacted { .. } => format!("{subject} compacted {records} away"),
-            CaughtUp { .. } => format!("{subject} had everything"),
-            HighWatermarkAdvanced { to, .. } => {
-                format!("The high watermark of {subject} reached {}", format_thousands(*to))
+            Failed { code, .. } => format!("{node} failed to send {records}: {code}"),
+            SourceRead { rows, .. } => format!("{node} is at row {rows} of its table"),
+            SourceStored { rows, .. } => format!("{node} stored source offset {rows}"),
+            Deduplicated { .. } => format!("{node} discarded a duplicate of {records}"),
+            Appended { base, .. } => format!("{node} appended {records} at offset {}", format_thousands(*base)),
+            Copied { .. } => format!("{node} replicated {records}"),
+            Rolled { .. } => format!("{subject} rolled a new segment"),
+            Truncated { is_wiped: true, .. } => format!("{subject} was lost with its disk"),
+            Truncated { to, .. } => format!("{subject} was truncated to offset {}", format_thousands(*to)),
+            Expired { new_start, .. } => {
+                format!("{subject} deleted the records below offset {}", format_thousands(*new_start))
             }
-            Lost { acked: true, .. } => format!("{subject} lost {records}, though acknowledged"),
-            Lost { .. } => format!("{subject} lost {records}, never acknowledged"),
+            Compacted { .. } if self.recs.is_empty() => format!("The log cleaner removed nothing from {subject}"),
+            Compacted { .. } => format!("The log cleaner removed {records} from {subject}"),
+            CaughtUp { .. } => format!("{subject} was caught up with its leader"),
+            HighWatermarkAdvanced { from, to, lso, .. } if from == to => {
+                format!("The last stable offset of {subject} moved to {}", format_thousands(*lso))
+            }
+            HighWatermarkAdvanced { to, .. } => {
+                format!("The high watermark of {subject} advanced to {}", format_thousands(*to))
+            }
+            Lost { acked: true, .. } => format!("{subject} lost {records}, despite the ack"),
+            Lost { .. } => format!("{subject} lost {records} sent with acks=0"),
             _ => return None,
         })
     }
 
     fn describe_group_event(&self, node: &str, subject: &str, records: &str) -> Option<String> {
         Some(match &self.detail {
-            CoordinatorMoved { to: Some(to), .. } => format!("Broker {to} coordinates {subject}"),
-            CoordinatorMoved { .. } => format!("{subject} has no coordinator"),
-            GroupState { state, .. } => format!("{subject} is {state}"),
+            CoordinatorMoved { to: Some(to), .. } => format!("Broker {to} is the group coordinator for {subject}"),
+            CoordinatorMoved { .. } => format!("{subject} has no group coordinator"),
+            GroupState { state, .. } => format!("{subject} entered the state {state}"),
             MemberJoined { group, .. } => format!("{subject} joined {group}"),
             MemberLeft { group, .. } => format!("{subject} left {group}"),
-            MemberExpired { is_former: true, .. } => format!("The coordinator removed the former {subject}"),
-            MemberExpired { .. } => format!("The coordinator removed {subject}"),
-            RebalanceStarted { .. } => format!("{subject} began to rebalance"),
-            RebalanceFinished { .. } => format!("{subject} has rebalanced"),
-            ConsumerStalled { .. } => format!("{node} did not poll in time"),
-            Assigned { partitions, .. } => format!("{node} reads {}", format_partitions(partitions)),
+            MemberExpired { is_former: true, .. } => format!("The previous session of {subject} expired"),
+            MemberExpired { group, .. } => format!("The group coordinator removed {subject} from {group}"),
+            RebalanceStarted { .. } => format!("{subject} started a rebalance"),
+            RebalanceFinished { .. } => format!("{subject} finished its rebalance"),
+            ConsumerStalled { .. } => format!("{node} exceeded max.poll.interval.ms"),
+            Assigned { partitions, .. } => format!("{node} was assigned {}", format_partitions(partitions)),
             Revoked { partitions, is_lost: true, .. } => format!("{node} lost {}", format_partitions(partitions)),
-            Revoked { partitions, .. } => format!("{node} gave up {}", format_partitions(partitions)),
+            Revoked { partitions, .. } => format!("{node} revoked {}", format_partitions(partitions)),
             Positioned { offset, why: "committed", .. } => {
-                format!("{node} resumed {subject} at commit {}", format_thousands(*offset))
+                format!("{node} resumed {subject} at committed offset {}", format_thousands(*offset))
             }
-            Positioned { offset, .. } => format!("{node} went to offset {} of {subject}", format_thousands(*offset)),
-            Polled { group, again: 0, .. } => format!("{node} of {group} read {records}"),
-            Polled { again, .. } if *again < self.recs.len() => format!("{node} read {records}, {again} of them again"),
-            Polled { .. } => format!("{node} read {records} again"),
-            Processed { group, .. } => format!("{node} of {group} processed {records}"),
+            Positioned { offset, .. } => format!("{node} moved to offset {} of {subject}", format_thousands(*offset)),
+            Polled { again: 0, .. } => format!("{node} polled {records}"),
+            Polled { again, .. } if *again < self.recs.len() => format!("{node} polled {records}, {again} redelivered"),
+            Polled { .. } => format!("{node} polled {records} again"),
+            Advanced { next, .. } => format!("{node} advanced to offset {} of {subject}", format_thousands(*next)),
+            Poisoned { offset, .. } => {
+                format!("{node} could not deserialize offset {} of {subject}", format_thousands(*offset))
+            }
+            Processed { .. } => format!("{node} processed {records}"),
+            CommitRequested { offset, is_transactional: true, .. } => {
+                format!("{node} added offset {} of {subject} to its transaction", format_thousands(*offset))
+            }
             CommitRequested { offset, .. } => {
-                format!("{node} asked to commit {} on {subject}", format_thousands(*offset))
+                format!("{node} sent a commit of offset {} for {subject}", format_thousands(*offset))
             }
             CommitFailed { code, .. } => format!("{node} could not commit: {code}"),
             CommitStored { part, offset, .. } => {
-                format!("{subject} committed {} on P{}", format_thousands(*offset), part.partition)
+                format!("{subject} committed offset {} for P{}", format_thousands(*offset), part.partition)
             }
-            CommitsCompacted { .. } => format!("{node} compacted the commits of {subject}"),
-            LagSampled { lag, .. } => format!("{subject} is {} behind", format_thousands(*lag)),
+            CommitsCompacted { .. } => format!("{node} compacted the offset commits of {subject}"),
+            LagSampled { lag, .. } => format!("The lag of {subject} was {}", format_thousands(*lag)),
+            _ => return None,
+        })
+    }
+
+    fn describe_transaction_event(&self, node: &str, subject: &str) -> Option<String> {
+        Some(match &self.detail {
+            Marked { offset, is_commit, is_leader, .. } => {
+                let verb = if *is_leader { "appended" } else { "replicated" };
+                let marker = if *is_commit { "a commit marker" } else { "an abort marker" };
+                format!("{node} {verb} {marker} at offset {}", format_thousands(*offset))
+            }
+            TxnConfigured { .. } => format!("{node} uses the transactional id {subject}"),
+            TxnCoordinatorMoved { to: Some(to), .. } => {
+                format!("Broker {to} is the transaction coordinator for {subject}")
+            }
+            TxnCoordinatorMoved { .. } => format!("{subject} has no transaction coordinator"),
+            TxnState { state: "Empty", epoch, .. } => format!("{subject} was given producer epoch {epoch}"),
+            TxnState { state, .. } => format!("The transaction of {subject} entered the state {state}"),
+            TxnTimedOut { .. } => format!("The transaction of {subject} timed out"),
+            TxnFenced { .. } => format!("The transaction coordinator fenced the old producer of {subject}"),
+            TxnFailed { code, .. } => format!("The transaction of {node} failed: {code}"),
+            _ => return None,
+        })
+    }
+
+    fn describe_schema_event(&self, node: &str) -> Option<String> {
+        Some(match &self.detail {
+            RegistryLeaderMoved { to: Some(to) } => format!("Broker {to} leads _schemas"),
+            RegistryLeaderMoved { .. } => "The topic _schemas has no leader".to_owned(),
+            RegistryReloaded {} => format!("{node} found _schemas truncated, and reloaded it"),
+            RegistryConfigured { compatibility } => {
+                format!("The compatibility level is {}", format!("{compatibility:?}").to_uppercase())
+            }
+            SchemaRequested { subject: Some(subject), .. } => format!("{node} submitted its schema for {subject}"),
+            SchemaRequested { id, .. } => format!("{node} requested schema {}", id.unwrap_or_default()),
+            SchemaRegistered { subject, version, id, .. } => {
+                format!("{node} stored version {version} of {subject} with id {id}")
+            }
+            SchemaRejected { subject, .. } => format!("{node} rejected an incompatible schema for {subject}"),
+            SchemaResolved { id, .. } => format!("{node} cached schema {id}"),
+            SchemaUnavailable {} => format!("Schema Registry was unavailable to {node}"),
             _ => return None,
         })
     }
 
     fn describe_cluster_event(&self, node: &str, subject: &str) -> Option<String> {
         Some(match &self.detail {
-            RunBegan {} => "The run began".to_owned(),
+            RunBegan {} => "The run started".to_owned(),
             CommandGiven { cmd, by } => format!("{} {}", by.label(), cmd.describe()),
             CommandRejected { reason } => reason.trim_end_matches('.').to_owned(),
-            FaultInjected { fault, by, .. } => format!("{} {}", by.label(), fault.describe_injection(subject)),
-            FaultCleared { by, .. } => format!("{} brought {subject} back", by.label()),
-            Removed { .. } => format!("{subject} is gone"),
-            NodeFailed { reason } => format!("{node} failed: {reason}"),
-            NetworkConfigured { latency_us } => format!("The network adds {} ms", latency_us / 1000),
-            DaysSkipped { days } => format!("{} went by", format_days(*days)),
-            MetadataAppended { name, .. } => format!("The controller wrote a {name}"),
-            ControllerAdded { .. } | BrokerAdded { .. } => format!("{node} was added"),
-            ControllerResigned { .. } => format!("{node} lost its majority"),
-            ControllerElected { .. } => format!("{node} leads the quorum"),
-            BrokerStarted { .. } | ConsumerStarted { .. } => format!("{node} started"),
-            BrokerStopped { .. } | ConsumerStopped { .. } => format!("{node} is down"),
-            BrokerFenced { .. } => format!("The controller fenced {subject}"),
-            BrokerUnfenced { .. } => format!("The controller hears {subject}"),
-            HeartbeatReceived { .. } => format!("{subject} sent a heartbeat"),
-            HeartbeatMissed { .. } => format!("{subject} missed its heartbeats"),
-            ConnectionClosed { .. } => format!("The sockets of {subject} closed"),
-            TopicConfigured { .. } | ProducerConfigured { .. } | GroupConfigured { .. } => {
-                format!("{subject} has new settings")
+            FaultInjected { fault, from, by, .. } => {
+                format!("{} {}", by.label(), fault.describe_injection(subject, from.as_ref()))
             }
-            PartitionCreated { part, .. } => format!("{} has a new partition, {subject}", part.topic),
-            LeaderElected { to, clean: true, .. } => format!("Broker {to} leads {subject}"),
-            LeaderElected { to, .. } => format!("Broker {to} leads {subject}, elected uncleanly"),
-            PartitionOffline { .. } => format!("{subject} is offline"),
-            IsrShrunk { .. } => format!("{subject} left ISR"),
-            IsrExpanded { .. } => format!("{subject} joined ISR"),
-            ElrChanged { .. } => format!("The eligible replicas of {subject} changed"),
-            ScenarioStep { text: [first, _], .. } => first.trim_end_matches('.').to_owned(),
-            ScenarioEnded { .. } => "The story is over".to_owned(),
+            FaultCleared { by, is_restart: true, .. } => format!("{} restarted {subject}", by.label()),
+            FaultCleared { by, .. } => format!("{} recovered {subject}", by.label()),
+            Removed { .. } => format!("{subject} was removed"),
+            NodeFailed { reason } => format!("{node} failed: {reason}"),
+            NetworkConfigured { latency_us } => format!("The network adds {} ms of latency", latency_us / 1000),
+            DaysSkipped { days } => format!("{} passed", format_days(*days)),
+            MetadataAppended { name, .. } => format!("The controller committed a {name}"),
+            ControllerAdded { .. } | BrokerAdded { .. } => format!("{node} was added"),
+            ControllerResigned { .. } => format!("{node} lost its quorum majority"),
+            ControllerElected { .. } => format!("{node} became the active controller"),
+            BrokerStarted { .. } | ConsumerStarted { .. } | RegistryStarted {} => format!("{node} started"),
+            BrokerStopped { .. } | ConsumerStopped { .. } | ProducerStopped { .. } | RegistryStopped {} => {
+                format!("{node} stopped")
+            }
+            BrokerFenced { .. } => format!("The controller fenced {subject}"),
+            BrokerUnfenced { .. } => format!("The controller unfenced {subject}"),
+            HeartbeatReceived { .. } => format!("{subject} sent a heartbeat"),
+            HeartbeatMissed { .. } => format!("The session of {subject} timed out"),
+            ConnectionClosed { .. } => format!("The controller saw the connection of {subject} close (Ottla only)"),
+            TopicConfigured { .. } | ProducerConfigured { .. } | GroupConfigured { .. } => {
+                format!("The configuration of {subject} changed")
+            }
+            PartitionCreated { part, .. } => format!("{subject} of {} was created", part.topic),
+            LeaderElected { to, clean: true, .. } => format!("Broker {to} was elected leader of {subject}"),
+            LeaderElected { to, .. } => format!("Broker {to} was elected unclean leader of {subject}"),
+            PartitionOffline { .. } => format!("{subject} went offline"),
+            IsrShrunk { part, broker, .. } => format!("Broker {broker} left the ISR of P{}", part.partition),
+            IsrExpanded { part, broker, .. } => format!("Broker {broker} joined the ISR of P{}", part.partition),
+            ElrChanged { .. } => format!("The eligible leader replicas of {subject} changed"),
+            ScenarioStep { text: Some([first, _]), .. } => first.trim_end_matches('.').to_owned(),
+            ScenarioStep { .. } => "The scenario reached its next step".to_owned(),
+            ScenarioEnded { .. } => "The scenario ended".to_owned(),
             _ => return None,
         })
     }
@@ -137,36 +207,43 @@ impl Author {
     const fn label(self) -> &'static str {
         match self {
             Self::You => "You",
-            Self::Scenario => "The story",
+            Self::Scenario => "The scenario",
         }
     }
 }
 
 impl Fault {
-    fn describe_injection(self, subject: &str) -> String {
+    fn describe_injection(self, subject: &str, from: Option<&Peers>) -> String {
         match self {
-            Self::Crash => format!("stopped {subject}"),
+            Self::Crash => format!("crashed {subject}"),
             Self::Kill => format!("killed {subject}"),
             Self::Wipe => format!("destroyed the disk of {subject}"),
-            Self::Stop => format!("shut {subject} down"),
+            Self::Stop => format!("shut down {subject}"),
             Self::Freeze => format!("froze {subject}"),
-            Self::Slow => format!("slowed {subject} down"),
-            Self::Cut => format!("cut {subject} off"),
-            Self::Deaf => format!("cut the way to {subject}"),
+            Self::Slow => format!("slowed down {subject}"),
+            Self::Cut => match from {
+                None | Some(Peers::All) => format!("isolated {subject}"),
+                Some(Peers::Nodes) => format!("isolated {subject} from all other nodes"),
+                Some(Peers::Brokers) => format!("isolated {subject} from all other brokers"),
+                Some(Peers::Controllers) => format!("isolated {subject} from the controllers"),
+                Some(Peers::Clients) => format!("isolated {subject} from the clients"),
+                Some(Peers::One(peer)) => format!("isolated {subject} from {}", peer.label()),
+            },
+            Self::Deaf => format!("dropped the responses to {subject}"),
         }
     }
 
     /// Returns the label of this fault's timeline flag.
     pub(crate) fn flag_text(self, id: &Id) -> String {
         let verb = match self {
-            Self::Crash => "stops",
+            Self::Crash => "crashes",
             Self::Kill => "is killed",
             Self::Wipe => "loses its disk",
             Self::Stop => "shuts down",
             Self::Freeze => "freezes",
             Self::Slow => "slows down",
-            Self::Cut => "is cut off",
-            Self::Deaf => "hears nothing",
+            Self::Cut => "is isolated",
+            Self::Deaf => "gets no responses",
         };
         format!("{} {verb}", id.label())
     }
@@ -175,24 +252,27 @@ impl Fault {
 impl Command {
     fn describe(&self) -> String {
         match self {
-            Self::Send { prod, to: Some(to), .. } => format!("told {prod} to send to Broker {to}"),
-            Self::Send { prod, .. } => format!("told {prod} to send"),
-            Self::Set { target, key, value } if value.is_object() => format!("changed the {key} of {}", target.label()),
-            Self::Set { key, value, .. } => format!("set {key} to {}", value.to_string().trim_matches('"')),
+            Self::Send { prod, to: Some(to), .. } => format!("made {prod} send to Broker {to}"),
+            Self::Send { prod, is_raw: true, .. } => format!("made {prod} bypass its serializer"),
+            Self::Send { prod, count: 1, .. } => format!("made {prod} send a record"),
+            Self::Send { prod, count, .. } => format!("made {prod} send {count} records"),
+            Self::Set { target, key, value } => describe_setting(&target.label(), key, value),
             Self::Add(Addition::Broker) => "added a broker".to_owned(),
-            Self::Add(Addition::Topic { spec }) => format!("added the topic {}", spec.id),
+            Self::Add(Addition::Topic { spec }) => format!("created the topic {}", spec.id),
             Self::Add(Addition::Producer { spec }) => format!("added the producer {}", spec.id),
-            Self::Add(Addition::Group { spec }) => format!("added the group {}", spec.id),
+            Self::Add(Addition::Group { spec }) => format!("added the consumer group {}", spec.id),
             Self::Add(Addition::Member { group }) => format!("added a consumer to {group}"),
             Self::Remove { target } => format!("removed {}", target.label()),
-            Self::Fault { fault, target, .. } => fault.describe_injection(&target.label()),
-            Self::Heal { target } => format!("healed {}", target.label()),
-            Self::Poll { target, .. } => format!("told {} to poll", target.label()),
-            Self::Process { target, .. } => format!("told {} to process", target.label()),
-            Self::Commit { target } => format!("told {} to commit", target.label()),
-            Self::Seek { target, .. } => format!("told {} to seek", target.label()),
+            Self::Fault { fault, target, from, .. } => fault.describe_injection(&target.label(), from.as_ref()),
+            Self::Heal { target } => format!("recovered {}", target.label()),
+            Self::Poll { target, .. } => format!("made {} poll", target.label()),
+            Self::Process { target, .. } => format!("made {} process", target.label()),
+            Self::Commit { target } => format!("made {} commit", target.label()),
+            Self::Abort { target } => format!("aborted the transaction of {}", target.label()),
+            Self::Seek { target, .. } => format!("made {} seek", target.label()),
             Self::Skip { days } => format!("skipped {}", format_days(*days)),
-            Self::Elect { target, .. } => format!("asked for an election of {}", target.label()),
+            Self::Elect { target, unclean: true } => format!("requested an unclean election for {}", target.label()),
+            Self::Elect { target, .. } => format!("requested a leader election for {}", target.label()),
         }
     }
 }
@@ -202,10 +282,34 @@ impl Target {
         match self {
             Self::Id(id) => id.label(),
             Self::Leader(part) => format!("the leader of P{}", part.partition),
-            Self::Owner(_, partition) => format!("the reader of P{partition}"),
-            Self::Coordinator(group) => format!("the coordinator of {group}"),
+            Self::Owner(_, partition) => format!("the consumer of P{partition}"),
+            Self::Coordinator(group) => format!("the group coordinator for {group}"),
+            Self::TransactionCoordinator(id) => format!("the transaction coordinator for {id}"),
             Self::ActiveController => "the active controller".to_owned(),
         }
+    }
+}
+
+/// Describes a `Set` command. Kafka's properties keep their names, but the spec's own fields are not shown to the user.
+fn describe_setting(target: &str, key: &str, value: &Value) -> String {
+    let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let ms = value.as_u64().unwrap_or_default() / 1000;
+    let on_or_off = if value == true { "on" } else { "off" };
+    match key {
+        "rate" if value.as_f64() == Some(0.0) => format!("paused {target}"),
+        "rate" => format!("set {target} to {text} records/s"),
+        "keys" | "schema" => format!("changed the {key} of {target}"),
+        "members" => format!("set the number of consumers in {target} to {text}"),
+        "partitions" => format!("increased {target} to {text} partitions"),
+        "commit" => format!("changed the commit mode of {target}"),
+        "on_error" => format!("changed how {target} handles bad records"),
+        "process_us" => format!("set the processing time of {target} to {ms} ms"),
+        "commit_interval_us" => format!("set the commit interval of {target} to {ms} ms"),
+        "latency_us" => format!("set the network latency to {ms} ms"),
+        "is_static" => format!("turned static membership {on_or_off} for {target}"),
+        "is_idempotent" => format!("turned idempotent processing {on_or_off} for {target}"),
+        "is_transactional" => format!("turned transactions {on_or_off} for {target}"),
+        _ => format!("set {key}={text} for {target}"),
     }
 }
 

@@ -1,11 +1,16 @@
 //! The events of a simulation.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use super::command::{Author, Command, Fault, Peers};
+use super::group::PartitionMove;
 use super::id::{Id, Name, Part, Rec, Seq};
-use super::spec::{Config, GroupSpec, ProducerSpec};
-use super::state::{Cell, ExpectationResult, PartitionMove, ResultValue};
+use super::registry::{Compatibility, OrderSchema};
+use super::scenario::Script;
+use super::spec::{Config, ErrorPolicy, GroupSpec, ProducerSpec};
+use super::state::{Cell, ExpectationResult, ResultValue, TopKey};
 
 /// One state change.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -85,7 +90,8 @@ details! {
     /// A command from a scenario or a replay could not be executed, or the cluster rejected it.
     "command.rejected" Alarm CommandRejected { reason: String }
     "fault.injected" Alarm FaultInjected { fault: Fault, target: Id, from: Option<Peers>, delay_us: Option<u64>, by: Author }
-    "fault.cleared" Notice FaultCleared { target: Id, by: Author }
+    /// `is_restart` means that the target was not running.
+    "fault.cleared" Notice FaultCleared { target: Id, by: Author, is_restart: bool }
     "entity.removed" Notice Removed { target: Id }
     /// A node or consumer hit a fatal error, or an invariant was violated.
     "node.failed" Alarm NodeFailed { reason: String }
@@ -118,8 +124,12 @@ details! {
     "elr.changed" Trace ElrChanged { part: Part, elr: Vec<i32> }
 
     "producer.configured" Trace ProducerConfigured { spec: Box<ProducerSpec> }
-    "producer.send" Info Send { prod: Name, key: Option<Name>, value: Name }
-    "producer.serialized" Info Serialized { prod: Name, key_bytes: Option<usize>, value_bytes: usize }
+    /// The producer crashed. The event's records were still unacknowledged.
+    "producer.stopped" Notice ProducerStopped { prod: Name }
+    /// For a group's output, `prod` is the group, and `input` is the record that was processed. `is_manual` means that
+    /// the user sent the record.
+    "producer.send" Info Send { prod: Name, key: Option<Name>, value: Name, input: Option<Rec>, is_manual: bool }
+    "producer.serialized" Info Serialized { prod: Name, key_bytes: Option<usize>, value_bytes: usize, schema_id: Option<i32> }
     "producer.partitioned" Info Partitioned { prod: Name, part: Part, how: &'static str, hash: Option<i64>, masked: Option<u32>, n: u32 }
     /// The record was added to a batch, which now has `count` records and `bytes` bytes.
     "producer.batched" Info Batched { prod: Name, batch: Rec, part: Part, count: usize, bytes: usize }
@@ -133,22 +143,38 @@ details! {
     "producer.retry" Info Retry { prod: Name, batch: Rec, part: Part, code: &'static str }
     /// The producer sent a batch to a different broker than in its previous request for this partition.
     "producer.redirected" Info Redirected { prod: Name, part: Part, from: i32, to: i32 }
-    "producer.failed" Alarm Failed { prod: Name, batch: Option<Rec>, code: &'static str }
+    /// `message` is set if the serializer failed.
+    "producer.failed" Alarm Failed { prod: Name, batch: Option<Rec>, code: &'static str, message: Option<String> }
+    /// A source connector has read `rows` rows in total, or has returned to its stored source offset.
+    "source.read" Trace SourceRead { prod: Name, rows: u32 }
+    "source.stored" Info SourceStored { prod: Name, rows: u32 }
     /// The leader recognized a duplicate batch by its sequence number and did not append it.
     "log.deduplicated" Notice Deduplicated { part: Part, broker: i32, base: i64 }
 
     /// The leader appended records. `twice` counts the records that were already in its log and are now stored twice.
-    "log.appended" Info Appended { part: Part, broker: i32, base: i64, leo: i64, epoch: i32, twice: usize }
+    /// `txn_pid` is the producer id of a transactional batch.
+    "log.appended" Info Appended {
+        part: Part, broker: i32, base: i64, leo: i64, epoch: i32, twice: usize, txn_pid: Option<i64>,
+        top_key: Option<TopKey>,
+    }
     /// A follower replicated records. `gaps` lists the offsets that compaction has removed.
-    "log.copied" Info Copied { part: Part, broker: i32, from: i32, base: i64, leo: i64, epoch: i32, gaps: Box<[i64]> }
+    "log.copied" Info Copied {
+        part: Part, broker: i32, from: i32, base: i64, leo: i64, epoch: i32, gaps: Box<[i64]>, txn_pid: Option<i64>,
+    }
+    /// A replica appended a transaction marker. The event's records are those that it commits or aborts.
+    "log.marked" Info Marked {
+        part: Part, broker: i32, offset: i64, epoch: i32, pid: i64, is_commit: bool, is_leader: bool,
+    }
     "log.rolled" Info Rolled { part: Part, broker: i32, segment: i64 }
     /// The log was truncated to end offset `to`. `tail` holds the last records that remain in the log.
-    "log.truncated" Alarm Truncated { part: Part, broker: i32, from: i64, to: i64, tail: Vec<Cell> }
+    /// `is_wiped` means that the broker has lost its disk.
+    "log.truncated" Alarm Truncated { part: Part, broker: i32, from: i64, to: i64, tail: Vec<Cell>, is_wiped: bool }
     "log.expired" Notice Expired { part: Part, broker: i32, new_start: i64, reason: &'static str }
     /// The log cleaner removed superseded records. The offsets below `to` now form one segment.
     "log.compacted" Notice Compacted { part: Part, broker: i32, to: i64, tail: Vec<Cell> }
     "follower.caught_up" Trace CaughtUp { part: Part, broker: i32, at_us: u64 }
-    "hw.advanced" Info HighWatermarkAdvanced { part: Part, from: i64, to: i64 }
+    /// `lso` is the last stable offset after the advance.
+    "hw.advanced" Info HighWatermarkAdvanced { part: Part, from: i64, to: i64, lso: i64 }
     /// Records were lost: they are no longer in the leader's log, or never reached it.
     "loss.detected" Alarm Lost { part: Part, acked: bool, cells: Vec<Cell> }
 
@@ -173,10 +199,18 @@ details! {
     "consumer.positioned" Notice Positioned { group: Name, member: Name, part: Part, offset: i64, why: &'static str }
     /// A poll returned the offsets from `offset` to `next` (exclusive). `again` counts the redelivered records.
     "consumer.polled" Info Polled { group: Name, member: Name, part: Part, from: i32, offset: i64, next: i64, again: usize }
+    /// A poll moved the position to `next`, past offsets that hold no record for this consumer.
+    "consumer.advanced" Info Advanced { group: Name, member: Name, part: Part, next: i64 }
+    /// The consumer could not deserialize a record, and applies `policy`.
+    "consumer.poisoned" Alarm Poisoned {
+        group: Name, member: Name, part: Part, offset: i64, reason: String, policy: ErrorPolicy,
+    }
     "consumer.processed" Info Processed {
         group: Name, member: Name, part: Part, offset: i64, is_again: bool, is_out_of_order: bool, is_overtaken: bool,
     }
-    "commit.requested" Info CommitRequested { group: Name, member: Name, part: Part, offset: i64 }
+    "commit.requested" Info CommitRequested {
+        group: Name, member: Name, part: Part, offset: i64, is_transactional: bool,
+    }
     "commit.failed" Notice CommitFailed { group: Name, member: Name, code: &'static str }
     /// `log_offset` is the commit's offset in `__consumer_offsets`, or `None` if the coordinator has changed since the
     /// commit.
@@ -186,7 +220,36 @@ details! {
     /// Emitted once per second. `processed` is cumulative.
     "lag.sampled" Trace LagSampled { group: Name, lag: i64, processed: usize }
 
-    "scenario.step" Notice ScenarioStep { id: Name, text: [String; 2], highlight: Option<String> }
+    "txn.configured" Trace TxnConfigured { id: Name, owner: Id, state_partition: i32, timeout_us: u64 }
+    "txn.coordinator_moved" Notice TxnCoordinatorMoved { id: Name, to: Option<i32> }
+    /// The coordinator has stored a new state.
+    "txn.state" Info TxnState { id: Name, state: &'static str, pid: i64, epoch: i16 }
+    "txn.timed_out" Alarm TxnTimedOut { id: Name, timeout_us: u64 }
+    /// The coordinator fenced a producer, because a newer one has the same transactional id.
+    "txn.fenced" Notice TxnFenced { id: Name }
+    /// The application's transaction failed. It aborts and rewinds, or restarts if `is_fatal`.
+    "txn.failed" Alarm TxnFailed { group: Name, member: Name, code: &'static str, is_fatal: bool }
+
+    "registry.started" Notice RegistryStarted {}
+    "registry.stopped" Notice RegistryStopped {}
+    /// `_schemas` ends before the records that the registry has read, so the registry reads it from the start.
+    "registry.reloaded" Alarm RegistryReloaded {}
+    /// The leader of `_schemas` changed.
+    "registry.leader_moved" Notice RegistryLeaderMoved { to: Option<i32> }
+    "registry.configured" Notice RegistryConfigured { compatibility: Compatibility }
+    /// A serializer requests the id of `schema`, or a deserializer requests the schema with `id`.
+    "schema.requested" Info SchemaRequested { subject: Option<Name>, schema: Option<OrderSchema>, id: Option<i32> }
+    "schema.registered" Notice SchemaRegistered { subject: Name, version: i32, id: i32, schema: OrderSchema }
+    "schema.rejected" Alarm SchemaRejected { subject: Name, schema: OrderSchema, message: String }
+    /// A client received an id or a schema, which it caches from now on.
+    "schema.resolved" Info SchemaResolved { id: i32, schema: OrderSchema }
+    /// A client could not reach the registry, or the registry could not reach its topic.
+    "schema.unavailable" Alarm SchemaUnavailable {}
+
+    /// `text` is the narration when the step started, or `None` if its preconditions did not hold then.
+    "scenario.step" Notice ScenarioStep {
+        id: Name, text: Option<[String; 2]>, highlight: Option<String>, #[serde(skip)] script: Arc<Script>,
+    }
     "scenario.ended" Notice ScenarioEnded { expect: Vec<ExpectationResult>, results: Vec<ResultValue> }
 }
 
@@ -205,6 +268,7 @@ impl Event {
             | Deduplicated { part, broker, .. }
             | Appended { part, broker, .. }
             | Copied { part, broker, .. }
+            | Marked { part, broker, .. }
             | Rolled { part, broker, .. }
             | Truncated { part, broker, .. }
             | Expired { part, broker, .. }
@@ -224,6 +288,8 @@ impl Event {
             | Lost { part, .. }
             | Positioned { part, .. }
             | Polled { part, .. }
+            | Advanced { part, .. }
+            | Poisoned { part, .. }
             | Processed { part, .. }
             | CommitRequested { part, .. } => Id::Partition(part.clone()),
             CoordinatorMoved { group, .. }
@@ -234,6 +300,14 @@ impl Event {
             | CommitStored { group, .. } => Id::Group(group.clone()),
             MemberJoined { group, member } | MemberLeft { group, member, .. } | MemberExpired { group, member, .. } => {
                 Id::Consumer(group.clone(), member.clone())
+            }
+            TxnConfigured { id, .. }
+            | TxnCoordinatorMoved { id, .. }
+            | TxnState { id, .. }
+            | TxnTimedOut { id, .. }
+            | TxnFenced { id } => Id::Transaction(id.clone()),
+            RegistryLeaderMoved { .. } | SchemaRequested { .. } | SchemaResolved { .. } | SchemaUnavailable {} => {
+                Id::Registry
             }
             _ => self.node.clone(),
         }
@@ -251,6 +325,8 @@ impl Event {
                 | IsrExpanded { .. }
                 | ElrChanged { .. }
                 | CoordinatorMoved { .. }
+                | TxnCoordinatorMoved { .. }
+                | RegistryLeaderMoved { .. }
                 | MetadataAppended { .. }
         )
     }

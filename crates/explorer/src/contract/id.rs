@@ -40,6 +40,10 @@ pub enum Id {
     Group(Name),
     /// `cons:billing/C1`
     Consumer(Name, Name),
+    /// `txn:invoicer-C1`: a transactional id.
+    Transaction(Name),
+    /// `registry`
+    Registry,
 }
 
 /// The target of a command: an entity, or a role that is resolved when the command executes.
@@ -52,6 +56,8 @@ pub enum Target {
     Owner(Name, i32),
     /// `coordinator:billing`
     Coordinator(Name),
+    /// `txn-coordinator:invoicer-C1`
+    TransactionCoordinator(Name),
     /// `ctrl:active`
     ActiveController,
 }
@@ -88,16 +94,23 @@ impl Id {
     pub fn label(&self) -> String {
         match self {
             Self::Cluster => "the cluster".to_owned(),
+            Self::Registry => "Schema Registry".to_owned(),
             Self::Controller(id) => format!("Controller {id}"),
             Self::Broker(id) => format!("Broker {id}"),
             Self::Partition(part) => format!("P{}", part.partition),
             Self::Replica(part, broker) => format!("P{} on Broker {broker}", part.partition),
-            Self::Topic(name) | Self::Producer(name) | Self::Group(name) | Self::Consumer(_, name) => name.to_string(),
+            Self::Topic(name)
+            | Self::Producer(name)
+            | Self::Group(name)
+            | Self::Consumer(_, name)
+            | Self::Transaction(name) => name.to_string(),
         }
     }
 
-    fn parse(text: &str) -> Option<Self> {
-        let Some((kind, rest)) = text.split_once(':') else { return (text == "cluster").then_some(Self::Cluster) };
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let Some((kind, rest)) = text.split_once(':') else {
+            return [Self::Cluster, Self::Registry].into_iter().find(|id| id.to_string() == text);
+        };
         match kind {
             "ctrl" => rest.parse().ok().map(Self::Controller),
             "broker" => rest.parse().ok().map(Self::Broker),
@@ -108,6 +121,7 @@ impl Id {
             }
             "prod" => Some(Self::Producer(rest.into())),
             "group" => Some(Self::Group(rest.into())),
+            "txn" => Some(Self::Transaction(rest.into())),
             "cons" => rest.rsplit_once('/').map(|(group, member)| Self::Consumer(group.into(), member.into())),
             _ => None,
         }
@@ -120,6 +134,7 @@ impl Target {
             Some(("leader", part)) => Part::parse(part).map(Self::Leader),
             Some(("owner", rest)) => Part::parse(rest).map(|it| Self::Owner(it.topic, it.partition)),
             Some(("coordinator", group)) => Some(Self::Coordinator(group.into())),
+            Some(("txn-coordinator", id)) => Some(Self::TransactionCoordinator(id.into())),
             Some(("ctrl", "active")) => Some(Self::ActiveController),
             _ => Id::parse(text).map(Self::Id),
         }
@@ -144,6 +159,8 @@ impl fmt::Display for Id {
             Self::Producer(name) => write!(f, "prod:{name}"),
             Self::Group(name) => write!(f, "group:{name}"),
             Self::Consumer(group, member) => write!(f, "cons:{group}/{member}"),
+            Self::Transaction(id) => write!(f, "txn:{id}"),
+            Self::Registry => f.write_str("registry"),
         }
     }
 }
@@ -155,6 +172,7 @@ impl fmt::Display for Target {
             Self::Leader(part) => write!(f, "leader:{part}"),
             Self::Owner(group, partition) => write!(f, "owner:{group}/{partition}"),
             Self::Coordinator(group) => write!(f, "coordinator:{group}"),
+            Self::TransactionCoordinator(id) => write!(f, "txn-coordinator:{id}"),
             Self::ActiveController => f.write_str("ctrl:active"),
         }
     }
@@ -172,7 +190,7 @@ macro_rules! as_text {
         impl<'de> Deserialize<'de> for $name {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 let text = String::deserialize(deserializer)?;
-                Self::parse(&text).ok_or_else(|| de::Error::custom(format!("{text:?} is no name like {}", $example)))
+                Self::parse(&text).ok_or_else(|| de::Error::custom(format!("{text:?} is not an id such as {}", $example)))
             }
         }
     )*};

@@ -11,7 +11,7 @@ use super::error::{Code, RequestError};
 use super::event::Detail;
 use super::filter::{Filter, matches_kind};
 use super::scenario::Spec;
-use super::spec::{ClusterSpec, GroupSpec, Keys, ProducerSpec, TopicSpec};
+use super::spec::{ClusterSpec, CommitMode, ErrorPolicy, GroupSpec, Keys, ProducerSpec, TopicSpec};
 
 /// The maximum sizes of a simulation.
 #[derive(Debug, Clone, Copy, Serialize)]
@@ -53,6 +53,8 @@ pub const LIMITS: Limits = Limits {
 /// The maximum cluster-wide network latency, roughly that of a link halfway around the world. A `slow` fault can add
 /// more for individual nodes.
 pub(crate) const LATENCY_MAX_US: u64 = 200_000;
+/// The registry's topic, which a spec cannot use.
+pub(crate) const SCHEMAS_TOPIC: &str = "_schemas";
 /// The minimum `segment.ms`. It bounds the number of segments, all of which are listed in every frame.
 const SEGMENT_MS_MIN: i64 = 500;
 
@@ -101,6 +103,7 @@ impl Spec {
         check_range("The number of commands", commands, 0..=LIMITS.commands)?;
         for step in &self.steps {
             check_range("The delay of a step in µs", step.when.after_us, 0..=LIMITS.duration_us)?;
+            check_range("The number of preconditions of a step", step.requires.len(), 0..=32)?;
             Filter::check(step.when.event.as_slice())?;
             step.text.iter().flatten().chain(&step.highlight).try_for_each(|text| check_text("a sentence", text))?;
         }
@@ -146,10 +149,10 @@ impl TopicSpec {
 impl ProducerSpec {
     pub(crate) fn check(&self) -> Result<(), RequestError> {
         check_name(&self.id)?;
-        self.note.iter().try_for_each(|note| check_text("a note", note))?;
+        self.note.iter().chain(&self.source).try_for_each(|note| check_text("a note", note))?;
         self.config.values().try_for_each(|value| check_text("a setting", value))?;
         if self.rate != 0.0 {
-            check_range("The number of records a second", self.rate, 0.01..=LIMITS.rate)?;
+            check_range("The rate in records per second", self.rate, 0.01..=LIMITS.rate)?;
         }
         match &self.keys {
             Keys::None => Ok(()),
@@ -164,7 +167,21 @@ impl GroupSpec {
         check_name(&self.id)?;
         self.config.values().try_for_each(|value| check_text("a setting", value))?;
         check_range("The number of consumers in a group", self.members, 0..=LIMITS.members)?;
-        check_range("The time for a record in µs", self.process_us, 0..=LIMITS.duration_us)
+        check_range("The processing time per record in µs", self.process_us, 0..=LIMITS.duration_us)?;
+        check_range("The commit interval in µs", self.commit_interval_us, 0..=LIMITS.duration_us)?;
+        self.external.iter().try_for_each(|name| check_text("a name", name))?;
+        let conflict = if self.is_transactional && !matches!(self.commit, CommitMode::Sync | CommitMode::Manual) {
+            "A transactional consumer commits its offsets in its transaction. Use the commit mode sync or manual."
+        } else if self.commit == CommitMode::Manual && self.schemas().next().is_some() {
+            "A consumer in manual mode cannot use a schema."
+        } else if self.on_error == ErrorPolicy::DeadLetter && self.dead_letters.is_none() {
+            "This group has no dead letter topic. Set dead_letters in its spec."
+        } else if self.written_topics().any(|topic| *topic == self.topic) {
+            "A group cannot write to the topic that it consumes."
+        } else {
+            return Ok(());
+        };
+        Err(Code::Rejected.error(conflict))
     }
 }
 
@@ -188,7 +205,7 @@ pub(crate) fn check_range<T: PartialOrd + Display>(
     if range.contains(&value) {
         return Ok(());
     }
-    Err(Code::Limit.error(format!("{what} can be {} to {} here, not {value}.", range.start(), range.end())))
+    Err(Code::Limit.error(format!("{what} must be between {} and {}, but is {value}.", range.start(), range.end())))
 }
 
 pub(crate) fn check_text(what: &str, text: &str) -> Result<(), RequestError> {
@@ -215,9 +232,10 @@ fn check_key(key: &str, allowed: &[&str]) -> Result<(), RequestError> {
 fn check_name(name: &str) -> Result<(), RequestError> {
     check_text("a name", name)?;
     let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
-    if is_plain && !name.is_empty() && !name.starts_with("__") {
+    if is_plain && !name.is_empty() && !name.starts_with("__") && name != SCHEMAS_TOPIC {
         return Ok(());
     }
-    Err(Code::Rejected
-        .error(format!("{name:?} is no name: use letters, digits, '.', '_' and '-', and no '__' in front.")))
+    Err(Code::Rejected.error(format!(
+        "{name:?} is not a valid name. Use letters, digits, '.', '_' and '-', and avoid internal topic names."
+    )))
 }

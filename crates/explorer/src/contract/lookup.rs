@@ -1,10 +1,10 @@
 //! Lookups in a `State`.
 
 use super::error::{Code, RequestError};
+use super::group::{Group, GroupOffset, Member};
 use super::id::{Id, Part, Target};
-use super::state::{
-    ActiveFault, Batch, Broker, Group, GroupOffset, Member, Partition, Producer, Replica, State, Topic,
-};
+use super::state::{ActiveFault, Batch, Broker, Partition, Producer, Replica, State, Topic};
+use super::transaction::Transaction;
 
 /// Generates a shared and a mutable lookup by `id` for each list.
 macro_rules! by_id {
@@ -28,6 +28,7 @@ by_id! {
     State.topics: topic, topic_mut(&str) -> Topic;
     State.producers: producer, producer_mut(&str) -> Producer;
     State.groups: group, group_mut(&str) -> Group;
+    State.transactions: transaction, transaction_mut(&str) -> Transaction;
     Topic.partitions: partition, partition_mut(i32) -> Partition;
     Partition.replicas: replica, replica_mut(i32) -> Replica;
     Group.members: member, member_mut(&str) -> Member;
@@ -80,7 +81,8 @@ impl State {
         let members = self.groups.iter().flat_map(|group| {
             group.members.iter().map(|it| (Id::Consumer(group.id.clone(), it.id.clone()), &it.faults))
         });
-        let all = voters.chain(brokers).chain(producers).chain(members);
+        let registry = self.registry.iter().map(|it| (Id::Registry, &it.faults));
+        let all = voters.chain(brokers).chain(producers).chain(members).chain(registry);
         all.flat_map(|(id, faults)| faults.iter().map(move |fault| (id.clone(), fault)))
     }
 
@@ -102,6 +104,7 @@ impl State {
             Id::Broker(id) => &mut self.broker_mut(*id)?.faults,
             Id::Producer(id) => &mut self.producer_mut(id)?.faults,
             Id::Consumer(group, member) => &mut self.group_mut(group)?.member_mut(member)?.faults,
+            Id::Registry => &mut self.registry.as_mut()?.faults,
             _ => return None,
         })
     }
@@ -116,6 +119,7 @@ impl State {
                 owner.map(|member| Id::Consumer(group.clone(), member))
             }
             Target::Coordinator(group) => self.group(group).and_then(|it| it.coordinator).map(Id::Broker),
+            Target::TransactionCoordinator(id) => self.transaction(id).and_then(|it| it.coordinator).map(Id::Broker),
             Target::ActiveController => self.controller.active.map(Id::Controller),
         };
         found.ok_or_else(|| {
@@ -134,6 +138,8 @@ impl State {
             Id::Producer(id) => self.producer(id).is_some(),
             Id::Group(id) => self.group(id).is_some(),
             Id::Consumer(group, member) => self.group(group).is_some_and(|it| it.member(member).is_some()),
+            Id::Transaction(id) => self.transaction(id).is_some(),
+            Id::Registry => self.registry.is_some(),
         }
     }
 }

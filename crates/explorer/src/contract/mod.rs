@@ -9,12 +9,15 @@ mod error;
 mod event;
 mod filter;
 mod frame;
+mod group;
 mod id;
 mod limits;
 mod lookup;
+mod registry;
 mod scenario;
 mod spec;
 mod state;
+mod transaction;
 
 pub(crate) use command::present;
 pub use command::{Addition, Author, Command, Fault, Peers, SeekTo, TimedCommand};
@@ -23,16 +26,20 @@ pub use error::{Code, RequestError};
 pub use event::{Detail, Event, EventView, Level};
 pub use filter::Filter;
 pub use frame::{FaultSpan, Flag, Frame, Run, StopReason};
+pub use group::{CommitRecord, Group, GroupOffset, Member, MemberState, OffsetRange, PartitionMove, Rebalance};
 pub use id::{Id, Name, Part, Rec, Seq, Target};
-pub(crate) use limits::{LATENCY_MAX_US, check_range, check_text, check_topic_config};
+pub(crate) use limits::{LATENCY_MAX_US, SCHEMAS_TOPIC, check_range, check_text, check_topic_config};
 pub use limits::{LIMITS, Limits};
-pub use scenario::{Expectation, Quiz, Spec, Stage, Step, Trigger, Variant};
-pub use spec::{ClusterSpec, CommitMode, Config, GroupSpec, Keys, ProducerSpec, TopicSpec};
-pub use state::{
-    ActiveFault, Batch, BlockingTransaction, Broker, Cell, CommitRecord, Controller, Ending, ExpectationResult, Group,
-    GroupOffset, Ledger, Member, MemberState, MetadataRecord, Metric, Narration, Partition, PartitionMove, Producer,
-    Rebalance, Replica, ResultValue, Source, State, Topic, Voter,
+pub use registry::{Compatibility, OrderSchema, Registry, RegistrySpec, SchemaRejection, SchemaVersion, Subject};
+pub use scenario::{Expectation, Quiz, Script, Spec, Stage, Step, Trigger, Variant};
+pub use spec::{
+    ClusterSpec, CommitMode, Config, ErrorPolicy, GroupRole, GroupSpec, Keys, OutputSpec, ProducerSpec, TopicSpec,
 };
+pub use state::{
+    ActiveFault, Batch, Broker, Cell, Controller, Ending, ExpectationResult, Ledger, MetadataRecord, Metric, Narration,
+    Partition, Producer, Replica, ResultValue, Source, SourceProgress, State, TopKey, Topic, Voter,
+};
+pub use transaction::{BlockingTransaction, Transaction, TransactionStatus};
 
 /// The contract version. It is incremented only for breaking changes.
 pub const VERSION: u32 = 1;

@@ -9,6 +9,7 @@ use super::command::{Command, TimedCommand};
 use super::error::{Code, RequestError};
 use super::filter::Filter;
 use super::id::Name;
+use super::registry::RegistrySpec;
 use super::spec::{ClusterSpec, GroupSpec, ProducerSpec, TopicSpec};
 use super::state::ResultValue;
 
@@ -27,6 +28,9 @@ pub struct Spec {
     #[serde(default = "default_duration_us")]
     pub duration_us: u64,
     pub cluster: ClusterSpec,
+    /// If set, the run has a schema registry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub registry: Option<RegistrySpec>,
     pub topics: Vec<TopicSpec>,
     #[serde(default)]
     pub producers: Vec<ProducerSpec>,
@@ -59,6 +63,7 @@ pub enum Stage {
     Groups,
     Offsets,
     Produce,
+    Pipeline,
 }
 
 /// One step of a scenario.
@@ -74,6 +79,9 @@ pub struct Step {
     /// `{groups.billing.lag}` and `{event.to}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<[String; 2]>,
+    /// The conditions under which `text` is true. They are checked in every frame.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub requires: Vec<String>,
     /// The subject of the narration: an entity id, or a record such as `rec:17`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub highlight: Option<String>,
@@ -81,6 +89,15 @@ pub struct Step {
     pub quiz: Option<Quiz>,
     #[serde(default, rename = "do")]
     pub commands: Vec<Command>,
+}
+
+/// The narration of a step that has started, before it is filled in from a state.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Script {
+    pub(crate) text: [String; 2],
+    pub(crate) requires: Vec<String>,
+    /// The values of the paths that start with `event.` or `then.`, which are fixed when the step starts.
+    pub(crate) bindings: BTreeMap<String, Value>,
 }
 
 /// A multiple-choice question shown during a step. Only the page uses it.

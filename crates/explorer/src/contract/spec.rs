@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::id::Name;
+use super::registry::OrderSchema;
 
 /// Configuration properties, keyed by their Kafka names.
 pub type Config = BTreeMap<String, String>;
@@ -55,6 +56,12 @@ pub struct ProducerSpec {
     pub limit: Option<u32>,
     #[serde(default)]
     pub keys: Keys,
+    /// Makes the producer a stand-in for a Kafka Connect source connector that reads this external table.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source: Option<Name>,
+    /// The schema that the serializer registers under `<topic>-value` and writes values with.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schema: Option<OrderSchema>,
     #[serde(default)]
     pub config: Config,
 }
@@ -100,8 +107,71 @@ pub struct GroupSpec {
     /// received.
     #[serde(default)]
     pub is_idempotent: bool,
+    /// What the group stands in for. Only the page uses it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub role: Option<GroupRole>,
+    /// The name of the system that the consumers write to. Only the page uses it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub external: Option<Name>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub output: Option<OutputSpec>,
+    /// Whether each consumer commits its output and its offsets in one transaction (KIP-98, KIP-447).
+    #[serde(default)]
+    pub is_transactional: bool,
+    /// In `Sync` mode, the minimum time from processing a record to committing it.
+    #[serde(default)]
+    pub commit_interval_us: u64,
+    /// The reader schema of the deserializer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schema: Option<OrderSchema>,
+    #[serde(default)]
+    pub on_error: ErrorPolicy,
+    /// The topic for [`ErrorPolicy::DeadLetter`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dead_letters: Option<Name>,
     #[serde(default)]
     pub config: Config,
+}
+
+impl GroupSpec {
+    pub(crate) fn written_topics(&self) -> impl Iterator<Item = &Name> {
+        self.output.iter().map(|output| &output.topic).chain(&self.dead_letters)
+    }
+
+    /// Returns the schemas of the deserializer and the serializer.
+    pub(crate) fn schemas(&self) -> impl Iterator<Item = OrderSchema> {
+        self.schema.into_iter().chain(self.output.as_ref().and_then(|output| output.schema))
+    }
+}
+
+/// The kind of application that a group stands in for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum GroupRole {
+    /// A Kafka Connect sink connector.
+    Sink,
+    /// A stream processor, such as Kafka Streams or Flink.
+    Processor,
+}
+
+/// The topic to which a group writes one record, with the same key, for each record that it processes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutputSpec {
+    pub topic: Name,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schema: Option<OrderSchema>,
+}
+
+/// What a consumer does with a record that it cannot deserialize.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ErrorPolicy {
+    /// Commits the records before it and exits. A supervisor restarts the consumer.
+    #[default]
+    Crash,
+    Skip,
+    /// Copies it to the dead letter topic and continues.
+    DeadLetter,
 }
 
 /// When a consumer commits.

@@ -1,10 +1,16 @@
 //! The state of a simulated or live cluster at one point in time.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
-use super::command::{Fault, Peers};
+use super::command::{Author, Fault, Peers};
+use super::group::Group;
 use super::id::{Id, Name, Part, Rec};
-use super::spec::{CommitMode, Config, Keys};
+use super::registry::{OrderSchema, Registry};
+use super::scenario::Script;
+use super::spec::{Config, Keys};
+use super::transaction::{Transaction, TransactionStatus};
 
 /// Everything that the page displays about a cluster.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
@@ -19,6 +25,10 @@ pub struct State {
     pub topics: Vec<Topic>,
     pub producers: Vec<Producer>,
     pub groups: Vec<Group>,
+    /// Empty for the live cluster.
+    pub transactions: Vec<Transaction>,
+    /// `None` if the run has no registry, and for the live cluster.
+    pub registry: Option<Registry>,
     pub ledger: Ledger,
     pub metrics: Vec<Metric>,
     /// The most recent narration from a scenario step.
@@ -71,6 +81,7 @@ pub struct ActiveFault {
     pub from: Option<Peers>,
     /// The delay of a `slow` fault.
     pub delay_us: Option<u64>,
+    pub by: Author,
 }
 
 /// A broker.
@@ -122,7 +133,11 @@ pub struct Partition {
     pub hw: i64,
     /// The log end offset.
     pub leo: i64,
-    /// The number of records. For the live cluster this is the number of offsets, including compacted ones.
+    /// The last stable offset, below which no transaction is open. For the live cluster it equals `hw`.
+    pub lso: i64,
+    /// `None` if no record had a key, and for the live cluster.
+    pub top_key: Option<TopKey>,
+    /// The number of records, excluding markers. For the live cluster this is the number of offsets, including compacted ones.
     pub records: usize,
     /// The preferred leader comes first.
     pub replicas: Vec<Replica>,
@@ -130,6 +145,13 @@ pub struct Partition {
     pub lost: Vec<Cell>,
     /// Records per second. Set only for the live cluster.
     pub rate: Option<f64>,
+}
+
+/// The key that was appended to a partition most often.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct TopKey {
+    pub key: Name,
+    pub records: usize,
 }
 
 /// A partition's log on one broker.
@@ -151,14 +173,34 @@ pub struct Replica {
     pub tail: Vec<Cell>,
 }
 
-/// A record in a log.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+/// A record or a transaction marker in a log.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Cell {
     pub offset: i64,
-    pub rec: Rec,
+    /// `None` for a marker.
+    pub rec: Option<Rec>,
     pub key: Option<Name>,
     /// The leader epoch in which the record was written.
     pub epoch: i32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub txn: Option<TransactionStatus>,
+    /// The producer id of the transaction.
+    #[serde(skip)]
+    pub txn_pid: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schema_id: Option<i32>,
+    /// Whether the record is a second output for one input, or a source row that was sent again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_duplicate: bool,
+}
+
+/// The progress of a source connector, counted in rows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct SourceProgress {
+    pub table: Name,
+    pub read: u32,
+    /// The source offset, from which the connector resumes after a crash.
+    pub stored: u32,
 }
 
 /// A producer application.
@@ -170,6 +212,10 @@ pub struct Producer {
     /// Records per second.
     pub rate: f64,
     pub keys: Keys,
+    pub source: Option<SourceProgress>,
+    pub schema: Option<OrderSchema>,
+    /// The id of `schema`, once the serializer has received it.
+    pub schema_id: Option<i32>,
     /// All settings, including defaults.
     pub config: Config,
     /// The producer id, if the producer is idempotent.
@@ -204,163 +250,12 @@ pub struct Batch {
     pub base_seq: Option<i32>,
 }
 
-/// A consumer group on one topic.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
-pub struct Group {
-    pub id: Name,
-    pub topic: Name,
-    /// Kafka's group state, such as `Stable`.
-    pub state: String,
-    /// The generation (classic protocol) or the group epoch (consumer protocol).
-    #[serde(rename = "gen")]
-    pub generation: i32,
-    pub commit: Option<CommitMode>,
-    pub process_us: Option<u64>,
-    pub is_static: bool,
-    pub is_idempotent: bool,
-    /// All settings, including defaults.
-    pub config: Config,
-    pub coordinator: Option<i32>,
-    /// The group's partition of `__consumer_offsets`.
-    pub offsets_partition: i32,
-    pub session_us: u64,
-    pub members: Vec<Member>,
-    /// One entry per partition of the topic.
-    pub offsets: Vec<GroupOffset>,
-    /// The group's last records in `__consumer_offsets`, oldest first.
-    pub commits: Vec<CommitRecord>,
-    /// The total lag over all partitions. `None` if unknown, which happens only for the live cluster.
-    pub lag: Option<i64>,
-    /// The sum of the lag samples, which are taken once per second. The samples exclude records that were processed but
-    /// not yet committed.
-    pub lag_area: i64,
-    /// The number of members without a partition.
-    pub idle: usize,
-    pub delivered: usize,
-    pub processed: usize,
-    /// Records that were redelivered to the group.
-    pub duplicates: usize,
-    /// Reprocessed records that took effect twice.
-    pub applied_twice: usize,
-    /// Reprocessed records that had no effect, because the group's processing is idempotent.
-    pub absorbed: usize,
-    /// Records that were committed but never processed because their consumer stopped.
-    pub skipped: usize,
-    /// Records that were processed after a newer record with the same key. "Newer" refers to the send order.
-    pub out_of_order: usize,
-    /// Records that were processed after a newer record from another partition.
-    pub overtaken: usize,
-    pub rebalances: usize,
-    /// The latest rebalance.
-    pub rebalance: Option<Rebalance>,
-}
-
-/// A commit in `__consumer_offsets`. Its key is the group, the topic and the partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct CommitRecord {
-    /// The record's offset in `__consumer_offsets`.
-    pub offset: i64,
-    pub partition: i32,
-    pub committed: i64,
-    /// Whether the coordinator's log cleaner has removed the record.
-    pub is_compacted: bool,
-}
-
-/// A rebalance. It lasts until the group is empty, or is stable with a balanced assignment in which every partition has
-/// an owner.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
-pub struct Rebalance {
-    pub began_us: u64,
-    pub ended_us: Option<u64>,
-    pub reason: Name,
-    pub moved: Vec<PartitionMove>,
-    /// The time without an owner, summed over all partitions.
-    pub paused_us: u64,
-}
-
-/// A partition's change of owner.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct PartitionMove {
-    pub partition: i32,
-    pub from: Option<Name>,
-    pub to: Name,
-}
-
-/// A consumer.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
-pub struct Member {
-    pub id: Name,
-    pub state: MemberState,
-    pub assigned: Vec<i32>,
-    pub faults: Vec<ActiveFault>,
-    /// When the coordinator last received a heartbeat from the member.
-    pub last_heartbeat_us: Option<u64>,
-    pub processed: usize,
-}
-
-/// The state of a consumer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum MemberState {
-    #[default]
-    Joining,
-    Active,
-    /// The consumer is a member but has no partition.
-    Idle,
-    /// The consumer has revoked all its partitions for a rebalance.
-    Paused,
-    /// The consumer is running but is not a member.
-    Out,
-    /// The consumer has stopped. Unless it left the group, it keeps its partitions until its session expires.
-    Dead,
-}
-
-/// An open transaction that `read_committed` consumers cannot read past.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct BlockingTransaction {
-    pub producer_id: i64,
-    /// `None` if no transaction coordinator reported the id.
-    pub transactional_id: Option<Name>,
-    /// Whether the transaction is hanging, which means that no coordinator will commit or abort it.
-    pub is_hanging: bool,
-}
-
-/// A group's progress on one partition.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
-pub struct GroupOffset {
-    /// The partition index.
-    pub id: i32,
-    pub owner: Option<Name>,
-    /// The current or most recent owner.
-    pub last_owner: Option<Name>,
-    /// When the partition lost its owner, if it has none now.
-    pub unread_since_us: Option<u64>,
-    /// The broker that the owner last fetched from.
-    pub from: Option<i32>,
-    /// The offset at which the group started consuming.
-    pub began_at: i64,
-    /// The next offset to read after a restart.
-    pub committed: Option<i64>,
-    /// The next offset that a poll returns.
-    pub position: Option<i64>,
-    pub last_processed: Option<i64>,
-    /// All lower offsets have been delivered at least once.
-    pub delivered_to: i64,
-    /// The log end offset minus the committed offset. If nothing is committed, the greater of `began_at` and the log
-    /// start offset is subtracted instead. For the live cluster, this is the lag reported by `api/v1/groups`, or `None`
-    /// if unknown.
-    pub lag: Option<i64>,
-    /// The open transaction that blocks the group's next record. Only the live cluster reports it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub blocked_by: Option<Box<BlockingTransaction>>,
-}
-
 /// The outcomes of all sends, counted in records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 pub struct Ledger {
     pub sent: usize,
     pub acked: usize,
-    /// Records whose send failed permanently.
+    /// Records whose send failed permanently, or whose producer crashed before the acknowledgement.
     pub rejected: usize,
     pub retried: usize,
     pub lost_acked: usize,
@@ -385,13 +280,16 @@ pub struct Metric {
     pub moved_us: Option<u64>,
 }
 
-/// The narration of a scenario step, with its placeholders filled in.
+/// The narration of a scenario step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Narration {
     pub id: Name,
-    pub text: [String; 2],
+    /// The sentences, filled in from this state. `None` if they would not be true of it.
+    pub text: Option<[String; 2]>,
     pub highlight: Option<String>,
     pub t_us: u64,
+    #[serde(skip)]
+    pub script: Arc<Script>,
 }
 
 /// The outcome of a scenario.

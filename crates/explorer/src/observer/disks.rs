@@ -32,7 +32,7 @@ impl Observer {
         remaining: &Bytes,
         recording: &mut Recording,
     ) {
-        let remaining = read(remaining, None, |offset, _| offset);
+        let remaining = read_batches(remaining, |offset, _| offset);
         let is_removed = |offset: i64| offset < to.get() && remaining.binary_search(&offset).is_err();
         if Some(log.topic_id) == self.offsets_topic {
             super::commits::on_compaction(broker, log.partition.get(), is_removed, recording);
@@ -51,6 +51,11 @@ impl Observer {
 /// Maps each record of a batch, together with its offset.
 pub(super) fn records_of<T>(batch: &PendingBatch, map: impl Fn(i64, Record<'_>) -> T) -> Vec<T> {
     read(&batch.bytes, Some(batch.base_offset), map)
+}
+
+/// Maps each record of stored batches, together with its offset.
+pub(crate) fn read_batches<T>(bytes: &Bytes, map: impl Fn(i64, Record<'_>) -> T) -> Vec<T> {
+    read(bytes, None, map)
 }
 
 /// Maps each record in `bytes`. For a pending batch, `base` supplies the base offset, which is not yet written into the

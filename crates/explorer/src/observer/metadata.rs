@@ -1,14 +1,17 @@
 //! Derives events from the controller's decisions, as soon as any node has applied those decisions.
 
-use ottla_engine::metadata::{self, ConfigResource, Image, Topic};
-use ottla_protocol::ids::NodeId;
+use ottla_engine::metadata::{self, ConfigResource, Image, OFFSETS_TOPIC, TRANSACTION_TOPIC, Topic};
+use ottla_protocol::ids::{NodeId, TopicId};
 use ottla_sim::simulation::ManualSimulation;
 
 use super::Observer;
-use crate::contract::{Config, Detail, Id, Part, Partition};
+use crate::contract::{Config, Detail, Id, Part, Partition, SCHEMAS_TOPIC};
 use crate::recording::Recording;
 
-pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// Returns whether the state omits a topic.
+pub(super) fn is_internal(topic: &str) -> bool {
+    [OFFSETS_TOPIC, TRANSACTION_TOPIC, SCHEMAS_TOPIC].contains(&topic)
+}
 
 impl Observer {
     /// Records an event for each difference between the newest metadata image and the current state. Does nothing if no
@@ -27,11 +30,12 @@ impl Observer {
             }
         }
         for topic in image.topics.iter() {
-            if &*topic.name == OFFSETS_TOPIC {
-                self.offsets_topic = Some(topic.id);
-                self.coordinators = topic.partitions.iter().map(|it| it.leader.map(NodeId::get)).collect();
-            } else {
-                self.read_topic(topic, image, recording);
+            let leaders = || topic.partitions.iter().map(|it| it.leader.map(NodeId::get)).collect();
+            match &*topic.name {
+                OFFSETS_TOPIC => (self.offsets_topic, self.coordinators) = (Some(topic.id), leaders()),
+                TRANSACTION_TOPIC => self.transaction_coordinators = leaders(),
+                SCHEMAS_TOPIC => self.read_schemas_topic(topic, recording),
+                _ => self.read_topic(topic, image, recording),
             }
         }
         self.find_coordinators(recording);
@@ -45,14 +49,32 @@ impl Observer {
         !self.coordinators.is_empty()
     }
 
-    /// Records coordinator changes. A group's coordinator is the leader of its `__consumer_offsets` partition.
+    /// Returns the id of the registry's topic, once it exists.
+    pub(crate) const fn schemas_topic(&self) -> Option<TopicId> {
+        self.schemas_topic
+    }
+
+    /// Records coordinator changes. A coordinator is the leader of a partition of `__consumer_offsets` or
+    /// `__transaction_state`.
     pub(crate) fn find_coordinators(&self, recording: &mut Recording) {
         let moves = recording.state().groups.iter().filter_map(|group| {
             let to = *self.coordinators.get(usize::try_from(group.offsets_partition).ok()?)?;
             (to != group.coordinator).then(|| Detail::CoordinatorMoved { group: group.id.clone(), to })
         });
+        let moves = moves.chain(recording.state().transactions.iter().filter_map(|transaction| {
+            let to = *self.transaction_coordinators.get(usize::try_from(transaction.state_partition).ok()?)?;
+            (to != transaction.coordinator).then(|| Detail::TxnCoordinatorMoved { id: transaction.id.clone(), to })
+        }));
         for detail in moves.collect::<Vec<_>>() {
             record_decision(detail, recording);
+        }
+    }
+
+    fn read_schemas_topic(&mut self, topic: &Topic, recording: &mut Recording) {
+        self.schemas_topic = Some(topic.id);
+        let to = topic.partitions.first().and_then(|it| it.leader).map(NodeId::get);
+        if recording.state().registry.as_ref().is_some_and(|registry| registry.leader != to) {
+            record_decision(Detail::RegistryLeaderMoved { to }, recording);
         }
     }
 

@@ -8,8 +8,8 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::PendingBatch;
 use ottla_protocol::messages::MetadataRecord;
 
-use super::OFFSETS_TOPIC;
 use super::disks::records_of;
+use super::metadata::is_internal;
 use crate::contract::{Detail, Id, Part};
 
 #[derive(Debug, Default)]
@@ -61,6 +61,6 @@ fn describe(offset: i64, value: Bytes, image: &Image) -> Option<Detail> {
         MetadataRecord::PartitionChangeRecord(it) => partition(it.topic_id, it.partition_id),
         _ => None,
     };
-    let is_internal = about.as_ref().is_some_and(|it| Id::Topic(OFFSETS_TOPIC.into()).contains(it));
-    (!is_internal).then(|| Detail::MetadataAppended { offset, name: record.type_name(), about })
+    let is_hidden = matches!(&about, Some(Id::Topic(topic) | Id::Partition(Part { topic, .. })) if is_internal(topic));
+    (!is_hidden).then(|| Detail::MetadataAppended { offset, name: record.type_name(), about })
 }

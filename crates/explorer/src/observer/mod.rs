@@ -11,7 +11,7 @@ mod metadata_log;
 
 use std::collections::BTreeMap;
 
-use ottla_engine::event::{Cause, ExpiryReason, PartitionName};
+use ottla_engine::event::{Cause, ExpiryReason, PartitionName, TransactionChange};
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::node::LeaderReport;
 use ottla_engine::{Event, EventKind};
@@ -22,10 +22,10 @@ use ottla_sim::simulation::ManualSimulation;
 use self::acknowledgements::Acknowledgements;
 pub(crate) use self::acknowledgements::CompletedBatch;
 use self::commits::Commits;
+pub(crate) use self::disks::read_batches;
 pub(crate) use self::groups::finish_rebalance;
 use self::logs::Logs;
 pub(crate) use self::logs::{REC_HEADER, rec_of};
-pub(crate) use self::metadata::OFFSETS_TOPIC;
 use self::metadata_log::MetadataLog;
 use crate::contract::{Detail, Id, Name, Part, Rec, State};
 use crate::recording::Recording;
@@ -38,6 +38,9 @@ pub(crate) struct Observer {
     offsets_topic: Option<TopicId>,
     /// The leader of each partition of `__consumer_offsets`.
     coordinators: Vec<Option<i32>>,
+    /// The leader of each partition of `__transaction_state`.
+    transaction_coordinators: Vec<Option<i32>>,
+    schemas_topic: Option<TopicId>,
     /// The latest member id of each consumer.
     member_ids: BTreeMap<Id, String>,
     metadata_log: MetadataLog,
@@ -52,7 +55,7 @@ impl Observer {
     }
 
     /// Handles an event emitted by a node.
-    pub(crate) fn on_event(&mut self, event: &Event, recording: &mut Recording) -> Option<()> {
+    pub(crate) fn on_event(&mut self, event: &Event, sim: &ManualSimulation, recording: &mut Recording) -> Option<()> {
         let broker = event.node.get();
         let node = node_of(broker, recording.state());
         match &event.kind {
@@ -71,7 +74,7 @@ impl Observer {
                 recording.record(node, detail);
             }
             EventKind::HighWatermarkAdvanced { part, to, .. } => {
-                self.advance_high_watermark(self.user_partition(part)?, broker, *to, recording);
+                self.advance_high_watermark(self.user_partition(part)?, broker, *to, sim, recording);
             }
             EventKind::LogRolled { part, segment, .. } => {
                 recording
@@ -87,7 +90,7 @@ impl Observer {
             }
             EventKind::ProducerAcked { part, base_offset, is_duplicate: true, .. } => {
                 let (part, base) = (self.user_partition(part)?, base_offset.get());
-                let recs = batch_containing(self.logs.at(&part, broker, base)?.rec, recording)?;
+                let recs = batch_containing(self.logs.at(&part, broker, base)?.rec?, recording)?;
                 recording.record_about(node, &recs, Detail::Deduplicated { part, broker, base });
             }
             EventKind::OffsetCommitted { group, part, offset } => {
@@ -98,6 +101,22 @@ impl Observer {
                 recording.record_about(node, &recs, detail);
             }
             EventKind::Group { group, change } => self.on_group_event(node, group, change, &event.kind, recording)?,
+            EventKind::Transaction { id, change } => {
+                let known = recording.state().transaction(id)?;
+                let (id, timeout_us) = (known.id.clone(), known.timeout_us);
+                let detail = match change {
+                    TransactionChange::State { state, producer } => Detail::TxnState {
+                        id,
+                        state: state.name(),
+                        pid: producer.id.get(),
+                        epoch: producer.epoch.get(),
+                    },
+                    TransactionChange::Fenced { .. } => Detail::TxnFenced { id },
+                    TransactionChange::TimedOut { .. } => Detail::TxnTimedOut { id, timeout_us },
+                    TransactionChange::Expired => return None,
+                };
+                recording.record(node, detail);
+            }
             EventKind::InvariantViolated { name, detail } => {
                 recording.record(node, Detail::NodeFailed { reason: format!("{name} does not hold: {detail}") });
             }
@@ -112,7 +131,7 @@ impl Observer {
         let led: Vec<_> = recording.state().partitions().filter_map(|(part, it)| Some((part, it.leader?))).collect();
         for (part, leader) in led {
             let Some((report, clock_origin)) = self.leader_report(&part, leader, sim) else { continue };
-            self.advance_high_watermark(part.clone(), leader, report.high_watermark, recording);
+            self.advance_high_watermark(part.clone(), leader, report.high_watermark, sim, recording);
             for (follower, at) in report.caught_up {
                 let (broker, at_us) = (follower.get(), (clock_origin + at.as_micros()).saturating_sub(started_at));
                 let known = recording.state().partition(&part).and_then(|it| it.replica(broker)?.caught_up_us);
@@ -131,13 +150,30 @@ impl Observer {
         from.zip(leader).map(|(from, leader)| self.logs.recs(part, leader, from..offset)).unwrap_or_default()
     }
 
-    /// Records a high watermark advance if `broker` is the current leader.
-    fn advance_high_watermark(&self, part: Part, broker: i32, to: Offset, recording: &mut Recording) {
-        let Some(known) = recording.state().partition(&part) else { return };
-        let (from, to) = (known.hw, to.get().min(known.leo));
-        if known.leader == Some(broker) && to > from {
+    /// Records an advance of the high watermark or the last stable offset, if `broker` is the current leader.
+    fn advance_high_watermark(
+        &self,
+        part: Part,
+        broker: i32,
+        to: Offset,
+        sim: &ManualSimulation,
+        recording: &mut Recording,
+    ) {
+        let Some(known) = recording.state().partition(&part).filter(|it| it.leader == Some(broker)) else { return };
+        let (from, to) = (known.hw, to.get().min(known.leo).max(known.hw));
+        let lso = match self.leader_report(&part, broker, sim) {
+            // A new leader may not know the high watermark yet, which must not look like an open transaction.
+            Some((report, _)) if report.last_stable_offset == report.high_watermark => {
+                known.lso.max(report.high_watermark.get()).min(to)
+            }
+            Some((report, _)) => report.last_stable_offset.get().min(to),
+            // The broker lost its leadership in the same step.
+            None if known.lso == from => to,
+            None => known.lso,
+        };
+        if to > from || lso != known.lso {
             let recs = self.logs.recs(&part, broker, from..to);
-            recording.record_about(Id::Broker(broker), &recs, Detail::HighWatermarkAdvanced { part, from, to });
+            recording.record_about(Id::Broker(broker), &recs, Detail::HighWatermarkAdvanced { part, from, to, lso });
         }
     }
 

@@ -12,7 +12,8 @@
 use super::extend_tail;
 use crate::contract::Detail::*;
 use crate::contract::{
-    CommitRecord, Event, Group, GroupOffset, Id, Member, MemberState, Name, PartitionMove, Rebalance, State,
+    CommitRecord, ErrorPolicy, Event, Group, GroupOffset, Id, Member, MemberState, Name, OffsetRange, PartitionMove,
+    Rebalance, State,
 };
 
 pub(super) fn apply(state: &mut State, event: &Event) {
@@ -43,7 +44,11 @@ fn apply_to_group(group: &mut Group, event: &Event) {
         GroupConfigured { spec, offsets_partition, session_us } => {
             (group.topic, group.config, group.is_static) = (spec.topic.clone(), spec.config.clone(), spec.is_static);
             (group.commit, group.process_us) = (Some(spec.commit), Some(spec.process_us));
-            group.is_idempotent = spec.is_idempotent;
+            (group.is_idempotent, group.role, group.external) = (spec.is_idempotent, spec.role, spec.external.clone());
+            group.output = spec.output.as_ref().map(|output| output.topic.clone());
+            (group.is_transactional, group.commit_interval_us) = (spec.is_transactional, spec.commit_interval_us);
+            (group.schema, group.on_error, group.dead_letters) =
+                (spec.schema, spec.on_error, spec.dead_letters.clone());
             (group.offsets_partition, group.session_us) = (*offsets_partition, *session_us);
         }
         CoordinatorMoved { to, .. } => {
@@ -68,6 +73,11 @@ fn apply_to_group(group: &mut Group, event: &Event) {
         Polled { again, .. } => {
             group.delivered += event.recs.len();
             group.duplicates += again;
+        }
+        Poisoned { policy, .. } => {
+            group.deserialization_errors += 1;
+            group.discarded += usize::from(*policy == ErrorPolicy::Skip);
+            group.dead_lettered += usize::from(*policy == ErrorPolicy::DeadLetter);
         }
         Processed { is_again, is_out_of_order, is_overtaken, .. } => {
             group.processed += 1;
@@ -101,12 +111,25 @@ fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
                 _ => {}
             }
         }
-        Polled { part, from, next, .. } => {
+        Polled { part, from, offset, next, again, .. } => {
             let at = group.offset_mut(part.partition)?;
+            if *again > 0 {
+                let start = at.redelivered.filter(|last| last.to == *offset).map_or(*offset, |last| last.from);
+                at.redelivered = Some(OffsetRange { from: start, to: at.delivered_to.clamp(*offset + 1, *next) });
+            }
             (at.from, at.position, at.delivered_to) = (Some(*from), Some(*next), at.delivered_to.max(*next));
         }
+        Advanced { part, next, .. } => group.offset_mut(part.partition)?.position = Some(*next),
+        Poisoned { part, offset, .. } => group.offset_mut(part.partition)?.poisoned = Some(*offset),
         Processed { part, offset, .. } => group.offset_mut(part.partition)?.last_processed = Some(*offset),
-        CommitStored { part, offset, .. } => group.offset_mut(part.partition)?.committed = Some(*offset),
+        CommitRequested { member, part, offset, is_transactional: true, .. } => {
+            let at = group.offset_mut(part.partition)?;
+            (at.pending, at.pending_by) = (Some(*offset), Some(member.clone()));
+        }
+        CommitStored { part, offset, .. } => {
+            let at = group.offset_mut(part.partition)?;
+            (at.committed, at.pending) = (Some(*offset), at.pending.filter(|pending| pending != offset));
+        }
         _ => {}
     }
     Some(())
@@ -117,7 +140,9 @@ fn apply_to_member(group: &mut Group, id: &Name, event: &Event) -> Option<()> {
     let member = group.member_mut(id)?;
     match &event.detail {
         HeartbeatReceived { .. } => member.last_heartbeat_us = Some(t_us),
-        Processed { .. } => member.processed += 1,
+        Processed { .. } => (member.processed, member.error) = (member.processed + 1, None),
+        Poisoned { policy, .. } => member.error = (*policy == ErrorPolicy::Crash).then_some("DESERIALIZATION_ERROR"),
+        SchemaUnavailable {} => member.error = Some("REGISTRY_UNAVAILABLE"),
         MemberJoined { .. } if matches!(member.state, MemberState::Out | MemberState::Joining) => {
             (member.state, member.last_heartbeat_us) = (MemberState::Joining, Some(t_us));
         }

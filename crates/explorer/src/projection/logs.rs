@@ -2,9 +2,9 @@
 
 use super::extend_tail;
 use crate::contract::Detail::*;
-use crate::contract::{Cell, Event, Id, Name, Partition, Rec, Replica, State, Topic};
+use crate::contract::{Cell, Event, Id, Partition, Rec, Replica, State, Topic, TransactionStatus};
 
-pub(super) fn apply(state: &mut State, event: &Event, key_of: impl Fn(Rec) -> Option<Name>) -> Option<()> {
+pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> Cell) -> Option<()> {
     match &event.detail {
         TopicConfigured { topic, min_isr, lag_max_us, config } => {
             if state.topic(topic).is_none() {
@@ -30,7 +30,7 @@ pub(super) fn apply(state: &mut State, event: &Event, key_of: impl Fn(Rec) -> Op
             let (Id::Partition(part) | Id::Replica(part, _)) = &subject else { return None };
             let partition = state.partition_mut(part)?;
             if let Id::Replica(_, broker) = subject {
-                apply_to_replica(partition.replica_mut(broker)?, event, key_of);
+                apply_to_replica(partition.replica_mut(broker)?, event, cell_of);
             }
             apply_to_partition(partition, event);
         }
@@ -44,26 +44,35 @@ fn apply_to_partition(partition: &mut Partition, event: &Event) {
         PartitionOffline { epoch, .. } => (partition.leader, partition.epoch) = (None, *epoch),
         IsrShrunk { isr, .. } | IsrExpanded { isr, .. } => partition.isr.clone_from(isr),
         ElrChanged { elr, .. } => partition.elr.clone_from(elr),
-        HighWatermarkAdvanced { to, .. } => partition.hw = *to,
+        HighWatermarkAdvanced { to, lso, .. } => (partition.hw, partition.lso) = (*to, *lso),
+        Appended { top_key, .. } => partition.top_key.clone_from(top_key),
         Lost { acked: true, cells, .. } => extend_tail(&mut partition.lost, cells.iter().cloned()),
+        // A leader that loses its disk does not lower the high watermark that its successor starts from.
+        Truncated { is_wiped: true, .. } => return,
+        Copied { broker, .. } | Marked { broker, .. } if partition.leader != Some(*broker) => return,
         _ => {}
     }
     if let Some(&Replica { start, leo: Some(leo), records, .. }) = partition.leader.and_then(|id| partition.replica(id))
     {
         (partition.start, partition.hw, partition.leo) = (start, partition.hw.min(leo).max(start), leo);
-        partition.records = records;
+        (partition.lso, partition.records) = (partition.lso.clamp(start, partition.hw), records);
     }
 }
 
-fn apply_to_replica(replica: &mut Replica, event: &Event, key_of: impl Fn(Rec) -> Option<Name>) {
+fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) -> Cell) {
     match &event.detail {
-        Appended { base, leo, epoch, .. } | Copied { base, leo, epoch, .. } => {
-            let cell = |(offset, rec): (i64, &Rec)| Cell { offset, rec: *rec, key: key_of(*rec), epoch: *epoch };
+        Appended { base, leo, epoch, txn_pid, .. } | Copied { base, leo, epoch, txn_pid, .. } => {
+            let cell = |(offset, rec): (i64, &Rec)| written_cell(cell_of(*rec), offset, *epoch, *txn_pid);
             let is_gap =
                 |offset: &i64| matches!(&event.detail, Copied { gaps, .. } if gaps.binary_search(offset).is_ok());
             extend_tail(&mut replica.tail, (*base..).filter(|it| !is_gap(it)).zip(&event.recs).map(cell));
             replica.leo = Some(*leo);
             replica.records += event.recs.len();
+        }
+        &Marked { offset, epoch, pid, is_commit, .. } => {
+            end_transaction(&mut replica.tail, pid, is_commit);
+            extend_tail(&mut replica.tail, [marker(offset, epoch, pid, is_commit)]);
+            replica.leo = Some(offset + 1);
         }
         Rolled { segment, .. } if !replica.segments.contains(segment) => replica.segments.push(*segment),
         Truncated { to, tail, .. } => {
@@ -89,4 +98,26 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, key_of: impl Fn(Rec) -
     if replica.segments.first() != Some(&replica.start) {
         replica.segments.insert(0, replica.start);
     }
+}
+
+/// Completes a record's cell with its place in a log. `txn_pid` is the producer id if the record is transactional.
+pub(crate) fn written_cell(record: Cell, offset: i64, epoch: i32, txn_pid: Option<i64>) -> Cell {
+    Cell { offset, epoch, txn: txn_pid.map(|_| TransactionStatus::Open), txn_pid, ..record }
+}
+
+pub(crate) fn marker(offset: i64, epoch: i32, pid: i64, is_commit: bool) -> Cell {
+    let txn = if is_commit { TransactionStatus::CommitMarker } else { TransactionStatus::AbortMarker };
+    Cell { offset, epoch, txn: Some(txn), txn_pid: Some(pid), ..Cell::default() }
+}
+
+/// Commits or aborts the open records of a producer at the end of a log. Returns them, oldest first.
+pub(crate) fn end_transaction(cells: &mut [Cell], pid: i64, is_commit: bool) -> Vec<Rec> {
+    let own = cells.iter_mut().rev().filter(|cell| cell.txn_pid == Some(pid));
+    let mut ended = Vec::new();
+    for cell in own.take_while(|cell| cell.txn == Some(TransactionStatus::Open)) {
+        cell.txn = Some(if is_commit { TransactionStatus::Committed } else { TransactionStatus::Aborted });
+        ended.extend(cell.rec);
+    }
+    ended.reverse();
+    ended
 }

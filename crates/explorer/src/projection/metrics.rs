@@ -47,20 +47,29 @@ pub(super) fn apply(state: &mut State, event: &Event) {
         Expired { new_start, .. } => {
             change(&mut state.metrics, "LogStartOffset", t_us, |old| old.max(usize::try_from(*new_start).unwrap_or(0)));
         }
-        LagSampled { .. } => {
-            let worst = state.groups.iter().filter_map(|group| group.lag).max();
-            let worst = usize::try_from(worst.unwrap_or(0)).unwrap_or(0);
-            change(&mut state.metrics, LAG, t_us, |old| if old > 0 || worst >= LAG_THRESHOLD { worst } else { old });
-        }
         RunBegan {} => {
             state.metrics = state.gauges().map(|(id, value)| Metric { id, value, from: value, moved_us: None }).into()
         }
         _ => {}
     }
+    update_lag(state, t_us);
     if event.detail.level() >= Level::Notice {
         for (id, value) in state.gauges() {
             change(&mut state.metrics, id, t_us, |_| value);
         }
+    }
+}
+
+/// Keeps the lag metric equal to the lag in the drawing. Lag rises and falls with every record, so its trend always
+/// starts at 0.
+fn update_lag(state: &mut State, t_us: u64) {
+    let worst = state.groups.iter().filter_map(|group| group.lag).max();
+    let value = usize::try_from(worst.unwrap_or(0)).unwrap_or(0);
+    let reported = Metric { id: LAG, value, from: 0, moved_us: (value > 0).then_some(t_us) };
+    match state.metrics.iter_mut().find(|metric| metric.id == LAG) {
+        Some(metric) if metric.value != value && (metric.value > 0 || value >= LAG_THRESHOLD) => *metric = reported,
+        None if value >= LAG_THRESHOLD => state.metrics.push(reported),
+        _ => {}
     }
 }
 

@@ -7,21 +7,26 @@ mod groups;
 mod logs;
 mod metrics;
 mod producers;
+mod registry;
+mod transactions;
 
+pub(crate) use self::logs::{end_transaction, marker, written_cell};
 use crate::contract::Detail::*;
 use crate::contract::{
-    ActiveFault, Broker, Cell, Ending, Event, Fault, Id, MetadataRecord, Name, Narration, Rec, State, Voter,
+    ActiveFault, Broker, Cell, Ending, Event, Fault, Id, MetadataRecord, Narration, Rec, State, Voter,
 };
 
 /// Number of most recent records that the state keeps per log.
 const TAIL_LEN: usize = 12;
 
-/// Applies one event to the state. `key_of` looks up a record's key.
-pub(crate) fn apply(state: &mut State, event: &Event, key_of: impl Fn(Rec) -> Option<Name>) {
+/// Applies one event to the state. `cell_of` looks up the fields that a record has in every log.
+pub(crate) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> Cell) {
     apply_to_nodes(state, event);
-    logs::apply(state, event, key_of);
+    logs::apply(state, event, cell_of);
     producers::apply(state, event);
     groups::apply(state, event);
+    transactions::apply(state, event);
+    registry::apply(state, event);
     metrics::apply(state, event);
 }
 
@@ -38,10 +43,16 @@ fn extend_tail<T>(tail: &mut Vec<T>, records: impl IntoIterator<Item = T>) {
 fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
     let t_us = event.t_us;
     match &event.detail {
-        FaultInjected { fault, target, from, delay_us, .. } => {
+        FaultInjected { fault, target, from, delay_us, by } => {
             let faults = state.faults_mut(target)?;
             faults.retain(|known| (known.fault, &known.from) != (*fault, from));
-            faults.push(ActiveFault { fault: *fault, since_us: t_us, from: from.clone(), delay_us: *delay_us });
+            faults.push(ActiveFault {
+                fault: *fault,
+                since_us: t_us,
+                from: from.clone(),
+                delay_us: *delay_us,
+                by: *by,
+            });
             if matches!(fault, Fault::Crash | Fault::Kill | Fault::Stop) {
                 state.controller.active.take_if(|active| Id::Controller(*active) == *target);
             }
@@ -72,8 +83,9 @@ fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
         BrokerFenced { broker } => state.broker_mut(*broker)?.is_fenced = true,
         BrokerUnfenced { broker } => state.broker_mut(*broker)?.is_fenced = false,
         HeartbeatReceived { from: Id::Broker(broker) } => state.broker_mut(*broker)?.last_heartbeat_us = Some(t_us),
-        ScenarioStep { id, text, highlight } => {
-            state.narration = Some(Narration { id: id.clone(), text: text.clone(), highlight: highlight.clone(), t_us })
+        ScenarioStep { id, text, highlight, script } => {
+            let (id, text, highlight, script) = (id.clone(), text.clone(), highlight.clone(), script.clone());
+            state.narration = Some(Narration { id, text, highlight, t_us, script });
         }
         ScenarioEnded { expect, results } => {
             state.ending = Some(Ending { expect: expect.clone(), results: results.clone() })

@@ -1,7 +1,7 @@
 //! Projects producers, their batches and their acknowledgements.
 
 use crate::contract::Detail::*;
-use crate::contract::{Batch, Event, Id, Ledger, Producer, Rec, State};
+use crate::contract::{Batch, Event, Id, Ledger, Producer, Rec, SourceProgress, State};
 
 pub(super) fn apply(state: &mut State, event: &Event) -> Option<()> {
     count(&mut state.ledger, event);
@@ -25,9 +25,9 @@ fn count(ledger: &mut Ledger, event: &Event) {
             ledger.longest_wait_us = ledger.longest_wait_us.max(*latency_us);
         }
         Retry { .. } => ledger.retried += records,
-        Failed { .. } => ledger.rejected += records,
+        Failed { .. } | ProducerStopped { .. } => ledger.rejected += records,
         Appended { twice, .. } => ledger.stored_twice += twice,
-        Truncated { .. } => ledger.truncated += records,
+        Truncated { is_wiped: false, .. } => ledger.truncated += records,
         Lost { acked: true, .. } => ledger.lost_acked += records,
         Lost { .. } => ledger.lost_unacked += records,
         _ => {}
@@ -40,7 +40,21 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
             let spec = (**spec).clone();
             (producer.topic, producer.note, producer.rate) = (spec.topic, spec.note, spec.rate);
             (producer.keys, producer.config) = (spec.keys, spec.config);
+            if producer.schema != spec.schema {
+                (producer.schema, producer.schema_id) = (spec.schema, None);
+            }
+            if producer.source.is_none() {
+                producer.source = spec.source.map(|table| SourceProgress { table, read: 0, stored: 0 });
+            }
         }
+        ProducerStopped { .. } => {
+            producer.batches.clear();
+            (producer.schema_id, producer.error) = (None, None);
+        }
+        SourceRead { rows, .. } => producer.source.as_mut()?.read = *rows,
+        SourceStored { rows, .. } => producer.source.as_mut()?.stored = *rows,
+        SchemaResolved { id, schema } if producer.schema == Some(*schema) => producer.schema_id = Some(*id),
+        Serialized { schema_id: Some(id), .. } if producer.schema.is_some() => producer.schema_id = Some(*id),
         Send { .. } => producer.sent += 1,
         Batched { batch, part, count: 1, bytes, .. } => producer.batches.push(Batch {
             id: *batch,

@@ -4,6 +4,13 @@
 //! event, and picks the latest event of those kinds about the same record, partition, broker or consumer. The rules see
 //! the state before the event is applied.
 
+/// Builds a predicate that matches the given event kinds.
+macro_rules! is {
+    ($($kind:ident)|+) => { |detail: &Detail| matches!(detail, $($kind { .. })|+) };
+}
+
+mod pipeline;
+
 use super::Recording;
 use crate::contract::Detail::*;
 use crate::contract::{Command, Detail, Event, Fault, Id, Part, Seq};
@@ -11,14 +18,10 @@ use crate::contract::{Command, Detail, Event, Fault, Id, Part, Seq};
 /// How many recent events are searched for a cause. Most rules search only notable events (level `Notice` and above).
 const LOOK_BACK: usize = 2_000;
 
-/// Builds a predicate that matches the given event kinds.
-macro_rules! is {
-    ($($kind:ident)|+) => { |detail: &Detail| matches!(detail, $($kind { .. })|+) };
-}
-
 impl Recording {
     pub(super) fn causes_of(&self, event: &Event) -> Box<[Seq]> {
         let change = self.cluster_cause(event).or_else(|| self.group_cause(event));
+        let change = change.or_else(|| self.transaction_cause(event)).or_else(|| self.schema_cause(event));
         let mut causes: Vec<Seq> = change.into_iter().chain(self.previous_stage(event)).collect();
         if causes.is_empty() {
             causes.extend(self.command);
@@ -31,6 +34,10 @@ impl Recording {
         let rec = *event.recs.last()?;
         let before = |is: &dyn Fn(&Detail) -> bool| self.record_events(rec).rfind(|it| is(&it.detail)).map(|it| it.seq);
         match &event.detail {
+            Send { input: Some(input), .. } => {
+                let mut earlier = self.record_events(*input).filter(|it| it.node == event.node);
+                earlier.rfind(|it| is!(Processed | Poisoned)(&it.detail)).map(|it| it.seq)
+            }
             Serialized { .. } | Partitioned { .. } => before(&is!(Send)),
             Batched { .. } => before(&is!(Partitioned)),
             Request { .. } => before(&is!(Batched | Retry | Redirected)),
@@ -44,8 +51,8 @@ impl Recording {
             }
             Acked { .. } => before(&is!(Request | Appended)),
             Lost { .. } => before(&is!(Acked)),
-            Polled { .. } => before(&is!(Appended | HighWatermarkAdvanced)),
-            Processed { group: own, .. } | CommitRequested { group: own, .. } => {
+            Polled { .. } => before(&is!(Appended | HighWatermarkAdvanced | Marked)),
+            Processed { group: own, .. } | Poisoned { group: own, .. } | CommitRequested { group: own, .. } => {
                 before(&|it| matches!(it, Polled { group, .. } | Processed { group, .. } if group == own))
             }
             CommitStored { group: own, .. } => {
@@ -62,7 +69,9 @@ impl Recording {
             HeartbeatMissed { .. } => {
                 self.fault_between(&subject, &event.node).or_else(|| self.latest(&subject, is!(FaultInjected)))
             }
-            ConnectionClosed { .. } | BrokerStopped { .. } => self.latest(&subject, is!(FaultInjected)),
+            ConnectionClosed { .. } | BrokerStopped { .. } | ProducerStopped { .. } | RegistryStopped {} => {
+                self.latest(&subject, is!(FaultInjected))
+            }
             BrokerFenced { .. } => {
                 self.latest(&subject, is!(HeartbeatMissed | ConnectionClosed | FaultInjected | BrokerStarted))
             }
@@ -92,6 +101,9 @@ impl Recording {
             Truncated { part, .. } | Lost { part, acked: true, .. } => {
                 self.command.or_else(|| self.latest(&partition_id(part), is!(LeaderElected)))
             }
+            HighWatermarkAdvanced { part, .. } if event.recs.is_empty() => {
+                self.recent(&partition_id(part), is!(Marked | Copied | LeaderElected))
+            }
             HighWatermarkAdvanced { part, .. } => {
                 let since = self.previous_stage(event)?;
                 let mut later = self.notable_events().take_while(|it| it.seq > since);
@@ -99,6 +111,7 @@ impl Recording {
                     .find(|it| is!(IsrShrunk | IsrExpanded)(&it.detail) && it.is_about(&partition_id(part)))
                     .map(|it| it.seq)
             }
+            Failed { message: Some(_), .. } => None,
             Retry { .. } | Failed { .. } | Lost { .. } => self.write_failure_cause(event),
             Redirected { .. } if self.previous_stage(event).is_none() => self.latest(&subject, is!(LeaderElected)),
             MetadataAppended { about: Some(about), .. } => {
@@ -117,8 +130,7 @@ impl Recording {
                 self.latest_notable(|it| it.seq > written && is!(DaysSkipped)(&it.detail))
             }
             CoordinatorMoved { group, to } if self.command.is_none() => {
-                let unavailable = self.state.group(group)?.coordinator.and_then(|from| self.unavailability_cause(from));
-                unavailable.or_else(|| self.latest(&Id::Broker((*to)?), is!(BrokerUnfenced)))
+                self.leader_change_cause(self.state.group(group)?.coordinator, *to)
             }
             _ => None,
         }
@@ -136,7 +148,8 @@ impl Recording {
             ConsumerStopped { .. } | MemberLeft { .. } if self.command.is_none() => {
                 let commanded =
                     self.latest_command(&subject, |it| matches!(it, Command::Set { .. } | Command::Remove { .. }));
-                commanded.max(self.latest(&subject, is!(ConsumerStalled | FaultInjected)))
+                let own = is!(ConsumerStalled | FaultInjected | Poisoned | TxnFailed | Failed);
+                commanded.max(self.latest_notable(|it| it.node == subject && own(&it.detail)))
             }
             MemberJoined { .. } => {
                 self.latest(&subject, is!(ConsumerStarted | FaultCleared | MemberExpired | MemberLeft))
@@ -149,21 +162,34 @@ impl Recording {
                 self.latest(&Id::Group(group.clone()), is!(RebalanceStarted))
             }
             Assigned { group, .. } | Revoked { group, .. } | CommitFailed { group, .. } => {
-                let own = self.latest(node, is!(ConsumerStarted | ConsumerStalled | FaultInjected));
+                let is_own = is!(ConsumerStarted | ConsumerStalled | FaultInjected | Poisoned | TxnFailed | Failed);
+                let own = self.latest_notable(|it| it.node == *node && is_own(&it.detail));
                 own.max(self.command)
                     .max(partitions_added(group))
                     .max(self.latest(&Id::Group(group.clone()), is!(RebalanceStarted)))
             }
-            Positioned { why: "seek", .. } => self.latest_command(node, |it| matches!(it, Command::Seek { .. })),
+            Positioned { why: "seek", .. } => {
+                let commanded =
+                    self.latest_command(node, |it| matches!(it, Command::Seek { .. } | Command::Abort { .. }));
+                commanded.max(self.latest(node, is!(TxnFailed | Revoked)))
+            }
             Positioned { why: "out_of_range", .. } => self.latest(&subject, is!(Expired | LeaderElected)),
             Positioned { .. } => self.latest(node, is!(Assigned)),
-            // A commit that covers no records only stores the consumer's initial position.
+            Advanced { .. } => self.recent(&subject, is!(HighWatermarkAdvanced | Positioned | Polled)),
+            // A commit that follows no poll of its last record moves past markers or aborted records.
+            CommitRequested { .. } if self.previous_stage(event).is_none() && !event.recs.is_empty() => {
+                self.recent(node, is!(Advanced))
+            }
+            // A commit that covers no records stores the consumer's initial position, or moves past a marker.
             CommitRequested { group: own, part: at, .. } | CommitStored { group: own, part: at, .. }
                 if event.recs.is_empty() =>
             {
                 let is_match =
                     |it: &&Event| matches!(&it.detail, Positioned { group, part, .. } if (group, part) == (own, at));
-                self.notable.iter().rev().filter_map(|seq| self.get(*seq)).find(is_match).map(|it| it.seq)
+                let positioned = self.notable.iter().rev().filter_map(|seq| self.get(*seq)).find(is_match);
+                let advanced =
+                    self.recent(&Id::Group(own.clone()), |it| matches!(it, Advanced { part, .. } if part == at));
+                advanced.or(positioned.map(|it| it.seq))
             }
             Polled { again: 1.., .. } => self.latest_notable(|other| {
                 is!(Positioned)(&other.detail) && other.node == *node && other.is_about(&subject)
@@ -226,6 +252,12 @@ impl Recording {
     /// Returns the latest matching event whose subject is `about` or a part of it.
     fn latest(&self, about: &Id, is: impl Fn(&Detail) -> bool) -> Option<Seq> {
         self.latest_notable(|event| is(&event.detail) && about.contains(&event.subject()))
+    }
+
+    /// Like `latest`, but also considers per-record events, and therefore looks back over a shorter time.
+    fn recent(&self, about: &Id, is: impl Fn(&Detail) -> bool) -> Option<Seq> {
+        let mut events = self.events.iter().rev().take(LOOK_BACK).take_while(|event| event.seq > self.first());
+        events.find(|event| is(&event.detail) && event.is_about(about)).map(|event| event.seq)
     }
 
     fn latest_notable(&self, is: impl Fn(&Event) -> bool) -> Option<Seq> {

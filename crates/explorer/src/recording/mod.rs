@@ -2,11 +2,14 @@
 
 mod causes;
 mod digest;
+mod records;
 mod timeline;
 
 use self::digest::Digest;
+pub(crate) use self::records::NewRecord;
+use self::records::{Record, cell_of};
 use self::timeline::Timeline;
-use crate::contract::{Detail, Event, EventView, FaultSpan, Flag, Id, Level, Name, Rec, Seq, State};
+use crate::contract::{Detail, Event, EventView, FaultSpan, Flag, Id, Level, Rec, Seq, State};
 use crate::projection;
 
 /// The number of events between state checkpoints. Reconstructing any state replays at most this many events.
@@ -38,12 +41,6 @@ pub(crate) struct Recording {
     timeline: Timeline,
 }
 
-#[derive(Debug)]
-struct Record {
-    key: Option<Name>,
-    events: Vec<Seq>,
-}
-
 impl Recording {
     /// Records an event that involves no Kafka records.
     pub(crate) fn record(&mut self, node: Id, detail: Detail) -> Seq {
@@ -58,7 +55,7 @@ impl Recording {
         let seq = self.last() + 1;
         let mut event = Event { seq, t_us: self.now, node, cause: Box::default(), recs: recs.into(), detail };
         event.cause = self.causes_of(&event);
-        projection::apply(&mut self.state, &event, |rec| key_in(&self.records, rec));
+        projection::apply(&mut self.state, &event, |rec| cell_of(&self.records, rec));
         for rec in recs {
             let events = &mut self.records[index(*rec)].events;
             events.push(seq);
@@ -78,16 +75,6 @@ impl Recording {
         self.digests.push(self.digests.last().copied().unwrap_or_default().after(&event));
         self.events.push(event);
         seq
-    }
-
-    /// Registers a new record and returns its number.
-    pub(crate) fn new_record(&mut self, key: Option<Name>) -> Rec {
-        self.records.push(Record { key, events: Vec::new() });
-        Rec::try_from(self.records.len()).expect("the event limit bounds the number of records")
-    }
-
-    pub(crate) fn key_of(&self, rec: Rec) -> Option<Name> {
-        key_in(&self.records, rec)
     }
 
     /// Returns the state after the last event.
@@ -154,7 +141,7 @@ impl Recording {
             from = checkpoint * CHECKPOINT_EVERY;
         }
         for event in self.between(from, to) {
-            projection::apply(state, event, |rec| self.key_of(rec));
+            projection::apply(state, event, |rec| self.cell_of(rec));
         }
     }
 
@@ -171,8 +158,4 @@ impl Recording {
 /// Converts a 1-based event or record number to an index. 0 maps to an index that is always out of range.
 const fn index(number: u32) -> usize {
     (number as usize).wrapping_sub(1)
-}
-
-fn key_in(records: &[Record], rec: Rec) -> Option<Name> {
-    records.get(index(rec))?.key.clone()
 }

@@ -19,14 +19,18 @@ impl Timeline {
         let label = || event.subject().label();
         let (text, is_fault) = match &event.detail {
             FaultInjected { fault, target, .. } => (fault.flag_text(target), true),
-            FaultCleared { .. } => (format!("{} returns", label()), false),
-            Removed { .. } => (format!("{} goes", label()), false),
+            FaultCleared { is_restart: true, .. } => (format!("{} restarts", label()), false),
+            FaultCleared { .. } => (format!("{} recovers", label()), false),
+            Removed { .. } => (format!("{} is removed", label()), false),
             DaysSkipped { .. } => (event.view(None).text, false),
             ControllerElected { .. } => ("New controller".to_owned(), false),
             LeaderElected { .. } => (format!("{} gets a new leader", label()), false),
             PartitionOffline { .. } => (format!("{} is offline", label()), true),
             Lost { acked: true, .. } => (format!("{} loses records", label()), true),
-            RebalanceFinished { .. } => (format!("{} has rebalanced", label()), false),
+            RebalanceFinished { .. } => (format!("{} rebalances", label()), false),
+            TxnState { state: "CompleteAbort", .. } => ("Transaction aborts".to_owned(), false),
+            Poisoned { .. } => ("Poison pill".to_owned(), true),
+            SchemaRegistered { version: 2.., .. } => ("New schema version".to_owned(), false),
             _ => return,
         };
         if self.flags.last().is_none_or(|last| last.text != text || t_us - last.t_us > 1_000_000) {

@@ -2,16 +2,22 @@
 //!
 //! A path selects a value in the state's JSON, for example `topics.orders.partitions.0.leader`. In a list, a path
 //! segment selects an item by its `id`. If the items have no `id`, the segment is an index. The segment `length` gives
-//! the number of items. `event` holds the fields of the event that triggered the step.
+//! the number of items. `event` holds the fields of the event that triggered the step, and `then` holds the state when
+//! the step started.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
 use crate::contract::{Code, Event, RequestError, State, check_text, format_thousands};
 
 /// The JSON value against which paths are resolved.
-pub(super) struct Scope(Value);
+pub(super) struct Scope {
+    json: Value,
+    /// The values of whole paths, which take precedence over `json`.
+    bindings: BTreeMap<String, Value>,
+}
 
 /// `left operator right`, separated by spaces. The right side is a JSON literal or a path.
 #[derive(Debug)]
@@ -25,22 +31,43 @@ impl<'a> Condition<'a> {
     pub(super) fn parse(text: &'a str) -> Result<Self, RequestError> {
         check_text("a condition", text)?;
         match text.splitn(3, ' ').collect::<Vec<_>>()[..] {
-            [left, operator @ ("==" | "!=" | "<" | "<=" | ">" | ">="), right] => Ok(Self { left, operator, right }),
-            _ => Err(Code::InvalidSpec.error(format!("{text:?} is no condition like \"ledger.lost_acked == 0\"."))),
+            [left, operator @ ("==" | "!=" | "<" | "<=" | ">" | ">=" | "has" | "lacks"), right] => {
+                Ok(Self { left, operator, right })
+            }
+            _ => {
+                Err(Code::InvalidSpec.error(format!("{text:?} is not a condition such as \"ledger.lost_acked == 0\".")))
+            }
         }
     }
+
+    /// Returns both sides, of which the right one may be a literal.
+    pub(super) const fn operands(&self) -> [&'a str; 2] {
+        [self.left, self.right]
+    }
+}
+
+/// Returns the paths of a template's placeholders.
+pub(super) fn placeholders(template: &str) -> impl Iterator<Item = &str> {
+    let contents = template.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
+    contents.map(|content| content.split_once('|').map_or(content, |(path, _)| path))
 }
 
 impl Scope {
     pub(super) fn of(state: &State, t_us: u64) -> Self {
         let mut json = serde_json::json!(state);
         json["t_us"] = t_us.into();
-        Self(json)
+        // The narration is computed from the scope, so it must not be able to refer to itself.
+        json["narration"].take();
+        Self { json, bindings: BTreeMap::new() }
+    }
+
+    pub(super) fn with_bindings(self, bindings: BTreeMap<String, Value>) -> Self {
+        Self { bindings, ..self }
     }
 
     pub(super) fn set_event(&mut self, event: &Event) {
-        self.0["event"] = serde_json::json!(event.detail)["d"].take();
-        self.0["event"]["recs"] = event.recs.to_vec().into();
+        self.json["event"] = serde_json::json!(event.detail)["d"].take();
+        self.json["event"]["recs"] = event.recs.to_vec().into();
     }
 
     /// Returns whether a condition holds, and the formatted value of its left side. A condition with an unresolvable
@@ -60,27 +87,59 @@ impl Scope {
             ("<=", Some(order)) => order.is_le(),
             (">", Some(order)) => order.is_gt(),
             (">=", Some(order)) => order.is_ge(),
+            ("has" | "lacks", _) => found.as_array().is_some_and(|items| items.contains(&other) == (operator == "has")),
             _ => false,
         };
         (holds, format_value(left, &found))
     }
 
-    /// Replaces every `{path}` with its value. Unresolvable paths are left unchanged.
+    /// Replaces every `{path}` with its value, and every `{path|noun}` with its value and the noun in the matching
+    /// number. Unresolvable paths are left unchanged.
     pub(super) fn interpolate(&self, template: &str) -> String {
         let (mut text, mut rest) = (String::new(), template);
         while let Some((before, after)) = rest.split_once('{')
-            && let Some((path, after)) = after.split_once('}')
+            && let Some((content, after)) = after.split_once('}')
         {
             text += before;
-            text += &self.get(path).map_or_else(|| format!("{{{path}}}"), |value| format_value(path, &value));
+            let (path, noun) = content.split_once('|').map_or((content, None), |(path, noun)| (path, Some(noun)));
+            text += &match (self.get(path), noun) {
+                (None, _) => format!("{{{content}}}"),
+                (Some(value), None) => format_value(path, &value),
+                (Some(value), Some(noun)) => {
+                    format!(
+                        "{} {noun}{}",
+                        format_value(path, &value),
+                        if value.as_f64() == Some(1.0) { "" } else { "s" }
+                    )
+                }
+            };
             rest = after;
         }
         text + rest
     }
 
-    fn get(&self, path: &str) -> Option<Cow<'_, Value>> {
-        let mut value = &self.0;
-        for segment in path.split('.') {
+    /// Replaces every `{path}` with its unformatted value, as needed inside an id such as `rep:{event.part}@2`.
+    pub(super) fn interpolate_id(&self, template: &str) -> String {
+        placeholders(template).fold(template.to_owned(), |id, path| match self.get(path).as_deref() {
+            Some(Value::String(text)) => id.replacen(&format!("{{{path}}}"), text, 1),
+            Some(Value::Number(number)) => id.replacen(&format!("{{{path}}}"), &number.to_string(), 1),
+            _ => id,
+        })
+    }
+
+    pub(super) fn get(&self, path: &str) -> Option<Cow<'_, Value>> {
+        if let Some(bound) = self.bindings.get(path) {
+            return Some(Cow::Borrowed(bound));
+        }
+        let mut value = &self.json;
+        let mut rest = Some(path);
+        while let Some(path) = rest {
+            // The names of Kafka's properties contain dots.
+            if let Some(found) = value.get(path) {
+                return Some(Cow::Borrowed(found));
+            }
+            let segment;
+            (segment, rest) = path.split_once('.').map_or((path, None), |(segment, rest)| (segment, Some(rest)));
             value = match value {
                 Value::Array(items) if segment == "length" => return Some(Cow::Owned(items.len().into())),
                 Value::Array(items) if items.iter().any(|item| item.get("id").is_some()) => items
@@ -106,11 +165,10 @@ fn format_value(path: &str, value: &Value) -> String {
         (Value::String(part), _) if path.ends_with(".part") => {
             format!("P{}", part.rsplit('/').next().unwrap_or_default())
         }
-        // Cap the length. A narration can quote the previous narration, so it could otherwise grow with each step.
-        (Value::String(text), _) => text.chars().take(256).collect(),
+        (Value::String(text), _) => text.clone(),
         (Value::Null, _) => "none".to_owned(),
         (Value::Array(_) | Value::Object(_), _) => "several values".to_owned(),
-        _ => value.to_string(),
+        _ => value.to_string().trim_end_matches(".0").to_owned(),
     }
 }
 
@@ -121,21 +179,40 @@ mod tests {
     use super::*;
 
     fn scope() -> Scope {
-        Scope(
-            json!({ "brokers": [{ "id": 2, "leads": [7, 1483] }], "paused_us": 1_250_000, "leader": null, "event": { "part": "a/1" } }),
-        )
+        let json = json!({
+            "brokers": [{ "id": 2, "leads": [7, 1483] }],
+            "paused_us": 1_250_000,
+            "leader": null,
+            "config": { "linger.ms": "5" },
+            "rate": 1.0,
+            "event": { "part": "a/1" },
+        });
+        Scope { json, bindings: BTreeMap::new() }
     }
 
     #[test]
     fn conditions_compare_paths_and_values() {
-        for holds in
-            ["brokers.2.leads.0 == 7", "brokers.length < brokers.2.id", "leader == null", "event.part != \"a/0\""]
-        {
+        for holds in [
+            "brokers.2.leads.0 == 7",
+            "brokers.length < brokers.2.id",
+            "leader == null",
+            "event.part != \"a/0\"",
+            "brokers.2.leads has 7",
+            "config.linger.ms == \"5\"",
+            "brokers.2.leads lacks brokers.2.id",
+        ] {
             assert!(scope().evaluate(holds).0, "{holds}");
         }
-        for fails in
-            ["brokers.0.id == 2", "typo == null", "typo != 1", "leader != typo", "leader < 1", "paused_us > 1250000"]
-        {
+        for fails in [
+            "brokers.0.id == 2",
+            "typo == null",
+            "typo != 1",
+            "leader != typo",
+            "leader < 1",
+            "paused_us > 1250000",
+            "brokers.2.leads has 8",
+            "leader lacks 1",
+        ] {
             assert!(!scope().evaluate(fails).0, "{fails}");
         }
     }
@@ -146,5 +223,8 @@ mod tests {
             scope().interpolate("{event.part}: {brokers.2.leads.1} in {paused_us}, {typo} {"),
             "P1: 1,483 in 1.2 s, {typo} {"
         );
+        assert_eq!(scope().interpolate("{brokers.length|broker}, {brokers.2.leads.0|log}"), "1 broker, 7 logs");
+        assert_eq!(scope().interpolate("{rate|record}"), "1 record");
+        assert_eq!(scope().interpolate_id("rep:{event.part}@{brokers.2.leads.1}"), "rep:a/1@1483");
     }
 }

@@ -2,10 +2,12 @@
 //! previous step, so a scenario need not depend on the timing of one seed.
 
 mod expression;
+mod narration;
 
 use std::collections::VecDeque;
 
 use self::expression::{Condition, Scope};
+pub(crate) use self::narration::refresh as refresh_narration;
 use crate::contract::{
     Command, Detail, Expectation, ExpectationResult, Id, RequestError, ResultValue, Seq, Spec, State, Step, Trigger,
 };
@@ -28,10 +30,28 @@ pub(crate) struct ScenarioRunner {
     work: u64,
 }
 
+/// A step whose trigger has fired. The caller executes its commands, and then lets it narrate the result.
+pub(crate) struct StartedStep {
+    step: Step,
+    trigger: Scope,
+}
+
+impl StartedStep {
+    pub(crate) fn commands(&self) -> &[Command] {
+        &self.step.commands
+    }
+
+    pub(crate) fn narrate(self, recording: &mut Recording) {
+        if let Some(detail) = narration::start(self.step, &self.trigger, recording.state(), recording.now) {
+            recording.record(Id::Cluster, detail);
+        }
+    }
+}
+
 impl ScenarioRunner {
     /// Creates the runner for a spec. Triggers consider only the events after `seen`.
     pub(crate) fn new(spec: &Spec, seen: Seq) -> Result<Self, RequestError> {
-        let triggers = spec.steps.iter().filter_map(|step| step.when.that.as_ref());
+        let triggers = spec.steps.iter().flat_map(|step| step.when.that.iter().chain(&step.requires));
         for condition in triggers.chain(spec.expect.iter().map(|it| &it.that)) {
             Condition::parse(condition)?;
         }
@@ -45,24 +65,14 @@ impl ScenarioRunner {
         self.work
     }
 
-    /// Starts the next step if its trigger has fired. Returns the step's commands and the narration to record after
-    /// them. A step without an event trigger starts only on a tick.
-    pub(crate) fn next_step(
-        &mut self,
-        is_tick: bool,
-        recording: &mut Recording,
-    ) -> Option<(Vec<Command>, Option<Detail>)> {
+    /// Starts the next step if its trigger has fired. A step without an event trigger starts only on a tick.
+    pub(crate) fn next_step(&mut self, is_tick: bool, recording: &mut Recording) -> Option<StartedStep> {
         if self.steps.is_empty() && self.ends_us.take_if(|at| *at <= recording.now).is_some() {
             self.end(recording);
         }
-        let scope = self.check_trigger(is_tick, recording)?;
-        let Step { id, text, highlight, commands, .. } = self.steps.pop_front()?;
+        let trigger = self.check_trigger(is_tick, recording)?;
         self.since_us = recording.now;
-        let highlight = highlight.map(|it| scope.interpolate(&it));
-        Some((
-            commands,
-            text.map(|text| Detail::ScenarioStep { id, text: text.map(|it| scope.interpolate(&it)), highlight }),
-        ))
+        Some(StartedStep { step: self.steps.pop_front()?, trigger })
     }
 
     fn check_trigger(&mut self, is_tick: bool, recording: &Recording) -> Option<Scope> {

@@ -15,10 +15,11 @@ use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{
     CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest, FindCoordinatorRequest,
-    IncrementalAlterConfigsRequest, RequestBody, ResponseBody,
+    IncrementalAlterConfigsRequest, InitProducerIdRequest, RequestBody, ResponseBody,
 };
 
 use super::app::{ClientApp, Context};
+use super::settings::TRANSACTION_TIMEOUT_MS;
 use crate::contract::{Detail, Id, State, Topic, TopicSpec};
 
 const TIMEOUT_MS: i32 = 10_000;
@@ -31,6 +32,16 @@ impl AdminApp {
         let broker = state.brokers.iter().filter(|it| it.is_running && !it.is_fenced).min_by_key(|it| it.faults.len());
         self.0.send(now, 0, broker.map_or(Target::Any, |it| Target::Broker(NodeId::new(it.id))), request);
     }
+
+    /// Aborts the open transaction of `id` by taking over the id, like `kafka-transactions forceTerminateTransaction`.
+    pub(super) fn terminate_transaction(&mut self, id: &str, coordinator: i32, now: Now) {
+        let request = InitProducerIdRequest {
+            transactional_id: Some(id.to_owned()),
+            transaction_timeout_ms: TRANSACTION_TIMEOUT_MS.cast_signed(),
+            ..Default::default()
+        };
+        self.0.send(now, 0, Target::Broker(NodeId::new(coordinator)), request.into());
+    }
 }
 
 impl ClientApp for AdminApp {
@@ -38,15 +49,15 @@ impl ClientApp for AdminApp {
         Id::Cluster
     }
 
-    fn client(&mut self) -> &mut dyn Client {
-        &mut self.0
+    fn clients(&mut self) -> Vec<&mut dyn Client> {
+        vec![&mut self.0]
     }
 
     fn work(&mut self, cx: &mut Context<'_>) -> Option<u64> {
         while let Some(event) = self.0.poll_event() {
             let rejection = match event.result {
                 Ok(response) => first_error(response),
-                Err(error) => Some(format!("No broker answered: {}.", error.name())),
+                Err(error) => Some(format!("No broker responded: {}.", error.name())),
             };
             if let Some(reason) = rejection {
                 cx.recording.record(Id::Cluster, Detail::CommandRejected { reason });
@@ -159,10 +170,13 @@ fn first_error(response: ResponseBody) -> Option<String> {
             let partitions = it.replica_election_results.into_iter().flat_map(|it| it.partition_result);
             partitions.map(|it| (it.error_code, it.error_message)).chain([(it.error_code, None)]).collect()
         }
+        ResponseBody::InitProducerId(it) => vec![(it.error_code, None)],
         _ => Vec::new(),
     };
-    let (code, message) =
-        results.into_iter().find(|(code, _)| ![0, ErrorCode::ElectionNotNeeded.code()].contains(code))?;
+    // CONCURRENT_TRANSACTIONS means that the coordinator has started to abort the transaction.
+    let successes =
+        [ErrorCode::None, ErrorCode::ElectionNotNeeded, ErrorCode::ConcurrentTransactions].map(ErrorCode::code);
+    let (code, message) = results.into_iter().find(|(code, _)| !successes.contains(code))?;
     let name = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError).name();
-    Some(message.unwrap_or_else(|| format!("The cluster answered {name}.")))
+    Some(message.unwrap_or_else(|| format!("The cluster responded with {name}.")))
 }

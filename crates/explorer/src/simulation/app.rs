@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ottla_client_core::{Client, Now, TopicPartition};
 use ottla_protocol::ids::Timestamp;
 
+use super::registry::RegistryClient;
 use super::sink::Sink;
 use crate::contract::{Id, Name, Part};
 use crate::observer::Observer;
@@ -12,14 +13,20 @@ use crate::recording::Recording;
 
 pub(super) const DAY_MS: i64 = 86_400_000;
 
-/// An application built on one client.
+/// An application built on Kafka clients.
 pub(super) trait ClientApp {
     fn id(&self) -> Id;
 
-    fn client(&mut self) -> &mut dyn Client;
+    /// Returns the application's clients, always in the same order.
+    fn clients(&mut self) -> Vec<&mut dyn Client>;
 
-    /// Does all currently possible work and records the client's events. Returns the time of the application's next
-    /// wakeup, if any, on the clock of `cx.now.mono_us`. This excludes the client's own deadlines.
+    /// Returns the client with which the application's serializer or deserializer calls the schema registry.
+    fn registry_client(&mut self) -> Option<&mut RegistryClient> {
+        None
+    }
+
+    /// Does all currently possible work and records the clients' events. Returns the time of the application's next
+    /// wakeup, if any, on the clock of `cx.now.mono_us`. This excludes the clients' own deadlines.
     fn work(&mut self, cx: &mut Context<'_>) -> Option<u64>;
 
     fn has_exited(&self) -> bool;

@@ -1,19 +1,21 @@
 //! Validates commands without side effects, so a rejected command leaves no trace in the run.
 
+use ottla_engine::metadata::OFFSETS_TOPIC;
 use ottla_protocol::ids::NodeId;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::actions::Action;
+use super::consumer::ConsumerApp;
 use super::producer::SendOptions;
 use super::{Simulation, admin};
 use crate::contract::{
-    Addition, Code, Command, CommitMode, GroupSpec, Id, LATENCY_MAX_US, LIMITS, Name, Part, ProducerSpec, RequestError,
-    Target, TopicSpec, check_range, check_text, check_topic_config,
+    Addition, Author, Code, Command, CommitMode, GroupSpec, Id, LATENCY_MAX_US, LIMITS, Name, Part, ProducerSpec,
+    RequestError, Target, TopicSpec, check_range, check_text, check_topic_config,
 };
-use crate::observer::OFFSETS_TOPIC;
 
 const NEVER_REMOVED: &str = "Partitions can be added, never removed.";
+const CANNOT_WRITE: &str = "is shutting down, or is waiting for the transaction coordinator";
 /// Limit on machines per run, including those of removed brokers.
 const MACHINES_MAX: usize = 20;
 /// Limit on client processes. A client that was replaced by a restart still counts until it exits, which can take
@@ -23,44 +25,47 @@ const PROCESSES_MAX: usize = 120;
 const DAYS_MAX: u32 = 366;
 
 impl Simulation {
-    pub(super) fn validate(&self, command: &Command) -> Result<Action, RequestError> {
+    pub(super) fn validate(&self, command: &Command, by: Author) -> Result<Action, RequestError> {
         if self.is_at_limit() {
-            return Err(Code::Limit.error("This run is as long as a run can be. Go back, or begin another."));
+            return Err(Code::Limit.error("This run has reached its size limit. Rewind it, or start over."));
         }
         let state = self.recording.state();
         let count_of =
             |count: &u32| check_range("The number of records", *count, 1..=LIMITS.send_count).map(|()| *count as usize);
         Ok(match command {
-            Command::Send { prod, key, value, count, partition, to } => {
+            Command::Send { prod, key, value, count, partition, to, is_raw } => {
                 let topic = &self.producer_spec(prod)?.topic;
+                self.require_running(&Id::Producer(prod.clone()))?;
                 key.iter().flatten().chain(value).try_for_each(|text| check_text("a key or value", text))?;
                 partition.iter().try_for_each(|number| self.require(Id::Partition(Part::of(topic, *number))))?;
                 to.iter().try_for_each(|broker| self.require(Id::Broker(*broker)))?;
                 if to.is_some() && partition.is_none() {
-                    return Err(Code::Rejected.error("To send to one broker, name the partition too."));
+                    return Err(Code::Rejected.error("Sending to a specific broker requires a partition."));
                 }
-                Action::Send(
-                    prod.clone(),
-                    SendOptions { key: key.clone(), value: value.clone(), partition: *partition, to: *to },
-                    count_of(count)?,
-                )
+                let (key, value, partition, to, is_raw) = (key.clone(), value.clone(), *partition, *to, *is_raw);
+                let options = SendOptions { key, value, partition, to, is_raw, ..SendOptions::default() };
+                Action::Send(prod.clone(), options, count_of(count)?)
             }
             Command::Set { target, key, value } => self.validate_setting(&state.resolve(target)?, key, value)?,
             Command::Add(addition) => self.validate_addition(addition)?,
             Command::Remove { target } => self.validate_removal(state.resolve(target)?)?,
             Command::Fault { fault, target, from, delay_us } => {
-                self.validate_fault(*fault, state.resolve(target)?, from.clone(), *delay_us)?
+                self.validate_fault(*fault, state.resolve(target)?, from.clone(), *delay_us, by)?
             }
             Command::Heal { target } => Action::Heal(self.faulty(&state.resolve(target)?)),
             Command::Poll { target, count } => Action::Poll(self.manual_consumer(target)?, count_of(count)?),
             Command::Process { target, count } => {
                 let id = self.manual_consumer(target)?;
-                if !self.processes.consumers_of(&id).iter().any(|it| self.processes.consumers[it].has_records()) {
-                    return Err(Code::Rejected.error(format!("{} has no record in its hands. Poll first.", id.label())));
-                }
+                self.require_consumer(&id, ConsumerApp::has_records, "has no polled record to process. Poll first")?;
+                self.require_consumer(&id, ConsumerApp::can_write, CANNOT_WRITE)?;
                 Action::Process(id, count_of(count)?)
             }
-            Command::Commit { target } => Action::Commit(self.manual_consumer(target)?),
+            Command::Commit { target } => {
+                let id = self.manual_consumer(target)?;
+                self.require_consumer(&id, ConsumerApp::can_write, CANNOT_WRITE)?;
+                Action::Commit(id)
+            }
+            Command::Abort { target } => self.validate_abort(target)?,
             Command::Seek { target, partition, to } => Action::Seek(self.running_consumers(target)?.0, *partition, *to),
             Command::Skip { days } => {
                 check_range("The number of days", *days, 1..=DAYS_MAX).map(|()| Action::Skip(*days))?
@@ -74,6 +79,20 @@ impl Simulation {
         })
     }
 
+    fn validate_abort(&self, target: &Target) -> Result<Action, RequestError> {
+        const NONE_OPEN: &str = "has no open transaction";
+        let state = self.recording.state();
+        let Id::Transaction(id) = state.resolve(target)? else {
+            let (id, _) = self.running_consumers(target)?;
+            return self.require_consumer(&id, ConsumerApp::can_abort, NONE_OPEN).map(|()| Action::Abort(id));
+        };
+        match state.transaction(&id).filter(|it| it.began_us.is_some()).map(|it| it.coordinator) {
+            Some(Some(coordinator)) => Ok(Action::Terminate(id, coordinator)),
+            Some(None) => Err(Code::Rejected.error(format!("{id} has no transaction coordinator."))),
+            None => Err(Code::Rejected.error(format!("{id} {NONE_OPEN}."))),
+        }
+    }
+
     fn validate_setting(&self, id: &Id, key: &str, value: &Value) -> Result<Action, RequestError> {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         check_range("The length of a value in bytes", text.len(), 0..=1024)?;
@@ -81,6 +100,10 @@ impl Simulation {
             Id::Cluster if key == "latency_us" => {
                 let latency_us = parse(key, &text)?;
                 check_range("The latency in µs", latency_us, 0..=LATENCY_MAX_US).map(|()| Action::Latency(latency_us))
+            }
+            Id::Registry if key == "compatibility" => {
+                self.require_running(id)?;
+                Ok(Action::Compatibility(parse(key, &value.to_string())?))
             }
             Id::Topic(topic) if key == "partitions" => self.validate_partition_increase(topic, parse(key, &text)?),
             Id::Topic(topic) => check_topic_config(key, &text)
@@ -95,6 +118,7 @@ impl Simulation {
                 match key {
                     "rate" => spec.rate = parse(key, &text)?,
                     "keys" => spec.keys = parse(key, &text)?,
+                    "schema" => spec.schema = parse(key, &value.to_string())?,
                     _ => spec.config.extend([(key.to_owned(), text)]),
                 }
                 self.validate_producer(spec)
@@ -107,11 +131,15 @@ impl Simulation {
                     "process_us" => spec.process_us = parse(key, &text)?,
                     "is_static" => spec.is_static = parse(key, &text)?,
                     "is_idempotent" => spec.is_idempotent = parse(key, &text)?,
+                    "is_transactional" => spec.is_transactional = parse(key, &text)?,
+                    "commit_interval_us" => spec.commit_interval_us = parse(key, &text)?,
+                    "schema" => spec.schema = parse(key, &value.to_string())?,
+                    "on_error" => spec.on_error = parse(key, &value.to_string())?,
                     _ => spec.config.extend([(key.to_owned(), text)]),
                 }
                 self.validate_group(spec)
             }
-            _ => Err(Code::InvalidTarget.error(format!("{} has no setting {key:.40} that can change.", id.label()))),
+            _ => Err(Code::InvalidTarget.error(format!("{} has no changeable setting {key:.40}.", id.label()))),
         }
     }
 
@@ -128,7 +156,11 @@ impl Simulation {
         match addition {
             Addition::Broker => {
                 check_range("The number of brokers", state.brokers.len() + 1, 1..=LIMITS.brokers as usize)?;
-                check_range("The number of machines that a run ever has", self.sim.machines() + 1, 1..=MACHINES_MAX)?;
+                check_range(
+                    "The number of machines, including removed ones,",
+                    self.sim.machines() + 1,
+                    1..=MACHINES_MAX,
+                )?;
                 Ok(Action::AddBroker)
             }
             Addition::Topic { spec } => self.validate_topic(spec),
@@ -155,9 +187,8 @@ impl Simulation {
         check_range("The number of topics", self.topics.len() + 1, 0..=LIMITS.topics)?;
         let brokers = self.recording.state().brokers.len();
         if spec.rf as usize > brokers {
-            return Err(
-                Code::Rejected.error(format!("{0} replicas need {0} brokers. This cluster has {brokers}.", spec.rf))
-            );
+            return Err(Code::Rejected
+                .error(format!("Replication factor {0} needs {0} brokers, but this cluster has {brokers}.", spec.rf)));
         }
         Ok(Action::AddTopic(spec.clone()))
     }
@@ -166,15 +197,18 @@ impl Simulation {
         spec.check()?;
         if self.groups.contains_key(&spec.topic) && !self.topics.contains(&spec.topic) {
             return Err(Code::Rejected
-                .error("Producers never talk to consumers. They write to a topic, and consumers read it."));
+                .error("Producers cannot send to consumers. They write to a topic, which consumers read."));
         }
         self.require_client_can_start(&spec.topic)?;
+        spec.schema.iter().try_for_each(|_| self.require_registry())?;
         Ok(Action::Producer(spec.client_config()?.into(), spec))
     }
 
     fn validate_group(&self, spec: GroupSpec) -> Result<Action, RequestError> {
         spec.check()?;
         self.require_client_can_start(&spec.topic)?;
+        spec.written_topics().try_for_each(|topic| self.require(Id::Topic(topic.clone())))?;
+        spec.schemas().try_for_each(|_| self.require_registry())?;
         Ok(Action::Group(spec.client_config()?.into(), spec))
     }
 
@@ -182,8 +216,9 @@ impl Simulation {
         match id {
             Id::Partition(_) => Err(Code::Rejected.error(NEVER_REMOVED)),
             Id::Broker(broker) => match self.topic_on(broker) {
-                Some(topic) => Err(Code::Rejected
-                    .error(format!("Broker {broker} holds replicas of {topic}. They would have to move first."))),
+                Some(topic) => Err(Code::Rejected.error(format!(
+                    "Broker {broker} holds replicas of {topic}, which would have to be reassigned first."
+                ))),
                 None => Ok(Action::Remove(id)),
             },
             Id::Producer(_) | Id::Group(_) | Id::Consumer(..) => Ok(Action::Remove(id)),
@@ -204,7 +239,7 @@ impl Simulation {
     fn manual_consumer(&self, target: &Target) -> Result<Id, RequestError> {
         match self.running_consumers(target)? {
             (id, CommitMode::Manual) => Ok(id),
-            (id, _) => Err(Code::Rejected.error(format!("{} polls and commits by itself.", id.label()))),
+            (id, _) => Err(Code::Rejected.error(format!("{} polls and commits automatically.", id.label()))),
         }
     }
 
@@ -221,12 +256,30 @@ impl Simulation {
         if self.is_running(id) {
             Ok(())
         } else {
-            Err(Code::Rejected.error(format!("{} is down. Start it first.", id.label())))
+            Err(Code::Rejected.error(format!("{} is not running. Restart it first.", id.label())))
         }
     }
 
     pub(super) fn is_running(&self, id: &Id) -> bool {
-        self.machine(id).map_or_else(|| !self.processes.consumers_of(id).is_empty(), |at| self.sim.node(at).is_some())
+        match (self.machine(id), id) {
+            (Some(machine), _) => self.sim.node(machine).is_some(),
+            (None, Id::Registry) => self.processes.registry.is_running(),
+            (None, Id::Producer(name)) => !self.crashed_producers.contains_key(name),
+            (None, _) => !self.processes.consumers_of(id).is_empty(),
+        }
+    }
+
+    /// Checks that a consumer within `id` satisfies `is_able`. `problem` completes a sentence about `id`.
+    fn require_consumer(&self, id: &Id, is_able: fn(&ConsumerApp) -> bool, problem: &str) -> Result<(), RequestError> {
+        if self.processes.consumers_of(id).iter().any(|process| is_able(&self.processes.consumers[process])) {
+            return Ok(());
+        }
+        Err(Code::Rejected.error(format!("{} {problem}.", id.label())))
+    }
+
+    fn require_registry(&self) -> Result<(), RequestError> {
+        self.require(Id::Registry)
+            .map_err(|_| Code::Rejected.error("A schema needs Schema Registry, but this run has none."))
     }
 
     pub(super) fn machine(&self, id: &Id) -> Option<usize> {
@@ -236,7 +289,8 @@ impl Simulation {
 
     fn producer_spec(&self, name: &Name) -> Result<&ProducerSpec, RequestError> {
         self.require(Id::Producer(name.clone()))?;
-        Ok(self.processes.producer(name).expect("a producer runs until it is removed").1.spec())
+        let workload = self.crashed_producers.get(name).or_else(|| Some(&self.processes.producer(name)?.1.workload));
+        Ok(&workload.expect("a producer runs until it crashes or is removed").spec)
     }
 
     /// Returns the group's spec with its current member count.
@@ -253,7 +307,7 @@ impl Simulation {
     /// Checks that the topic exists and that the process limit allows another client.
     fn require_client_can_start(&self, topic: &Name) -> Result<(), RequestError> {
         check_range(
-            "The number of clients, with those that are stopping,",
+            "The number of clients, including those that are stopping,",
             self.processes.ids().count(),
             0..=PROCESSES_MAX,
         )?;
@@ -263,12 +317,12 @@ impl Simulation {
     fn require_new(&self, id: &Id) -> Result<(), RequestError> {
         let mut running = self.processes.ids().filter_map(|process| self.processes.id_of(process));
         if self.recording.state().has(id) || running.any(|it| id.contains(&it)) {
-            return Err(Code::Rejected.error(format!("The name {} is taken.", id.label())));
+            return Err(Code::Rejected.error(format!("The name {} is already in use.", id.label())));
         }
         Ok(())
     }
 }
 
 fn parse<T: DeserializeOwned>(key: &str, json: &str) -> Result<T, RequestError> {
-    serde_json::from_str(json).map_err(|_| Code::Rejected.error(format!("{key} cannot be {json}.")))
+    serde_json::from_str(json).map_err(|_| Code::Rejected.error(format!("{json} is not a valid value for {key}.")))
 }

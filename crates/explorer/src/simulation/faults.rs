@@ -19,17 +19,18 @@ impl Simulation {
         id: Id,
         from: Option<Peers>,
         delay_us: Option<u64>,
+        by: Author,
     ) -> Result<Action, RequestError> {
         let is_network_partition = matches!(fault, Fault::Cut | Fault::Deaf);
         let (is_possible, slow_us) = match id {
             Id::Broker(_) => (true, SLOW_NODE_US),
             Id::Controller(_) => (fault != Fault::Wipe, SLOW_NODE_US),
             Id::Consumer(..) => (!matches!(fault, Fault::Kill | Fault::Wipe), SLOW_CONSUMER_US),
-            Id::Producer(_) => (is_network_partition, 0),
+            Id::Producer(_) | Id::Registry => (is_network_partition || fault == Fault::Crash, 0),
             _ => (false, 0),
         };
         if !is_possible {
-            return Err(Code::InvalidTarget.error(format!("That cannot happen to {}.", id.label())));
+            return Err(Code::InvalidTarget.error(format!("This fault does not apply to {}.", id.label())));
         }
         if !is_network_partition && fault != Fault::Wipe {
             self.require_running(&id)?;
@@ -41,10 +42,10 @@ impl Simulation {
         check_range("A delay in µs", delay_us, 0..=600_000_000)?;
         let (from, delay_us) =
             (is_network_partition.then(|| from.unwrap_or(Peers::All)), (fault == Fault::Slow).then_some(delay_us));
-        Ok(Action::Fault(id, ActiveFault { fault, since_us: self.now(), from, delay_us }))
+        Ok(Action::Fault(id, ActiveFault { fault, since_us: self.now(), from, delay_us, by }))
     }
 
-    pub(super) fn inject(&mut self, id: &Id, ActiveFault { fault, from, delay_us, .. }: ActiveFault, by: Author) {
+    pub(super) fn inject(&mut self, id: &Id, ActiveFault { fault, from, delay_us, by, .. }: ActiveFault) {
         self.record_root(id.clone(), Detail::FaultInjected { fault, target: id.clone(), from, delay_us, by });
         match (self.machine(id), fault) {
             (Some(machine), Fault::Crash | Fault::Kill | Fault::Wipe) => {
@@ -61,7 +62,11 @@ impl Simulation {
                 self.sim.stop(machine);
             }
             (Some(machine), Fault::Freeze) => self.sim.freeze(machine),
-            (None, Fault::Crash) => self.processes.consumers_of(id).into_iter().for_each(|it| self.terminate(it)),
+            (None, Fault::Crash) => match id {
+                Id::Registry => self.crash_registry(),
+                Id::Producer(name) => self.crash_producer(name),
+                _ => self.processes.consumers_of(id).into_iter().for_each(|it| self.terminate(it)),
+            },
             (None, Fault::Stop) => self.with_consumers(id, |consumer, _| consumer.stop(AfterStop::Restart)),
             // The remaining faults take effect through the state: `update_network` derives the link faults from it, and
             // a consumer reads its own faults once it is woken up.
@@ -82,7 +87,10 @@ impl Simulation {
     pub(super) fn heal(&mut self, faulty: BTreeSet<Id>, by: Author) {
         for id in faulty {
             let is_stopping = self.recording.state().faults().any(|(of, it)| of == id && it.fault == Fault::Stop);
-            self.record_root(id.clone(), Detail::FaultCleared { target: id.clone(), by });
+            self.record_root(
+                id.clone(),
+                Detail::FaultCleared { target: id.clone(), by, is_restart: !self.is_running(&id) },
+            );
             match (self.machine(&id), &id) {
                 (Some(machine), _) if self.is_running(&id) => {
                     self.restarts.extend(is_stopping.then_some(machine));
@@ -90,6 +98,8 @@ impl Simulation {
                 }
                 (Some(machine), _) => self.boot(machine),
                 (None, Id::Consumer(group, member)) if !self.is_running(&id) => self.start_consumer(group, member),
+                (None, Id::Producer(name)) => self.restart_producer(name),
+                (None, Id::Registry) if !self.is_running(&id) => self.start_registry(),
                 _ => self.with_consumers(&id, |_, _| {}),
             }
         }

@@ -6,14 +6,18 @@
 mod actions;
 mod admin;
 mod app;
+mod clients;
 mod commands;
 mod consumer;
 mod faults;
 mod processes;
 mod producer;
+mod registry;
 mod settings;
 mod setup;
 mod sink;
+mod workload;
+mod writer;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -24,6 +28,7 @@ use ottla_sim::simulation::{Host, ManualSimulation, Observation};
 
 use self::processes::Processes;
 use self::sink::Sink;
+use self::workload::Workload;
 use crate::contract::{
     Author, ClusterSpec, Command, Detail, GroupSpec, Id, LIMITS, Name, RequestError, Seq, TimedCommand,
 };
@@ -60,6 +65,10 @@ pub(crate) struct Simulation {
     sinks: BTreeMap<Name, Sink>,
     /// Machines whose faults were cleared while they were shutting down. Each restarts once its shutdown completes.
     restarts: BTreeSet<usize>,
+    /// The workloads of the producers that have crashed.
+    crashed_producers: BTreeMap<Name, Workload>,
+    /// The consumers that have exited with an error, and the time of the run at which their supervisor restarts them.
+    failed_consumers: BTreeMap<(Name, Name), u64>,
     /// The time on `sim`'s clock at which setup ended and the run started; `None` during setup.
     started_at: Option<u64>,
     tick_at: u64,
@@ -159,6 +168,7 @@ impl Simulation {
 
     fn tick(&mut self) {
         self.tick_at += TICK_US;
+        self.restart_failed_consumers();
         self.observer.find_losses(&self.sim, &mut self.recording);
         if self.now().is_multiple_of(SAMPLE_US) {
             self.observer.sample_leaders(&self.sim, self.started_at.unwrap_or(0), &mut self.recording);
@@ -174,12 +184,10 @@ impl Simulation {
 
     fn advance_scenario(&mut self, is_tick: bool) {
         while !self.is_at_limit()
-            && let Some((commands, narration)) = self.scenario.next_step(is_tick, &mut self.recording)
+            && let Some(step) = self.scenario.next_step(is_tick, &mut self.recording)
         {
-            commands.iter().for_each(|command| self.execute_scheduled(command, Author::Scenario));
-            if let Some(narration) = narration {
-                self.recording.record(Id::Cluster, narration);
-            }
+            step.commands().iter().for_each(|command| self.execute_scheduled(command, Author::Scenario));
+            step.narrate(&mut self.recording);
         }
     }
 
@@ -197,7 +205,7 @@ impl Simulation {
                 if matches!(event.kind, EventKind::LogRolled { .. }) {
                     self.stored_bytes += SEGMENT_BYTES;
                 }
-                self.observer.on_event(&event, &mut self.recording);
+                self.observer.on_event(&event, &self.sim, &mut self.recording);
             }
             Observation::Appended(machine, log, batches) => {
                 for batch in &batches {
@@ -224,13 +232,13 @@ impl Simulation {
             }
             Observation::Stopped(machine) => self.on_node_stopped(machine),
             Observation::Frame(socket, frame) => {
-                if let Some((process, connection)) = self.processes.owner_of(socket) {
-                    self.run(process, Input::Frame { connection, frame });
+                if let Some(owner) = self.processes.owner_of(socket) {
+                    self.deliver(owner, Input::Frame { connection: owner.connection, frame });
                 }
             }
             Observation::Closed(socket) => {
-                if let Some((process, connection)) = self.processes.remove_socket(socket) {
-                    self.run(process, Input::Closed { connection });
+                if let Some(owner) = self.processes.remove_socket(socket) {
+                    self.deliver(owner, Input::Closed { connection: owner.connection });
                 }
             }
             Observation::Alarm(process) => self.on_alarm(process),

@@ -13,30 +13,42 @@ use super::admin::AdminApp;
 use super::app::{ClientApp, Context};
 use super::consumer::ConsumerApp;
 use super::producer::ProducerApp;
+use super::registry::RegistryApp;
 use crate::contract::Id;
 
-/// The process id of the admin client, which is created first.
 pub(super) const ADMIN_PROCESS: usize = 0;
+/// The registry keeps its process id across restarts.
+pub(super) const REGISTRY_PROCESS: usize = 1;
+
+/// One connection of one client of a process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Owner {
+    process: usize,
+    /// An index into [`ClientApp::clients`].
+    client: usize,
+    pub(super) connection: ConnectionId,
+}
 
 pub(super) struct Processes {
     pub(super) admin: AdminApp,
+    pub(super) registry: RegistryApp,
     pub(super) producers: BTreeMap<usize, ProducerApp>,
     pub(super) consumers: BTreeMap<usize, ConsumerApp>,
     last: usize,
-    sockets: BTreeMap<(usize, ConnectionId), Socket>,
-    owners: BTreeMap<Socket, (usize, ConnectionId)>,
+    sockets: BTreeMap<Owner, Socket>,
+    owners: BTreeMap<Socket, Owner>,
     /// The earliest pending alarm of each process.
     alarms: BTreeMap<usize, u64>,
 }
 
 impl Processes {
     pub(super) fn new(admin: AdminApp) -> Self {
-        let (producers, consumers) = (BTreeMap::new(), BTreeMap::new());
         Self {
             admin,
-            producers,
-            consumers,
-            last: ADMIN_PROCESS,
+            registry: RegistryApp::default(),
+            producers: BTreeMap::new(),
+            consumers: BTreeMap::new(),
+            last: REGISTRY_PROCESS,
             sockets: BTreeMap::new(),
             owners: BTreeMap::new(),
             alarms: BTreeMap::new(),
@@ -49,13 +61,15 @@ impl Processes {
     }
 
     pub(super) fn ids(&self) -> impl Iterator<Item = usize> {
-        self.producers.keys().chain(self.consumers.keys()).copied().chain([ADMIN_PROCESS])
+        self.producers.keys().chain(self.consumers.keys()).copied().chain([ADMIN_PROCESS, REGISTRY_PROCESS])
     }
 
     pub(super) fn id_of(&self, process: usize) -> Option<Id> {
-        let client =
-            self.producers.get(&process).map(ClientApp::id).or_else(|| self.consumers.get(&process).map(ClientApp::id));
-        client.or_else(|| (process == ADMIN_PROCESS).then(|| self.admin.id()))
+        match process {
+            ADMIN_PROCESS => Some(self.admin.id()),
+            REGISTRY_PROCESS => Some(self.registry.id()),
+            _ => self.producers.get(&process).map(ClientApp::id).or_else(|| Some(self.consumers.get(&process)?.id())),
+        }
     }
 
     /// Returns the newest process of a producer. After a restart, its older processes may still be running while they
@@ -69,38 +83,40 @@ impl Processes {
         self.consumers.iter().filter(|(_, it)| id.contains(&it.id())).map(|(process, _)| *process).collect()
     }
 
-    pub(super) fn owner_of(&self, socket: Socket) -> Option<(usize, ConnectionId)> {
+    pub(super) fn owner_of(&self, socket: Socket) -> Option<Owner> {
         self.owners.get(&socket).copied()
     }
 
     /// Removes a closed socket and returns its owner.
-    pub(super) fn remove_socket(&mut self, socket: Socket) -> Option<(usize, ConnectionId)> {
+    pub(super) fn remove_socket(&mut self, socket: Socket) -> Option<Owner> {
         let owner = self.owners.remove(&socket)?;
         self.sockets.remove(&owner);
         Some(owner)
     }
 
-    fn app(&mut self, process: usize) -> Option<&mut dyn ClientApp> {
+    pub(super) fn app(&mut self, process: usize) -> Option<&mut dyn ClientApp> {
         match (self.producers.get_mut(&process), self.consumers.get_mut(&process)) {
             (Some(producer), _) => Some(producer),
             (_, Some(consumer)) => Some(consumer),
             _ if process == ADMIN_PROCESS => Some(&mut self.admin),
+            _ if process == REGISTRY_PROCESS => Some(&mut self.registry),
             _ => None,
         }
     }
 
-    fn execute(&mut self, process: usize, effect: Effect, sim: &mut ManualSimulation) -> Option<()> {
+    fn execute(&mut self, process: usize, client: usize, effect: Effect, sim: &mut ManualSimulation) -> Option<()> {
+        let owner = |connection| Owner { process, client, connection };
         match effect {
             Effect::Connect { connection, host, port } => {
                 let socket = sim.connect(process, &Endpoint { host, port })?;
-                self.sockets.insert((process, connection), socket);
-                self.owners.insert(socket, (process, connection));
+                self.sockets.insert(owner(connection), socket);
+                self.owners.insert(socket, owner(connection));
             }
             Effect::Send { connection, frame } => {
-                sim.send(*self.sockets.get(&(process, connection))?, frame.to_bytes().slice(4..))
+                sim.send(*self.sockets.get(&owner(connection))?, frame.to_bytes().slice(4..))
             }
             Effect::Close { connection } => {
-                let socket = *self.sockets.get(&(process, connection))?;
+                let socket = *self.sockets.get(&owner(connection))?;
                 self.remove_socket(socket);
                 sim.close(socket);
             }
@@ -110,20 +126,56 @@ impl Processes {
 }
 
 impl Simulation {
-    /// Delivers one input to a process, runs its application and executes the resulting effects.
-    pub(super) fn run(&mut self, process: usize, input: Input) {
+    /// Lets the clients of a process handle their timers, and runs its application.
+    pub(super) fn run(&mut self, process: usize) {
+        let now = self.clock();
+        let clients = self.processes.app(process).into_iter().flat_map(|app| app.clients());
+        clients.for_each(|client| client.step(now, Input::Tick));
+        self.run_application(process);
+    }
+
+    /// Delivers an input to the client that owns a connection, and runs its application.
+    pub(super) fn deliver(&mut self, to: Owner, input: Input) {
+        let now = self.clock();
+        if let Some(client) = self.processes.app(to.process).and_then(|app| app.clients().into_iter().nth(to.client)) {
+            client.step(now, input);
+            self.run_application(to.process);
+        }
+    }
+
+    /// Runs the application of a process and executes the resulting effects.
+    fn run_application(&mut self, process: usize) {
         let (processes, mut cx) = self.context();
         let Some(app) = processes.app(process) else { return };
-        app.client().step(cx.now, input);
-        let wake_at = app.work(&mut cx).into_iter().chain(app.client().next_deadline()).min();
-        let effects: Vec<Effect> = std::iter::from_fn(|| app.client().poll_effect()).collect();
+        let mut deadlines = vec![app.work(&mut cx)];
+        let mut effects = Vec::new();
+        for (index, client) in app.clients().into_iter().enumerate() {
+            deadlines.push(client.next_deadline());
+            effects.extend(std::iter::from_fn(|| client.poll_effect()).map(|effect| (index, effect)));
+        }
+        let call = app.registry_client().and_then(|registry| {
+            deadlines.push(registry.next_deadline(cx.now.mono_us));
+            registry.take_call()
+        });
         let has_exited = app.has_exited();
-        for effect in effects {
-            self.processes.execute(process, effect, &mut self.sim);
+        for (client, effect) in effects {
+            self.processes.execute(process, client, effect, &mut self.sim);
         }
         if has_exited {
-            self.terminate(process);
-        } else if let Some(at) = wake_at.filter(|at| self.processes.alarms.get(&process).is_none_or(|set| at < set)) {
+            return self.terminate(process);
+        }
+        if let Some(at) = deadlines.into_iter().flatten().min() {
+            self.wake(process, at);
+        }
+        if let Some(call) = call {
+            self.call_registry(process, call);
+        }
+        self.deliver_replies();
+    }
+
+    /// Makes a process run no later than `at`.
+    pub(super) fn wake(&mut self, process: usize, at: u64) {
+        if self.processes.alarms.get(&process).is_none_or(|set| at < *set) {
             self.processes.alarms.insert(process, at);
             self.sim.set_alarm(process, at);
         }
@@ -134,7 +186,7 @@ impl Simulation {
     pub(super) fn on_alarm(&mut self, process: usize) {
         if self.processes.alarms.get(&process).is_some_and(|at| *at <= self.sim.now()) {
             self.processes.alarms.remove(&process);
-            self.run(process, Input::Tick);
+            self.run(process);
         }
     }
 
@@ -143,7 +195,7 @@ impl Simulation {
         for process in self.processes.consumers_of(id) {
             let (processes, mut cx) = self.context();
             processes.consumers.entry(process).and_modify(|consumer| action(consumer, &mut cx));
-            self.run(process, Input::Tick);
+            self.run(process);
         }
     }
 
@@ -152,14 +204,14 @@ impl Simulation {
         let Some((process, _)) = self.processes.producer(name) else { return };
         let (processes, mut cx) = self.context();
         processes.producers.entry(process).and_modify(|producer| action(producer, &mut cx));
-        self.run(process, Input::Tick);
+        self.run(process);
     }
 
     /// Removes a process and closes its sockets.
     pub(super) fn terminate(&mut self, process: usize) {
-        let open: Vec<_> = self.processes.sockets.keys().filter(|(of, _)| *of == process).copied().collect();
-        for (_, connection) in open {
-            self.processes.execute(process, Effect::Close { connection }, &mut self.sim);
+        let open: Vec<_> = self.processes.sockets.keys().filter(|owner| owner.process == process).copied().collect();
+        for Owner { client, connection, .. } in open {
+            self.processes.execute(process, client, Effect::Close { connection }, &mut self.sim);
         }
         self.processes.alarms.remove(&process);
         self.processes.producers.remove(&process);

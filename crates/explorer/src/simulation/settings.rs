@@ -11,6 +11,11 @@ use crate::contract::{ClusterSpec, Code, CommitMode, Config, GroupSpec, Producer
 /// `offsets.topic.num.partitions`.
 pub(super) const OFFSETS_PARTITIONS: i32 = 50;
 
+/// `transaction.state.log.num.partitions`. Kafka's default of 50 would only slow down the simulation.
+pub(super) const TRANSACTION_PARTITIONS: i32 = 3;
+/// `transaction.timeout.ms`.
+pub(super) const TRANSACTION_TIMEOUT_MS: u32 = 10_000;
+
 const NODES: &[(&str, &str)] = &[
     ("auto.create.topics.enable", "false"),
     ("group.consumer.heartbeat.interval.ms", "3000"),
@@ -29,13 +34,13 @@ const CONSUMERS: &[(&str, &str)] = &[("auto.offset.reset", "earliest"), ("sessio
 const MANUAL_CONSUMERS: &[(&str, &str)] = &[("max.poll.interval.ms", "3600000")];
 /// Properties that the explorer sets itself and that a spec cannot override.
 const RESERVED: &[&str] = &["bootstrap.servers", "client.id", "enable.auto.commit", "group.id", "group.instance.id"];
-/// Properties that the explorer treats as unknown, because it shows neither transactions nor consumer prefetching.
+/// Properties that the explorer treats as unknown. It does not show consumer prefetching, and only a group can use
+/// transactions, through `is_transactional`.
 const UNSUPPORTED: &[&str] = &[
     "enable.fetch.sessions",
     "enable.partition.eof",
     "fetch.prefetch.depth",
     "enable.transaction.v2",
-    "isolation.level",
     "transaction.timeout.ms",
     "transactional.id",
 ];
@@ -44,10 +49,22 @@ impl ClusterSpec {
     pub(super) fn properties(&self) -> Properties {
         let mut properties: Properties =
             NODES.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
-        properties.insert("offsets.topic.num.partitions".to_owned(), OFFSETS_PARTITIONS.to_string());
-        properties.insert("offsets.topic.replication.factor".to_owned(), self.brokers.min(3).to_string());
+        let (replicas, min_isr) = self.internal_replication();
+        let internal_topics = [
+            ("offsets.topic.num.partitions", OFFSETS_PARTITIONS.to_string()),
+            ("offsets.topic.replication.factor", replicas.to_string()),
+            ("transaction.state.log.num.partitions", TRANSACTION_PARTITIONS.to_string()),
+            ("transaction.state.log.replication.factor", replicas.to_string()),
+            ("transaction.state.log.min.isr", min_isr.to_string()),
+        ];
+        properties.extend(internal_topics.map(|(key, value)| (key.to_owned(), value)));
         properties.extend(self.config.clone());
         properties
+    }
+
+    /// Returns the replication factor and `min.insync.replicas` of internal topics.
+    pub(super) fn internal_replication(&self) -> (u32, u32) {
+        if self.brokers >= 3 { (3, 2) } else { (self.brokers, 1) }
     }
 
     /// Returns a node property given in ms, converted to µs. Returns 0 if the value is not a number; the nodes cannot
@@ -78,6 +95,20 @@ impl GroupSpec {
         config.enable_auto_commit = matches!(self.commit, CommitMode::Auto | CommitMode::Background);
         config.validate().map_err(|error| invalid_config(&error))?;
         Ok(config)
+    }
+
+    /// Returns the config of a member's producer, or `None` if the group needs no producer.
+    pub(super) fn producer_config(&self, member: &str) -> Option<ProducerConfig> {
+        if !self.is_transactional && self.written_topics().next().is_none() {
+            return None;
+        }
+        let mut config = ProducerConfig {
+            transactional_id: self.is_transactional.then(|| format!("{}-{member}", self.id)),
+            transaction_timeout_ms: TRANSACTION_TIMEOUT_MS,
+            ..ProducerConfig::default()
+        };
+        configure(&[CLIENTS], &Config::new(), |key, value| config.set(key, value)).expect("the defaults are valid");
+        Some(config)
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use ottla_client_core::{Admin, ClientConfig, Input};
+use ottla_client_core::{Admin, ClientConfig};
 use ottla_engine::config::check_properties;
 use ottla_sim::random::Random;
 use ottla_sim::simulation::ManualSimulation;
@@ -11,9 +11,12 @@ use ottla_sim::simulation::ManualSimulation;
 use super::Simulation;
 use super::actions::addresses;
 use super::admin::{self, AdminApp};
-use super::processes::Processes;
+use super::consumer::ConsumerApp;
+use super::processes::{ADMIN_PROCESS, Processes};
+use super::registry::Call;
 use crate::contract::{
-    Addition, Author, ClusterSpec, Code, Command, Detail, Id, MemberState, Name, RequestError, Spec, TimedCommand,
+    Addition, Author, ClusterSpec, Code, Command, Compatibility, Detail, Id, MemberState, Name, RequestError,
+    SCHEMAS_TOPIC, Spec, TimedCommand, TopicSpec,
 };
 use crate::observer::Observer;
 use crate::recording::Recording;
@@ -40,7 +43,7 @@ impl Simulation {
         simulation.pending.extend(commands.iter().map(|it| (Author::You, it.clone())));
         simulation.pending.make_contiguous().sort_by_key(|(_, command)| command.at_us);
         for process in simulation.processes.ids().collect::<Vec<_>>() {
-            simulation.run(process, Input::Tick);
+            simulation.run(process);
         }
         simulation.advance(0);
         Ok(simulation)
@@ -72,6 +75,8 @@ impl Simulation {
             groups: BTreeMap::new(),
             sinks: BTreeMap::new(),
             restarts: BTreeSet::new(),
+            crashed_producers: BTreeMap::new(),
+            failed_consumers: BTreeMap::new(),
             started_at: None,
             tick_at: 0,
             pending: VecDeque::new(),
@@ -83,23 +88,44 @@ impl Simulation {
 
     fn set_up(&mut self, spec: &Spec) -> Result<(), RequestError> {
         (0..self.sim.machines()).for_each(|machine| self.boot(machine));
-        self.wait_until("its brokers serve", |it| it.recording.state().brokers.iter().all(|broker| !broker.is_fenced))?;
+        self.wait_until("the brokers to start", |it| {
+            it.recording.state().brokers.iter().all(|broker| !broker.is_fenced)
+        })?;
         self.send_admin_request(admin::find_coordinator());
-        self.wait_until("it has coordinators", |it| it.observer.has_coordinators())?;
+        self.wait_until("the group coordinators", |it| it.observer.has_coordinators())?;
+        if let Some(registry) = spec.registry {
+            self.set_up_registry(registry.compatibility)?;
+        }
         for topic in &spec.topics {
             self.execute(&Command::Add(Addition::Topic { spec: topic.clone() }), Author::Scenario)?;
-            self.wait_until("it has its topics", |it| it.recording.state().topic(&topic.id).is_some())?;
+            self.wait_until("the topics", |it| it.recording.state().topic(&topic.id).is_some())?;
         }
         let groups = spec.groups.iter().map(|spec| Addition::Group { spec: spec.clone() });
         for client in groups.chain(spec.producers.iter().map(|spec| Addition::Producer { spec: spec.clone() })) {
             self.execute(&Command::Add(client), Author::Scenario)?;
         }
-        self.wait_until("its clients are ready", Self::are_clients_ready)
+        self.wait_until("the clients to connect", Self::are_clients_ready)
+    }
+
+    fn set_up_registry(&mut self, compatibility: Compatibility) -> Result<(), RequestError> {
+        self.start_registry();
+        let (rf, min_isr) = self.cluster.internal_replication();
+        let config = [("cleanup.policy", "compact".to_owned()), ("min.insync.replicas", min_isr.to_string())];
+        let config = config.map(|(key, value)| (key.to_owned(), value)).into();
+        let topic = TopicSpec { id: SCHEMAS_TOPIC.into(), partitions: 1, rf, replicas: Vec::new(), config };
+        self.send_admin_request(admin::create_topic(&topic, self.recording.state()));
+        if compatibility != Compatibility::default() {
+            self.call_registry(ADMIN_PROCESS, Call::Configure(compatibility));
+        }
+        self.wait_until("Schema Registry", |it| {
+            it.recording.state().registry.iter().all(|it| it.leader.is_some() && it.compatibility == compatibility)
+        })
     }
 
     fn are_clients_ready(&self) -> bool {
         let groups = &self.recording.state().groups;
         self.processes.producers.values().all(|producer| producer.is_ready())
+            && self.processes.consumers.values().all(ConsumerApp::can_write)
             && groups.iter().filter_map(|it| it.rebalance.as_ref()).all(|it| it.ended_us.is_some())
             && groups
                 .iter()
@@ -121,7 +147,7 @@ impl Simulation {
                 return Ok(());
             }
         }
-        Err(Code::InvalidSpec.error(format!("With these settings the cluster never gets so far that {what}.")))
+        Err(Code::InvalidSpec.error(format!("With these settings, setup timed out while waiting for {what}.")))
     }
 
     pub(super) fn add_broker(&mut self) {

@@ -14,6 +14,8 @@ const ROOTS: &[&str] = &[
     "heartbeat.received",
     "follower.caught_up",
     "lag.sampled",
+    "source.read",
+    "source.stored",
     "log.rolled",
     "log.expired",
     "offsets.compacted",
@@ -39,10 +41,8 @@ fn check(slug: &str, variant: Option<&str>, seed: Option<u64>) {
         assert!(!event.cause.is_empty() || ROOTS.contains(&kind), "{name}: no cause for {event:?}");
         assert_ne!(view.text, kind, "{name}: no description for {event:?}");
         if let Detail::ScenarioStep { text, highlight, .. } = &event.detail {
-            assert!(
-                text.iter().chain(highlight).all(|it| !it.contains('{') && !it.contains("none")),
-                "{name}: {event:?}"
-            );
+            let text = text.as_ref().unwrap_or_else(|| panic!("{name}: the preconditions fail in {event:?}"));
+            assert!(text.iter().chain(highlight).all(|it| !it.contains('{')), "{name}: {event:?}");
         }
     }
 }

@@ -93,12 +93,12 @@ fn unrelated_faults_are_not_reported_as_causes() {
     player.execute(fault("stop", "cons:billing/C1"));
     player.execute(set("prod:shop", "rate", 10));
     player.run_until("member.left");
-    assert_eq!(root(&player), "You shut C1 down");
+    assert_eq!(root(&player), "You shut down C1");
     player.execute(fault("slow", "broker:1"));
     player.execute(fault("cut", "cons:billing/C2"));
     for _ in 0..3 {
         player.run_until("isr.shrunk");
-        assert_eq!(root(&player), "You slowed Broker 1 down");
+        assert_eq!(root(&player), "You slowed down Broker 1");
     }
 }
 
@@ -118,7 +118,7 @@ fn follower_rejects_batch_and_producer_finds_leader() {
     player.run_until("log.appended");
     let texts: Vec<String> = player.cause_chain(player.seq()).into_iter().map(|it| it.text).collect();
     assert_eq!(texts[2..4], ["shop learned that Broker 1 leads P0", "shop will retry after NOT_LEADER_OR_FOLLOWER"]);
-    assert_eq!(texts.last().unwrap(), "You told shop to send to Broker 2");
+    assert_eq!(texts.last().unwrap(), "You made shop send to Broker 2");
 }
 
 #[test]

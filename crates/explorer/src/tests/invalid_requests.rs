@@ -22,26 +22,32 @@ fn assert_rejected(session: &mut Session, request: &impl ToString, fragment: &st
 fn invalid_spec_is_rejected_with_message() {
     for (pointer, value, fragment) in [
         ("/v", json!(2), "version 2"),
-        ("/cluster/brokers", json!(1_000_000), "1 to 7"),
-        ("/cluster/brokers", json!(-1), "cannot be read"),
+        ("/cluster/brokers", json!(1_000_000), "between 1 and 7"),
+        ("/cluster/brokers", json!(-1), "is malformed"),
         ("/cluster/controllers", json!(0), "1 controller"),
         ("/cluster/config", json!({ "log.cleaner.dedupe.buffer.size": "9999999999" }), "cannot set"),
-        ("/cluster/config", json!({ "broker.heartbeat.interval.ms": "1" }), "100 to"),
+        ("/cluster/config", json!({ "broker.heartbeat.interval.ms": "1" }), "between 100 and"),
         ("/cluster/config", json!({ "replica.lag.time.max.ms": "soon" }), "replica.lag.time.max.ms"),
-        ("/topics/0/partitions", json!(u32::MAX), "1 to 12"),
-        ("/topics/0/rf", json!(4), "4 replicas need 4 brokers"),
-        ("/topics/0/id", json!("<b>"), "is no name"),
+        ("/topics/0/partitions", json!(u32::MAX), "between 1 and 12"),
+        ("/topics/0/rf", json!(4), "factor 4 needs 4 brokers"),
+        ("/topics/0/id", json!("<b>"), "not a valid name"),
         ("/topics/0/replicas", json!([[1, 2, 9]]), "9"),
-        ("/producers/0/rate", json!(1e300), "records a second"),
-        ("/producers/0/topic", json!("billing"), "never talk to consumers"),
+        ("/producers/0/rate", json!(1e300), "records per second"),
+        ("/producers/0/topic", json!("billing"), "cannot send to consumers"),
         ("/producers/0/config", json!({ "acks": "1", "enable.idempotence": "true" }), "needs acks=all"),
         ("/producers/0/config", json!({ "bootstrap.servers": "example.org:9092" }), "itself"),
-        ("/groups/0/members", json!(1000), "0 to 12"),
-        ("/groups/0/process_us", json!(u64::MAX), "time for a record"),
+        ("/groups/0/members", json!(1000), "between 0 and 12"),
+        ("/groups/0/process_us", json!(u64::MAX), "time per record"),
+        ("/groups/0/schema", json!("base"), "needs Schema Registry"),
+        ("/groups/0/output", json!({ "topic": "orders" }), "topic that it consumes"),
+        ("/groups/0/output", json!({ "topic": "missing" }), "does not have missing"),
+        ("/groups/0/on_error", json!("dead_letter"), "no dead letter topic"),
+        ("/topics/0/id", json!("_schemas"), "not a valid name"),
+        ("/steps", json!([{ "id": "a", "requires": ["nonsense"] }]), "not a condition"),
         ("/steps", json!([{ "id": "a", "when": { "after_us": u64::MAX } }]), "delay of a step"),
-        ("/steps", json!([{ "id": "a", "when": { "that": "nonsense" } }]), "no condition"),
+        ("/steps", json!([{ "id": "a", "when": { "that": "nonsense" } }]), "not a condition"),
         ("/steps", json!([{ "id": "a", "when": { "event": { "kinds": ["leader.eleced"] } } }]), "No event"),
-        ("/variants", json!([{ "id": "a", "name": "a", "set": { "/cluster/brokers": 99 } }]), "1 to 7"),
+        ("/variants", json!([{ "id": "a", "name": "a", "set": { "/cluster/brokers": 99 } }]), "between 1 and 7"),
         ("/variants", json!([{ "id": "a", "name": "a", "set": { "/no/such": 1 } }]), "no field"),
     ] {
         assert_rejected(&mut Session::default(), &init(&spec_with(pointer, value)), fragment);
@@ -55,21 +61,21 @@ fn rejected_request_leaves_simulation_unchanged() {
     let valid = init(&spec()).to_string();
     assert_eq!(reply(&mut session, &valid)["ok"], true);
     let before = reply(&mut session, &watch);
-    (0..valid.len()).for_each(|len| assert_rejected(&mut session, &&valid[..len], "cannot be read"));
-    assert_rejected(&mut session, &"[".repeat(100_000), "cannot be read");
+    (0..valid.len()).for_each(|len| assert_rejected(&mut session, &&valid[..len], "is malformed"));
+    assert_rejected(&mut session, &"[".repeat(100_000), "is malformed");
     assert_rejected(&mut session, &" ".repeat(2 << 20), "1 MiB");
     assert_rejected(&mut session, &json!({ "op": "init", "run": { "v": 1, "scenario": "../x" } }), "no scenario");
     for (command, fragment) in [
         (fault("kill", "broker:9"), "does not have Broker 9"),
-        (fault("wipe", "ctrl:101"), "cannot happen"),
+        (fault("wipe", "ctrl:101"), "does not apply"),
         (set("topic:orders", "partitions", 2), "never removed"),
         (set("topic:orders", "min.insync.replicas", 0), "min.insync.replicas"),
-        (set("group:billing", "members", "many"), "cannot be many"),
+        (set("group:billing", "members", "many"), "many is not a valid value"),
         (json!({ "type": "remove", "target": "broker:1" }), "holds replicas of orders"),
-        (json!({ "type": "poll", "target": "cons:billing/C1" }), "by itself"),
-        (json!({ "type": "send", "prod": "shop", "count": 1_000_000 }), "1 to 500"),
+        (json!({ "type": "poll", "target": "cons:billing/C1" }), "automatically"),
+        (json!({ "type": "send", "prod": "shop", "count": 1_000_000 }), "between 1 and 500"),
         (json!({ "type": "send", "prod": "shop", "partition": 3 }), "P3"),
-        (json!({ "type": "add", "what": "group", "spec": spec()["groups"][0] }), "is taken"),
+        (json!({ "type": "add", "what": "group", "spec": spec()["groups"][0] }), "already in use"),
     ] {
         assert_rejected(&mut session, &json!({ "op": "command", "cmd": command }), fragment);
     }

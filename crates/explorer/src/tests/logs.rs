@@ -68,3 +68,11 @@ fn new_group_reads_only_retained_records() {
         assert_eq!(player.state().groups[1].processed, expected, "after {days} days, with retention.ms={retention_ms}");
     }
 }
+
+#[test]
+fn high_watermark_survives_the_loss_of_the_leaders_disk() {
+    let mut player = player(spec_with("/topics/0/config/min.insync.replicas", "3"));
+    player.execute_slowly([send(3), fault("wipe", "leader:orders/1")]);
+    let partition = &player.state().topics[0].partitions[1];
+    assert_eq!((partition.isr.len(), partition.hw, partition.lso), (2, 3, 3));
+}

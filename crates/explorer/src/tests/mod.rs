@@ -7,12 +7,15 @@ mod defaults;
 mod golden;
 mod invalid_requests;
 mod logs;
+mod narration;
 mod random;
+mod schemas;
 mod time;
+mod transactions;
 
 use serde_json::{Value, json};
 
-use crate::contract::{Filter, Run, Seq, StopReason};
+use crate::contract::{Filter, Group, Run, Seq, StopReason};
 use crate::{Move, Player};
 
 const SECOND: u64 = 1_000_000;
@@ -34,6 +37,31 @@ fn spec_with(pointer: &str, value: impl Into<Value>) -> Value {
     let (mut spec, (parent, key)) = (spec(), pointer.rsplit_once('/').unwrap());
     spec.pointer_mut(parent).unwrap()[key] = value.into();
     spec
+}
+
+/// Returns a spec in which `invoicer` copies `orders` to `invoices` in transactions of 2 s. `ledger` reads the invoices
+/// with `read_committed`, and `audit` with `read_uncommitted`.
+fn pipeline_spec() -> Value {
+    let mut spec = spec_with("/registry", json!({}));
+    spec["topics"].as_array_mut().unwrap().push(json!({ "id": "invoices", "partitions": 1, "rf": 3 }));
+    spec["groups"] = json!([
+        {
+            "id": "invoicer", "topic": "orders", "members": 1, "is_static": true, "is_transactional": true,
+            "output": { "topic": "invoices" }, "commit_interval_us": 2 * SECOND,
+        },
+        { "id": "ledger", "topic": "invoices", "members": 1, "config": { "isolation.level": "read_committed" } },
+        { "id": "audit", "topic": "invoices", "members": 1 },
+    ]);
+    spec
+}
+
+/// Returns the seeds of a randomized test. `OTTLA_SEEDS` overrides their number.
+fn seeds(default: u64) -> std::ops::Range<u64> {
+    0..std::env::var("OTTLA_SEEDS").map_or(default, |count| count.parse().unwrap())
+}
+
+fn heal(target: &str) -> Value {
+    json!({ "type": "heal", "target": target })
 }
 
 fn player(spec: Value) -> Player {
@@ -59,6 +87,22 @@ fn set(target: &str, key: &str, value: impl Into<Value>) -> Value {
 impl Player {
     fn execute(&mut self, command: Value) {
         self.command(serde_json::from_value(command).unwrap()).unwrap();
+    }
+
+    /// Executes commands, and lets a second pass after each.
+    fn execute_slowly(&mut self, commands: impl IntoIterator<Item = Value>) {
+        for command in commands {
+            self.execute(command);
+            self.run_for(SECOND);
+        }
+    }
+
+    fn group(&self, id: &str) -> &Group {
+        self.state().group(id).unwrap()
+    }
+
+    fn count(&self, kind: &str) -> usize {
+        self.events(&[Filter::of_kind(kind)]).count()
     }
 
     fn go_to(&mut self, t_us: u64, seq: Option<Seq>) {

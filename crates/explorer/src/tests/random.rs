@@ -55,8 +55,7 @@ fn run_random_commands(seed: u64) -> Player {
 
 #[test]
 fn cluster_recovers_from_random_commands_and_replay_is_deterministic() {
-    let seeds = std::env::var("OTTLA_SEEDS").map_or(12, |count| count.parse().unwrap());
-    for seed in 0..seeds {
+    for seed in seeds(12) {
         let mut player = run_random_commands(seed);
         assert_eq!(player.replayed().digest(), player.digest(), "seed {seed}");
         player.execute(set("prod:shop", "rate", 0));
@@ -90,5 +89,46 @@ fn cluster_recovers_from_random_commands_and_replay_is_deterministic() {
             "{run}"
         );
         assert!(group.delivered - group.duplicates >= ledger.acked, "{run}");
+    }
+}
+
+#[test]
+fn pipeline_output_is_exactly_once_under_random_faults() {
+    for seed in seeds(4) {
+        let mut random = Random::stream(seed, "faults");
+        let mut spec = pipeline_spec();
+        (spec["seed"], spec["producers"][0]["rate"]) = (seed.into(), 2.into());
+        spec["topics"][1]["config"] = json!({ "min.insync.replicas": "2" });
+        (spec["producers"][0]["schema"], spec["groups"][0]["schema"]) = ("base".into(), "base".into());
+        spec["groups"][0]["output"]["schema"] = "base".into();
+        let mut player = player(spec);
+        for _ in 0..20 {
+            let (broker, member) = (format!("broker:{}", random.between(1, 3)), random.between(1, 2));
+            let (consumer, id) = (format!("cons:invoicer/C{member}"), format!("invoicer-C{member}"));
+            let coordinator = format!("txn-coordinator:{id}");
+            let target = *random.pick(&[&*broker, &consumer, &consumer, &coordinator, "registry"]);
+            let command = match random.below(12) {
+                0..=4 => {
+                    fault(random.pick::<&str>(&["crash", "crash", "kill", "stop", "freeze", "cut", "deaf"]), target)
+                }
+                5..=7 => heal("cluster"),
+                8 => json!({ "type": "abort", "target": random.pick(&[consumer, format!("txn:{id}")]) }),
+                9 => set("group:invoicer", "members", random.between(1, 2)),
+                10 => set("group:invoicer", "group.protocol", *random.pick(&["classic", "consumer"])),
+                _ => set("group:invoicer", "is_static", random.chance(1, 2)),
+            };
+            _ = player.command(serde_json::from_value(command).unwrap());
+            player.run_for(*random.pick(&[3_000, SECOND, 6 * SECOND]));
+        }
+        player.execute(set("prod:shop", "rate", 0));
+        player.execute(heal("cluster"));
+        player.run_for(90 * SECOND);
+        let (state, ledger, run) = (player.state(), player.group("ledger"), json!(player.saved()));
+        let orders: usize = state.topics[0].partitions.iter().map(|partition| partition.records).sum();
+        assert_eq!((ledger.processed - ledger.duplicates, ledger.applied_twice), (orders, ledger.duplicates), "{run}");
+        assert!(state.partitions().all(|(_, it)| it.lso == it.leo), "{run}");
+        assert!(state.transactions.iter().all(|it| it.began_us.is_none()), "{run}");
+        assert!(player.group("invoicer").offsets.iter().all(|at| at.pending.is_none()), "{run}");
+        assert_eq!(player.replayed().digest(), player.digest(), "seed {seed}");
     }
 }
