@@ -1,6 +1,7 @@
 import type { Page } from "@playwright/test";
-import { expectCleanLayout } from "./harness/layout";
+import { expectCleanLayout, findViewportProblems } from "./harness/layout";
 import {
+  advance,
   choose,
   chooseByKeys,
   clock,
@@ -21,21 +22,19 @@ test("the cluster scene shows every component, with arrow key navigation and glo
   const names = [
     ...["Producer Orders, acks=all, idempotent", "Producer Payments, key=userId", "Producer Web, linger.ms=20"],
     ...[1, 2, 3].flatMap((n) => [
-      `Broker ${n}, alive`,
+      `Broker ${n}, running`,
       `P${n - 1} of orders`,
       `P${n - 1} on Broker ${n}, leader`,
       `billing C${n} reads P${n - 1}`,
     ]),
-    ...[
-      "analytics C1 reads P0 and P1",
-      "analytics C2 reads P2",
-      "Controller, hears all 3 brokers",
-      "Coordinator, hears 5 consumers",
-    ],
-    ...["Schema registry", "Stream processor", "Connect", "Transactions"],
+    ...["analytics C1 reads P0 and P1", "analytics C2 reads P2", "Topic orders, 3 partitions, replication factor 3"],
+    ...["KRaft controller", "Group coordinator, on Broker", "Transaction coordinator", "Schema Registry"],
+    ...["Kafka Connect source orders-db", "Kafka Connect sink warehouse", "Stream processor invoicer"],
   ];
   const spoken = await page.locator(".drawing").ariaSnapshot();
   for (const name of names) expect(spoken).toContain(`button "${name}`);
+  for (const words of ["Producers", "Kafka cluster", "Consumer groups", "ISR", "high watermark", "LEO", "stand-in"])
+    await expect(page.locator(".drawing")).toContainText(words);
   const reached = await page.locator('.drawing [tabindex="0"]').evaluate((first) => {
     const seen = new Set([first]);
     for (const from of seen) {
@@ -51,22 +50,85 @@ test("the cluster scene shows every component, with arrow key navigation and glo
 
   await entity(page, "Producer Orders").press("Enter");
   await expect(section(page, "Selection")).toContainText(/epoch 0\s*Next sequence\s*P0:\s\d/);
-  await entity(page, "Transactions").click();
-  await expect(section(page, "Selection")).toContainText("not simulated yet");
+  await entity(page, "Transaction coordinator").click();
+  await expect(section(page, "Selection")).toContainText("invoicer-C1");
   await page.getByRole("button", { name: "Copy link" }).focus();
   await press(page, "Escape");
-  await expect(page.getByText("Pick anything in the picture.")).toBeVisible();
-  await expect(entity(page, "Transactions")).toBeFocused();
+  await expect(page.getByText("Select any component.")).toBeVisible();
+  await expect(entity(page, "Transaction coordinator")).toBeFocused();
 
   await choose(page, "Glossary", "High watermark");
   await expect(narration(page)).toContainText("Consumers read no further.");
-  await expect(page.locator(".stage [data-term-match]")).toHaveText(Array(3).fill(/^high watermark \d+$/));
+  await expect(page.locator(".stage [data-term-match]")).toHaveText([
+    /^high watermark\d+$/,
+    ...Array<RegExp>(4).fill(/^(HW|high watermark) \d+$/),
+  ]);
 
-  await entity(page, "P0 on Broker 2, follower").press("Enter");
+  await entity(page, "P0 on Broker 2, follower, topic orders").press("Enter");
   await expect(page.locator(".stage [data-term-match]")).toHaveCount(0);
   await page.getByRole("button", { name: "Send a record here" }).press("Enter");
-  await stepUntil(page, "Broker 2 answers NOT_LEADER_OR_FOLLOWER");
+  await stepUntil(page, "Broker 2 responds with NOT_LEADER_OR_FOLLOWER");
 });
+
+test("the connectors, the processor, the registry and the transaction coordinator fail and restart", async ({
+  page,
+}) => {
+  await open(page, "explore/cluster?t=3");
+  for (const name of [
+    "Schema Registry",
+    "Kafka Connect source",
+    "Kafka Connect sink",
+    "Stream processor",
+    "Transaction coordinator",
+  ]) {
+    await entity(page, name).press("Enter");
+    for (const [action, count] of [
+      [/^Crash/, 1],
+      [/^Restart/, 0],
+    ] as const) {
+      await section(page, "Selection").getByRole("button", { name: action }).click();
+      await waitForIdle(page);
+      await expect(entity(page, /crashed/)).toHaveCount(count);
+    }
+  }
+  await press(page, "t");
+  for (const words of ["Schema Registry", "Kafka Connect source", "Kafka Connect sink", "invoicer-C1", "LSO"])
+    await expect(page.locator(".stage")).toContainText(words);
+});
+
+test("the drawing fits small windows, and no line crosses a word or leads to a crashed broker", async ({ page }) => {
+  await open(page, "explore/cluster?t=7");
+  await chooseByKeys(page, "f", "Crash Broker 2");
+  await advance(page, 3);
+  await expect(page.locator(".drawing")).toContainText(/leader, waiting|leader waits|waits for Broker 2/);
+  for (const [width, height] of [
+    [1280, 720],
+    [1366, 650],
+    [390, 844],
+  ] as const) {
+    await page.setViewportSize({ width, height });
+    expect(await findViewportProblems(page)).toEqual([]);
+    await expectCleanLayout(page);
+    expect(await page.locator(".drawing").evaluate(findCrossings)).toEqual([]);
+  }
+});
+
+/** Runs in the browser. Returns the words and the stopped brokers that a connection line touches. */
+function findCrossings(drawing: Element): string[] {
+  const points = [...drawing.querySelectorAll<SVGPathElement>("path:is(.thread, .bracket, .highlight)")].flatMap(
+    (path) => Array.from({ length: path.getTotalLength() / 3 }, (_, index) => path.getPointAtLength(3 * index)),
+  );
+  return [...drawing.querySelectorAll<SVGGraphicsElement>("text, .plate-gone")].flatMap((element) => {
+    const { x, y, width, height } = element.getBBox();
+    const margin = element.textContent ? -2 : 4;
+    const isCrossed = points.some(
+      (point) =>
+        Math.abs(point.x - x - width / 2) < width / 2 + margin &&
+        Math.abs(point.y - y - height / 2) < height / 2 + margin,
+    );
+    return isCrossed ? [element.textContent || "a stopped broker"] : [];
+  });
+}
 
 test("Space plays and pauses, except in a text field", async ({ page }) => {
   await page.clock.install();
@@ -86,10 +148,10 @@ test("stepping follows one record, and stepping back restores each view", async 
   await open(page, "explore/cluster?t=8");
   const seen = [];
   for (const words of [
-    /Orders sends order \d+ to Broker/,
-    /stores order \d+ at offset/,
-    /on two of three brokers/,
-    /on all three brokers/,
+    /Orders sends record order-\d+ to Broker/,
+    /appends record order-\d+ at offset/,
+    /on two of three replicas/,
+    /on all three replicas/,
   ]) {
     seen.unshift(await moment(page));
     await press(page, ".");
@@ -126,16 +188,16 @@ test("scrubbing to the same time shows the same view until the seed changes", as
 
 test("by keyboard: a leader fails over, the tables match the drawing, and Why? finds the cause", async ({ page }) => {
   await open(page, "explore/cluster?t=2");
-  await chooseByKeys(page, "f", "Stop Broker 2");
-  await expect(narration(page)).toContainText("Broker 2 has stopped");
-  await stepUntil(page, "learns that Broker 3 leads P1");
+  await chooseByKeys(page, "f", "Crash Broker 2");
+  await expect(narration(page)).toContainText(/Broker 2 .*crashed/);
+  await stepUntil(page, "now sends to Broker 3 for P1");
   await expect(entity(page, "P1 on Broker 3, leader")).toBeVisible();
-  await expect(section(page, "What would have told you")).toContainText(/UnderReplicatedPartitions\s*0\sto\s3/);
+  await expect(section(page, "Metrics to watch")).toContainText(/UnderReplicatedPartitions\s*0\s→\s4/);
   await expect(page.getByTestId("ledger-lost-acked")).toHaveText("0");
 
   await reach(page, "Shift+Tab", "Producer Orders");
   await reach(page, "ArrowRight", "Broker 1");
-  await reach(page, "ArrowDown", "Controller");
+  await reach(page, "ArrowDown", "KRaft controller");
   await press(page, "Enter");
   await expect(section(page, "Selection")).toContainText(/PARTITION_CHANGE_RECORD\s*P1/);
   await expectCleanLayout(page);
@@ -143,15 +205,15 @@ test("by keyboard: a leader fails over, the tables match the drawing, and Why? f
   await reach(page, "Tab", "Show");
   await chooseByKeys(page, "Enter", "changes");
   await expectSameInTextMode(page);
-  await reach(page, "Tab", "Broker 3 leads P1");
+  await reach(page, "Tab", "Broker 3 was elected leader of P1");
   await press(page, "Tab", "Enter");
-  const happened = section(page, "What happened");
-  await expect(happened.getByText(/^because .*(heartbeat|silent)/)).toBeVisible();
+  const happened = section(page, "Events");
+  await expect(happened.getByText(/^because the session of Broker 2 timed out/)).toBeVisible();
   await expect(happened.getByText(/^because you .*Broker 2/)).toBeVisible();
   await reach(page, "Tab", "because you");
   await press(page, "Enter");
   await expect(clock(page)).toHaveText("2.000 s");
-  await expect(happened.getByText("Broker 3 leads P1")).toBeVisible();
+  await expect(happened.getByText("Broker 3 was elected leader of P1")).toBeVisible();
 });
 
 /**
@@ -159,9 +221,11 @@ test("by keyboard: a leader fails over, the tables match the drawing, and Why? f
  * sync.
  */
 async function expectSameInTextMode(page: Page) {
-  const said = async (name: string) => (await entity(page, name).getAttribute("aria-label"))!.split(", ")[1]!;
+  const said = async (name: string | RegExp) => (await entity(page, name).getAttribute("aria-label"))!.split(", ")[1]!;
   const roles = await Promise.all(
-    [1, 2, 3].map((broker) => Promise.all([0, 1, 2].map((p) => said(`P${p} on Broker ${broker}`)))),
+    [1, 2, 3].map((broker) =>
+      Promise.all([0, 1, 2].map((p) => said(new RegExp(`^P${p} on Broker ${broker}, .*topic orders`)))),
+    ),
   );
   const [records, lag] = [parseInt(await said("P0 of orders")), await said("Group analytics")];
   await press(page, "t");
@@ -169,7 +233,7 @@ async function expectSameInTextMode(page: Page) {
   const cells = (name: string) =>
     page.getByRole("table", { name: "Topic orders" }).getByRole("row", { name }).getByRole("cell");
   for (const [index, row] of roles.entries()) await expect(cells(`Broker ${index + 1}`)).toContainText(row);
-  await expect(cells("Broker 1").first()).toHaveText(`leader, log end ${records}`);
-  await expect(cells("In sync")).toHaveText(["1, 3", "1, 3", "1, 3"]);
+  await expect(cells("Broker 1").first()).toHaveText(`leader, LEO ${records}`);
+  await expect(cells("ISR")).toHaveText(["1, 3", "1, 3", "1, 3"]);
   await expect(page.locator("caption", { hasText: "analytics" })).toContainText(lag);
 }

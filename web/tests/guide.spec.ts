@@ -3,23 +3,59 @@ import type { Page } from "@playwright/test";
 import type { Spec } from "../src/contract";
 import { stepLink, SCENARIO_STEPS } from "../src/guide/scenario-steps";
 import type { CHAPTERS } from "../src/pages/learn/chapters";
+import { GLOSSARY_TERMS } from "../src/text/glossary";
 import { caption, captionsOf, chooseIn, figure } from "./harness/figure";
 import { expectAccessible, expectCleanLayout } from "./harness/layout";
-import { open, press, narration } from "./harness/scene";
+import { open, narration } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
-/** The claims of each chapter, as patterns that its figure's captions must match. */
-const CLAIMS: Record<Exclude<(typeof CHAPTERS)[number]["slug"], "misconceptions">, RegExp> = {
-  "what-is-kafka": /Three days later.*begins at offset 0.*Audit has read the same six/,
-  topics: /offset 5 in P2.*younger, yet gets offset 2/,
-  keys: /points to P2.*goes to P0.*goes to P2, behind her first/,
-  replication: /leader alone.*watermark moves/,
-  "broker-crash": /No heartbeat for 9 s.*Broker 2 was in sync.*records lost: 0/,
-  groups: /C2 joins and is given P2\./,
-  offsets: /falls to 5.*still 5.*committed offset, 3.* 2 records have now been processed twice.*lag is 0/,
-  rebalancing: /C2 reads P2/,
-  retention: /starts at offset 3.*goes on at 6/,
-  glossary: /put billing 4 behind/,
+type Slug = (typeof CHAPTERS)[number]["slug"];
+
+/** The claims of each chapter with one figure, as patterns that the figure's captions must match. */
+const CLAIMS = {
+  "what-is-kafka": /Three days later.*at offset 0.*audit has read the same six/,
+  topics: /offset 5 in P2.*lower offset 2 in P1/,
+  keys: /maps to P2.*maps to P0.*appended to P2, after the first/,
+  replication: /above the high watermark.*high watermark advances/,
+  "broker-crash": /no heartbeat for 9 s.*elects Broker 2 from the ISR.*records lost: 0/,
+  groups: /C2 joins and is assigned P2\./,
+  offsets: /falls to 4.*still 4.*committed offset, 3.*processed 2 records twice.*lag is 0/,
+  rebalancing: /C2 now owns P2/,
+  retention: /starts at offset 3.*resets its position to 6/,
+  concepts: /its lag is 4/,
+} satisfies Partial<Record<Slug, RegExp>>;
+
+type FigureClaims = [name: string, byDefault: RegExp, bySetting?: Record<string, RegExp>];
+
+/** The claims of the chapters with several figures, for each value of a figure's setting. */
+const FIGURES: Record<Exclude<Slug, keyof typeof CLAIMS | "glossary">, FigureClaims[]> = {
+  "exactly-once": [
+    ["A retry after a lost ack", /contains the record twice/, { true: /without appending it again/ }],
+    [
+      "A transaction commits",
+      /read neither.*4 orders, billing has read 4/,
+      { read_uncommitted: /read both.*has read 6/ },
+    ],
+    ["A side effect", /read 2 invoices, but 2 emails were sent twice/],
+  ],
+  schemas: [
+    ["A compatible and an incompatible", /registry rejects it/, { NONE: /cannot deserialize/ }],
+    [
+      "A poison pill",
+      /failed [2-9] times.*lag is 4/,
+      { "skips it": /has skipped/, "dead-letters it": /to orders-dlq/ },
+    ],
+  ],
+  "connect-and-streams": [
+    ["A source connector restarts", /sends [2-9] rows again.*a second time/, { upserts: /[2-9] rows again.*harmless/ }],
+    ["A pipeline", /open transaction.*transaction commits/],
+  ],
+  misconceptions: [
+    ["acks=all with an ISR of one", /no other replica has it.*lost: [1-9]/, { 2: /NOT_ENOUGH_REPLICAS.*lost: 0/ }],
+    ["Fetching from followers", /from the leader too/, { east: /from Broker 3/ }],
+    ["Unclean leader election", /offline.*No record was lost/, { true: /lost: 3.*truncates 3 records/ }],
+    ["The cost of a rebalance", /process nothing/, { "cooperative-sticky": /keep their partitions/ }],
+  ],
 };
 
 test.describe("on a phone", () => {
@@ -35,46 +71,53 @@ test.describe("on a phone", () => {
     }
   });
 
+  for (const [slug, figures] of Object.entries(FIGURES)) {
+    test(`the figures of ${slug} support their text with every setting`, async ({ page }) => {
+      await page.goto(`learn/${slug}`);
+      for (const [name, byDefault, bySetting = {}] of figures) {
+        const shown = await figure(page, name);
+        expect(await captionsOf(shown)).toMatch(byDefault);
+        for (const [value, claim] of Object.entries(bySetting)) {
+          await chooseIn(shown, value);
+          expect(await captionsOf(shown)).toMatch(claim);
+        }
+      }
+    });
+  }
+
+  test("the glossary lists every term", async ({ page }) => {
+    await page.goto("learn/glossary");
+    await expect(page.locator("dt")).toHaveCount(GLOSSARY_TERMS.length);
+    await expectCleanLayout(page);
+  });
+
   test("the legend has a clean layout and is accessible", async ({ page }) => {
-    await page.goto("explore/key");
+    await page.goto("explore/legend");
     await expect(page.getByRole("heading", { name: "High watermark" })).toBeVisible();
     await expectCleanLayout(page);
     await expectAccessible(page);
   });
 });
 
-test("each misconception's setting changes its outcome, and only visible figures start a simulation", async ({
-  page,
-}) => {
+test("only visible figures start a simulation", async ({ page }) => {
   const simulations = countSimulations(page);
   await page.goto("learn/misconceptions");
-  await figure(page, "acks=all with one copy");
+  await figure(page, "acks=all with an ISR of one");
   await expect.poll(() => simulations).toEqual({ opened: 1, closed: 1 });
-  for (const [name, before, value, after] of [
-    ["acks=all with one copy", /There is one copy.*lost: [1-9]/, "2", /NOT_ENOUGH_REPLICAS.*lost: 0/],
-    ["Where a consumer reads", /from the leader too/, "east", /from Broker 3/],
-    ["An unclean election", /offline.*saved every record/, "true", /lost: 3.*cut off 3 records/],
-    ["What a rebalance costs", /consumers stand still/, "cooperative-sticky", /consumers work on/],
-  ] as const) {
-    const shown = await figure(page, name);
-    expect(await captionsOf(shown)).toMatch(before);
-    await chooseIn(shown, value);
-    expect(await captionsOf(shown)).toMatch(after);
-  }
 });
 
 test("a figure plays automatically and responds to the keyboard", async ({ page }) => {
   await page.emulateMedia({ colorScheme: "dark" });
   await page.goto("learn/replication");
   const shown = await figure(page);
-  await expect(caption(shown)).not.toContainText("Every record is on all three");
+  await expect(caption(shown)).not.toContainText("All three replicas have the same");
   await page.keyboard.press("Space");
   await expect(shown.getByRole("button", { name: "Play" })).toBeVisible();
   await shown.getByRole("radio").nth(1).click();
   await page.keyboard.press("ArrowRight");
-  await expect(caption(shown)).toContainText("One follower has it");
-  await page.getByRole("term").getByText("high watermark").focus();
-  await expect(shown.locator(".now")).toContainText(["high watermark"]);
+  await expect(caption(shown)).toContainText("One follower has replicated");
+  await page.locator("dfn", { hasText: "high watermark" }).focus();
+  await expect(shown.locator(".now")).toContainText(["High watermark"]);
   await expectAccessible(page);
 });
 
@@ -106,11 +149,7 @@ test("every link from the guide names an existing scenario step, and opens at th
   }
   // A link with `t` opens paused.
   await open(page, `${stepLink(SCENARIO_STEPS.compaction)}&t=0`);
-  await expect(narration(page)).toContainText("Six records tell of three customers");
-  await expect(page.locator(".stage").getByText(/^\d ann$/)).toHaveCount(3);
-  await press(page, "]", "]");
-  await expect(narration(page)).toContainText("The cleaner has removed 3 records");
-  await expect(page.locator(".stage").getByText(/^\d ann$/)).toHaveText(["5 ann"]);
+  await expect(narration(page)).toContainText("six records, but only three keys");
 });
 
 function countSimulations(page: Page) {

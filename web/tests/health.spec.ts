@@ -32,14 +32,14 @@ test("the health summary reports the most severe problem", () => {
   const [short, below, offline] = [{ isr: [1, 3] }, { isr: [1] }, { leader: null, isr: [] }];
   const cases: [ClusterProblem, string][] = [
     [{}, "Your cluster is healthy."],
-    [{ second: { is_running: false } }, "Broker 2 does not answer this node."],
-    [{ partitions: [short, short] }, "2 partitions are under-replicated. Reads and writes go on."],
-    [{ partitions: [short, below] }, "1 partition is below min.insync.replicas. Writes with acks=all are refused."],
-    [{ partitions: [below, offline], offline: 9 }, "1 partition is offline. Nobody can read or write there."],
+    [{ second: { is_running: false } }, "Broker 2 is not responding to this node."],
+    [{ partitions: [short, short] }, "2 partitions are under-replicated. Reads and writes still succeed."],
+    [{ partitions: [short, below] }, "1 partition is below min.insync.replicas. Writes with acks=all are rejected."],
+    [{ partitions: [below, offline], offline: 9 }, "1 partition is offline. Produce and fetch requests fail."],
     [{ offline: 9 }, "9 internal partitions are offline."],
     [{ second: { is_fenced: true } }, "Broker 2 is down. No partition is affected."],
     [{ second: { is_fenced: true }, partitions: [offline] }, "Broker 2 is down. 1 partition is offline."],
-    [{ active: null, partitions: [offline] }, "This node hears no controller."],
+    [{ active: null, partitions: [offline] }, "This node cannot reach an active KRaft controller."],
   ];
   for (const [problem, words] of cases) expect(healthTextFor(problem)).toContain(words);
 });

@@ -4,7 +4,19 @@ import type { Page } from "@playwright/test";
 import { CLUSTER_SPEC } from "../src/cluster/spec";
 import { expectCleanLayout } from "./harness/layout";
 import { OTTLA } from "./harness/node";
-import { advance, choose, clock, fragment, moment, open, press, section, narration, entity } from "./harness/scene";
+import {
+  advance,
+  choose,
+  clock,
+  fragment,
+  moment,
+  open,
+  press,
+  section,
+  narration,
+  entity,
+  waitForAddress,
+} from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 /** Exports with the given menu item and returns the path of the downloaded file. */
@@ -19,11 +31,14 @@ test("a link and a run file restore the position, and the run exports as test, p
 }) => {
   await open(page, "explore/cluster?t=0");
   await press(page, ".", ".");
-  await choose(page, "Break something", "Stop Broker 2");
+  await choose(page, "Break something", "Crash Broker 2");
   await advance(page, 2);
   await entity(page, "P1 on Broker 2").click();
   await press(page, "l");
-  await expect(page.getByRole("status")).toContainText("The link to this moment");
+  await expect(page.getByRole("status")).toContainText("the link to this moment");
+  await waitForAddress(page);
+  // Selecting does not change the digest, so the address may still lack the selection.
+  await expect(page).toHaveURL(/sel=/);
   const shared = await moment(page);
 
   const other = await browser.newPage();
@@ -52,9 +67,45 @@ test("a link and a run file restore the position, and the run exports as test, p
   expect([first.kind, last.seq - first.seq + 1]).toEqual(["run.began", lines.length]);
 });
 
+test("reload and Back restore a changed sandbox, and Start over resets it", async ({ page }) => {
+  await open(page, "explore/sandbox?t=1");
+  // A new replication factor restarts the run with another spec, while a fault is a command.
+  await choose(page, /^Replication factor/, "2");
+  await advance(page, 1);
+  await choose(page, "Break something", "Crash Broker 2");
+  await advance(page, 1);
+  await waitForAddress(page);
+  const changed = await moment(page);
+
+  await page.reload();
+  await expect.poll(() => moment(page)).toEqual(changed);
+  await page.getByRole("link", { name: "Legend" }).click();
+  await expect(page).toHaveTitle(/Legend/);
+  await page.goBack();
+  await expect.poll(() => moment(page)).toEqual(changed);
+
+  await page.getByRole("link", { name: "Start over" }).click();
+  await expect(entity(page, /^P0 on Broker/)).toHaveCount(3);
+});
+
+test("a playing run resumes at its time after a reload, but not after Start over", async ({ page }) => {
+  const seconds = async () => parseFloat(await clock(page).innerText());
+  await open(page, "explore/sandbox?t=40");
+  await choose(page, /^Pace/, "×0.1");
+  await page.getByRole("button", { name: "Play" }).click();
+  await expect(page).toHaveURL(/sandbox$/);
+  await page.reload();
+  await expect(page.getByRole("button", { name: "Pause" })).toBeVisible();
+  expect(await seconds()).toBeGreaterThanOrEqual(40);
+  await page.getByRole("link", { name: "Start over" }).click();
+  await expect(page.getByRole("button", { name: "Pace: auto" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Pause" })).toBeVisible();
+  expect(await seconds()).toBeLessThan(40);
+});
+
 test("an evicted simulation is restored with the same digest", async ({ page }) => {
   await open(page, "explore/cluster?t=1");
-  await choose(page, "Break something", "Stop Broker 2");
+  await choose(page, "Break something", "Crash Broker 2");
   await advance(page, 1);
   const before = await moment(page);
   // Open simulations until the node evicts one of them. The node evicts the least recently used simulation first, so by
@@ -70,7 +121,9 @@ test("an evicted simulation is restored with the same digest", async ({ page }) 
     sockets.forEach((socket) => socket.close());
   });
   await press(page, ".");
-  await expect(page.getByRole("status")).toHaveText("This run was resting. Here it is again, at 2.000 s.");
+  await expect(page.getByRole("status")).toHaveText(
+    "The idle simulation was closed, and has been restored at 2.000 s.",
+  );
   await press(page, ",");
   expect(await moment(page)).toEqual(before);
 });
@@ -85,7 +138,7 @@ test("a lost connection keeps the view, and Try again resumes the run", async ({
   const before = await moment(page);
   await cut();
   await press(page, ".");
-  await expect(page.getByRole("alert")).toContainText("The node does not answer.");
+  await expect(page.getByRole("alert")).toContainText("The node is not responding.");
   expect(await moment(page)).toEqual(before);
   await page.getByText("Try again").click();
   await expect(page.getByRole("alert")).toHaveCount(0);
@@ -95,11 +148,11 @@ test("a lost connection keeps the view, and Try again resumes the run", async ({
 
 test("tampered, truncated and oversized links are rejected with a message", async ({ page }) => {
   const links: [string, RegExp][] = [
-    ["cluster?t=1&digest=0123456789abcdef", /does not replay to the digest/],
-    ["cluster?t=soon", /“t” must be a number/],
+    ["cluster?t=1&digest=0123456789abcdef", /does not match this run’s digest/],
+    ["cluster?t=soon", /“t” must be a non-negative number/],
     ["cluster?t=99999999", /A run lasts at most/],
-    [`sandbox?t=1${fragment({ spec: CLUSTER_SPEC }).slice(0, -20)}`, /cut or damaged/],
-    [`sandbox?t=2${fragment({ spec: { ...CLUSTER_SPEC, name: "x".repeat(20_000_000) } })}`, /larger than 256 KB/],
+    [`sandbox?t=1${fragment({ spec: CLUSTER_SPEC }).slice(0, -20)}`, /truncated or corrupt/],
+    [`sandbox?t=2${fragment({ spec: { ...CLUSTER_SPEC, name: "x".repeat(20_000_000) } })}`, /limit of 256 KB/],
     [`sandbox?t=3${fragment({ spec: { ...CLUSTER_SPEC, cluster: { brokers: 1_000_000 } } })}`, /brokers/],
     ["run/nothing", /scenario/],
   ];
@@ -108,9 +161,9 @@ test("tampered, truncated and oversized links are rejected with a message", asyn
     await expect(narration(page)).toHaveText("This run could not be opened.");
     await expect(page.getByRole("alert")).toContainText(sentence);
   }
-  const unset = { type: "set", target: "topic:orders", key: "retention.ms", value: null as never } as const;
+  const unset = { type: "set", target: "topic:orders", key: "retention.ms", value: null } as const;
   await open(page, `explore/sandbox?t=0&vs=nothing${fragment({ commands: [{ at_us: 0, cmd: unset }] })}`);
-  await expect(page.getByRole("status")).toHaveText("There is no such run to compare this one with.");
+  await expect(page.getByRole("status")).toHaveText("The run to compare with does not exist.");
 });
 
 test("an invalid run file is rejected and the current run continues", async ({ page }) => {
@@ -118,10 +171,10 @@ test("an invalid run file is rejected and the current run continues", async ({ p
   const before = await moment(page);
   const lie = JSON.stringify({ v: 1, spec: CLUSTER_SPEC, seed: 9, t_us: 5, digest: before.digest });
   for (const [text, sentence] of [
-    [lie.slice(0, 50), "not JSON"],
+    [lie.slice(0, 50), "not valid JSON"],
     ["null", "not a run"],
     [" ".repeat(300_000), "larger than"],
-    [lie, "does not replay"],
+    [lie, "does not match"],
   ] as const) {
     await page
       .getByLabel("Run file")
@@ -136,7 +189,7 @@ test("markup in a key is escaped, and inline scripts are blocked", async ({ page
   const key = "<img src=x onerror=a()>\x01";
   await open(
     page,
-    `explore/sandbox?t=1${fragment({ commands: [{ at_us: 1_000_000, cmd: { type: "send", prod: "Orders", key, value: "sent by hand" } }] })}`,
+    `explore/sandbox?t=1${fragment({ commands: [{ at_us: 1_000_000, cmd: { type: "send", prod: "Orders", key } }] })}`,
   );
   await press(page, ".", ".");
   await expect(narration(page)).toContainText(key);
@@ -145,7 +198,7 @@ test("markup in a key is escaped, and inline scripts are blocked", async ({ page
   expect(readFileSync(await exported(page, "Picture"), "utf8")).toContain("&lt;img src=x onerror=a()&gt;\ufffd");
 
   const victim = await browser.newPage();
-  await victim.goto("explore/key");
+  await victim.goto("explore/legend");
   await victim.evaluate(() =>
     document.head.append(Object.assign(document.createElement("script"), { text: "window.name = 'taken'" })),
   );

@@ -1,5 +1,6 @@
 import type { Page } from "@playwright/test";
 import kafkajs, { type Admin } from "kafkajs";
+import { scenarios } from "../site";
 import type { Live } from "../src/contract";
 import { expectAccessible, expectCleanLayout } from "./harness/layout";
 import { type Node, startNode } from "./harness/node";
@@ -8,10 +9,12 @@ import { expect, test } from "./harness/test";
 
 test("a new node shows the landing page, which opens the configured sandbox", async ({ page }) => {
   await open(page, "./");
-  await expect(page.getByText("Your cluster is running. One broker waits for a first record.")).toBeVisible();
+  await expect(page.getByText("Your cluster is running. It has 1 broker and no topics yet.")).toBeVisible();
   for (const name of ["Metrics", "Health", "Readiness"]) {
     await expect(await page.request.get((await page.getByRole("link", { name }).getAttribute("href")) ?? "")).toBeOK();
   }
+  await expect(page.getByRole("link", { name: "Start with the walkthrough" })).toBeInViewport();
+  await expect(page.locator('main a[href^="explore/run/"]')).toHaveCount(scenarios().length);
   await expectAccessible(page);
   await page.setViewportSize({ width: 320, height: 700 });
   await expectCleanLayout(page);
@@ -98,18 +101,16 @@ test.describe.serial("three nodes with a real client", () => {
   test("creating a topic shows the cluster with health, brokers and lag, and entities can be selected", async ({
     page,
   }) => {
-    await expect(page.getByText("Three brokers wait for a first record.")).toBeVisible();
+    await expect(page.getByText("It has 3 brokers and no topics yet.")).toBeVisible();
     await fill();
-    await expect(narration(page)).toHaveText(
-      "Your cluster is healthy. Only analytics is behind, by 7 records on orders.",
-    );
-    await expect(entity(page, /^Broker \d, alive/)).toHaveCount(3);
+    await expect(narration(page)).toHaveText("Your cluster is healthy. Only analytics has lag: 7 records on orders.");
+    await expect(entity(page, /^Broker \d, running/)).toHaveCount(3);
     await expect(entity(page, "P0 on Broker 3, leader")).toBeVisible();
     await expectCleanLayout(page);
     await expectAccessible(page);
 
     const selected = page.getByRole("region", { name: "Selection" });
-    await entity(page, "Broker 2, alive").click();
+    await entity(page, "Broker 2, running").click();
     await expect(selected.getByRole("heading")).toHaveText("Broker 2");
     await expect(
       selected.getByRole("button"),
@@ -117,15 +118,19 @@ test.describe.serial("three nodes with a real client", () => {
     ).toHaveCount(1);
     await selected.getByRole("button", { name: "Close" }).press("Escape");
     await expect(selected).toBeHidden();
-    await expect(entity(page, "Broker 2, alive")).toBeFocused();
+    await expect(entity(page, "Broker 2, running")).toBeFocused();
   });
 
   test("the simulated copy has the same brokers, topics, leaders and groups", async ({ page }) => {
     const live = await shapeOn(page);
     expect(live).toEqual(
-      expect.arrayContaining(["Topic orders, 3 partitions", "P0 on Broker 3, leader", "Group billing"]),
+      expect.arrayContaining([
+        "Topic orders, 3 partitions, replication factor 3",
+        "P0 on Broker 3, leader",
+        "Group billing",
+      ]),
     );
-    await page.getByRole("button", { name: "Explore a copy of it" }).click();
+    await page.getByRole("button", { name: "Simulate a copy" }).click();
     await page.waitForURL(/explore\/sandbox/);
     await waitForIdle(page);
     expect(await shapeOn(page)).toEqual(live);
@@ -140,7 +145,7 @@ test.describe.serial("three nodes with a real client", () => {
     await leave();
     await choose(page, /^Topics/, "views from P8");
     await expect(entity(page, /^P13 of views/)).toBeVisible();
-    await page.getByRole("button", { name: "Explore a copy of it" }).click();
+    await page.getByRole("button", { name: "Simulate a copy" }).click();
     await expect(page.getByRole("alert")).toContainText("It has 12 of the 14 partitions of views.");
     await page.getByRole("link", { name: "Open it anyway" }).click();
     await expect(entity(page, "Topic views, 12 partitions")).toBeVisible();
@@ -148,7 +153,7 @@ test.describe.serial("three nodes with a real client", () => {
 
   test("a killed broker and its partitions are reported until it restarts", async ({ page }) => {
     await page.setViewportSize({ width: 390, height: 844 });
-    const problem = page.getByRole("region", { name: "Partitions in trouble" });
+    const problem = page.getByRole("region", { name: "Unhealthy partitions" });
     cluster.writeLine("kill 2");
     await expect(narration(page)).toContainText("Broker 2 is down. 17 partitions are under-replicated.");
     await expect(entity(page, /^Broker 2, (stopped|fenced)/)).toBeVisible();
@@ -163,8 +168,8 @@ test.describe.serial("three nodes with a real client", () => {
     await expect(entity(page, /^Broker \d/)).toHaveCount(3);
     const colour = await narration(page).evaluate((heading) => getComputedStyle(heading).color);
     cluster.signal("SIGSTOP");
-    await expect(page.getByRole("alert")).toContainText("Live feed lost.");
-    await expect(page.getByText(/^seen [\d.]+ s ago$/)).toBeVisible();
+    await expect(page.getByRole("alert")).toContainText("Connection lost.");
+    await expect(page.getByText(/^updated [\d.]+ s ago$/)).toBeVisible();
     await expect(narration(page)).not.toHaveCSS("color", colour);
     await expect(entity(page, /^Broker \d/)).toHaveCount(3);
     cluster.signal("SIGCONT");

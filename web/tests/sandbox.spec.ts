@@ -1,6 +1,6 @@
 import type { Spec } from "../src/contract";
 import { expectCleanLayout } from "./harness/layout";
-import { advance, choose, fragment, open, press, section, narration, entity } from "./harness/scene";
+import { advance, choose, click, fragment, open, press, section, narration, entity } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test("the settings change partitions, replication factor, acks and consumers", async ({ page }) => {
@@ -12,56 +12,100 @@ test("the settings change partitions, replication factor, acks and consumers", a
   await expect(section(page, "Below: without partitions=4 for orders")).not.toContainText("P3");
   await press(page, "c");
   await choose(page, /^Consumers/, "5 consumers");
-  await choose(page, /^Replication factor/, "2 copies");
+  await choose(page, /^Replication factor/, "2");
   await expect(entity(page, /^P\d on Broker/)).toHaveCount(8);
   await expect(entity(page, /^billing C\d, idle/)).toHaveCount(1);
   await expect(narration(page)).toContainText("one idle consumer");
-  await choose(page, /^acks/, "the leader alone");
+  await choose(page, /^acks/, "acks=1");
   await expect(entity(page, "Producer Orders, acks=1")).toBeVisible();
   for (const [what, name] of [
     ["broker", "Broker 4"],
     ["producer", "Producer Payments"],
-    ["group", "Group analytics"],
-    ["topic", "Topic payments"],
+    ["consumer group", "Group analytics"],
+    ["topic", /^Topic payments/],
   ] as const) {
     await choose(page, "Add or remove", `Add a ${what}`);
     await expect(entity(page, name)).toBeVisible();
   }
-  await choose(page, "Break something", "Stop Broker 2");
+  await choose(page, "Break something", "Crash Broker 2");
   await advance(page, 1);
-  await expect(entity(page, "Broker 2, stopped")).toBeVisible();
+  await expect(entity(page, "Broker 2, crashed")).toBeVisible();
   await expectCleanLayout(page);
 });
 
 test("changes that Kafka does not support are rejected with a reason", async ({ page }) => {
   await open(page, "explore/sandbox?t=0");
   for (const [word, reason] of [
-    [/^Partitions/, /2 partitions Partitions can be added, never removed/],
-    [/^Destination/, /a consumer Producers write to topics only/],
-    [/^Replication factor/, /4 copies Each copy needs a broker/],
+    [/^Partitions/, /2 partitions .*cannot remove/],
+    [/^Destination/, /a consumer Producers write only to topics/],
+    [/^Replication factor/, /4 The replication factor cannot exceed/],
   ]) {
     await page.getByRole("button", { name: word }).click();
     await expect(page.getByRole("menuitemradio", { name: reason })).toBeDisabled();
     await page.keyboard.press("Escape");
   }
-  await choose(page, /^acks/, "nobody");
+  await choose(page, /^acks/, "acks=0");
   await page.getByText("More settings").click();
   await choose(page, /^enable.idempotence/, "true");
   await expect(page.getByRole("alert")).toContainText("acks");
 });
 
-test("a group added a month later receives the records that retention kept", async ({ page }) => {
+test("a group added 30 days later receives the records that retention kept", async ({ page }) => {
   await open(page, "explore/sandbox?variant=analytics&t=2");
-  await choose(page, "Add or remove", "Add a group a month later");
+  await choose(page, "Add or remove", "Add a consumer group 30 days later");
   await expect(narration(page)).toContainText(/30 days later.*already deleted \d+ records/);
   await choose(page, /^Preset/, "payments");
   await page.getByText("More settings").click();
   await choose(page, /^Network/, "one region");
   await choose(page, /^cleanup.policy/, "compact");
   await expect(section(page, "More settings")).toContainText(/compact.*one region/);
-  await choose(page, "Add or remove", "Add a group a month later");
+  await choose(page, "Add or remove", "Add a consumer group 30 days later");
   await advance(page, 5);
   await expect(narration(page)).toContainText(/audit has read \d+ records.*still starts at offset 0/);
+});
+
+test("the narration stays true at rate 0, with empty brokers, and without a controller", async ({ page }) => {
+  await open(page, "explore/sandbox?t=1");
+  await choose(page, /^Brokers/, "7 brokers");
+  await advance(page, 2);
+  await expect(narration(page)).toContainText("on three of seven brokers");
+  await choose(page, /^Rate/, "0 records");
+  await expect(narration(page)).toContainText("No producer is sending");
+  await page.locator('.stage [data-id^="ctrl:"]').first().click();
+  await choose(page, "Break something", "Crash Controller 101");
+  await page.keyboard.press("Escape");
+  await choose(page, "Break something", "Crash Broker 2");
+  await expect(narration(page)).toContainText(/Broker 2 has crashed.*No controller is active/);
+});
+
+test("killing a broker says how Ottla differs from Kafka, in the menu and in the narration", async ({ page }) => {
+  await open(page, "explore/sandbox?t=1");
+  await page.getByRole("button", { name: "Break something" }).click();
+  await page.getByRole("menuitem", { name: /^Kill the process.*Kafka would wait/ }).click();
+  await expect(narration(page)).toContainText(/Ottla.*Kafka would wait up to 9 s/);
+});
+
+test("the pipeline preset rejects an incompatible schema, and recovers from a poison pill", async ({ page }) => {
+  await open(page, "explore/sandbox?variant=pipeline&t=3");
+  // Changing the replication factor restarts the run, which must keep the components.
+  await choose(page, /^Replication factor/, "2");
+  await advance(page, 3);
+  const select = (id: string) => page.locator(`.stage [data-id="${id}"]`).first().press("Enter");
+  await select("prod:orders-db");
+  await expect(section(page, "Selection").getByRole("link", { name: "examples/pipeline" })).toBeVisible();
+  await click(page, "Send a poison pill");
+  await advance(page, 6);
+  await expect(narration(page)).toContainText("poison pill");
+  await select("group:enricher");
+  await click(page, "Skip poison pills");
+  await advance(page, 20);
+  await expect(section(page, "Selection")).toContainText(/Skipped\s*1/);
+  await select("prod:orders-db");
+  await click(page, "Deploy an incompatible schema");
+  await advance(page, 2);
+  await expect(narration(page)).toContainText("incompatible schema");
+  await select("registry");
+  await expect(section(page, "Selection")).toContainText("Last rejected for orders-value");
 });
 
 test("the largest cluster has a clean layout", async ({ page }) => {

@@ -1,13 +1,20 @@
 import type { Page } from "@playwright/test";
-import { expectCleanLayout } from "./harness/layout";
-import { choose, open, press, section, narration, entity } from "./harness/scene";
+import { readFileSync } from "node:fs";
+import type { Spec } from "../src/contract";
+import { THEMES } from "../src/shell/themes";
+import { expectCleanLayout, findViewportProblems } from "./harness/layout";
+import { choose, click, open, press, section, narration, entity } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
-const FIRST = ["Kafka 101", "Consumer crash", "Broker crash", "Hot partition", "Scaling consumers", "Many groups"];
+const FIRST = THEMES[0]!.slugs;
+
+const specOf = (slug: string): Spec =>
+  JSON.parse(readFileSync(new URL(`../../crates/explorer/scenarios/${slug}.json`, import.meta.url), "utf8"));
+const variantName = (slug: string, variant: string) => specOf(slug).variants!.find(({ id }) => id === variant)!.name;
 
 /** Steps through the scenario with the keyboard and checks that all expectations hold. */
 async function playToEnd(page: Page) {
-  const ending = section(page, "How it ended");
+  const ending = section(page, "Expectations");
   while (!(await ending.isVisible())) {
     await press(page, "]");
     await expectCleanLayout(page);
@@ -17,7 +24,7 @@ async function playToEnd(page: Page) {
 
 /** Returns one result's value for each variant, in variant order. */
 async function compared(page: Page, label: string | RegExp): Promise<number[]> {
-  const result = section(page, "The variants compared").getByRole("group", { name: label, exact: true });
+  const result = section(page, "Results by variant").getByRole("group", { name: label, exact: true });
   await expect(result).not.toContainText("running", { timeout: 150_000 });
   return (await result.getByRole("cell").allInnerTexts()).map((text) => Number(text.replaceAll(",", "")));
 }
@@ -34,9 +41,9 @@ async function chooseByKeys(page: Page, opener: string, ...moves: string[]) {
   for (const key of [...moves, "Enter"]) await page.keyboard.press(key);
 }
 
-for (const name of FIRST) {
-  test(`${name} plays to the end and meets its expectations`, async ({ page }) => {
-    await open(page, `explore/run/${name.toLowerCase().replace(" ", "-")}?t=0`);
+for (const slug of FIRST) {
+  test(`${slug} plays to the end and meets its expectations`, async ({ page }) => {
+    await open(page, `explore/run/${slug}?t=0`);
     await playToEnd(page);
   });
 }
@@ -48,8 +55,8 @@ test("keyboard only: open a scenario, change its variant, select, inject a fault
   await tabTo(page, /^Scenarios/);
   await page.keyboard.press("Enter");
   await expect
-    .poll(async () => (await page.getByRole("menu").locator("span").allInnerTexts()).slice(0, 6))
-    .toEqual(FIRST);
+    .poll(async () => (await page.getByRole("menuitemradio").locator("span").allInnerTexts()).slice(0, 6))
+    .toEqual(FIRST.map((slug) => specOf(slug).name));
   await chooseByKeys(page, "ArrowDown", "ArrowDown");
   await expect(page).toHaveTitle(/Broker crash/);
   await tabTo(page, /^Variant/);
@@ -63,24 +70,53 @@ test("keyboard only: open a scenario, change its variant, select, inject a fault
   await chooseByKeys(page, "f", "ArrowDown", "ArrowDown", "ArrowDown", "ArrowDown");
   await expect(entity(page, "Broker 3, killed")).toBeVisible();
   await press(page, "w");
-  await expect(section(page, "What happened")).toContainText("because you");
+  await expect(section(page, "Events")).toContainText("because you");
   await press(page, "?");
   await expect(page.getByRole("dialog")).toContainText("Play or pause");
 });
 
-test("a new group reads the whole log from 'earliest', and only new records from 'latest'", async ({ page }) => {
-  await open(page, "explore/run/many-groups?variant=latest&act=audit&t=0");
-  await page.getByLabel("Pause at each turn of the story").check();
-  await choose(page, "Guess", "all of them");
-  await expect(page.locator(".rule")).toContainText("Which of the 30 orders will audit get? You guessed: all of them.");
-  await expect(page.getByRole("button", { name: "Play", exact: true })).toBeVisible();
-  await expect(narration(page)).toContainText("Audit begins at the end");
-  await page.getByText("The story so far").click();
-  await section(page, "The story so far").getByText("The orders are still in the log.").click();
-  await expect(narration(page)).toContainText("Both groups have read all 30 orders");
-  await press(page, "c");
-  const [retained] = await compared(page, "Records in the log");
-  expect(await compared(page, "Read by audit")).toEqual([retained, 5]);
+test("a quiz repeats the guess at its answer, and the history seeks to an earlier step", async ({ page }) => {
+  const steps = specOf("many-groups").steps!.filter(({ text, only }) => text && (!only || only.includes("latest")));
+  const { id, quiz } = steps.find((step) => step.quiz)!;
+  const guess = quiz!.choices[0]!;
+  await open(page, `explore/run/many-groups?variant=latest&act=${id}&t=0`);
+  const asked = await narration(page).innerText();
+  await page.getByRole("checkbox", { name: /^Pause at each/ }).check();
+  await choose(page, "Guess", guess);
+  await expect(page.locator(".rule")).toContainText(`${quiz!.question} You guessed: ${guess}.`);
+  await page.getByText("Steps so far").click();
+  const history = section(page, "Steps so far").getByRole("listitem");
+  await history
+    .nth(steps.findIndex((step) => step.id === id))
+    .getByRole("button")
+    .click();
+  await expect(narration(page)).toHaveText(asked);
+});
+
+test("with Broker 2 crashed at once, Kafka 101 derives its narration and never claims three replicas", async ({
+  page,
+}) => {
+  await open(page, "explore/run/kafka-101?t=0");
+  const opening = await narration(page).innerText();
+  await choose(page, "Break something", "Crash Broker 2");
+  await expect(narration(page)).toContainText("Broker 2 has crashed");
+  await expect(page.locator(".rule")).toContainText("text is paused");
+  while (!(await section(page, "Expectations").isVisible())) {
+    await press(page, ".");
+    await expect(narration(page)).not.toContainText(/all three|three (in-sync )?(replicas|brokers) have/i);
+  }
+  await click(page, "Start over");
+  await expect(narration(page)).toHaveText(opening);
+  await expect(page.locator(".rule")).not.toContainText("text is paused");
+});
+
+test("two compared runs fit the window", async ({ page }) => {
+  await page.setViewportSize({ width: 1280, height: 720 });
+  for (const link of ["hot-partition?t=10&vs=salted", "rolling-restart?t=4&vs=crash"]) {
+    await open(page, `explore/run/${link}`);
+    await expect(narration(page)).toHaveText(/^Above, .* Below, /);
+    expect(await findViewportProblems(page)).toEqual([]);
+  }
 });
 
 test("without an unclean election the partition is offline; with one, records are lost", async ({ page }) => {
@@ -90,14 +126,18 @@ test("without an unclean election the partition is offline; with one, records ar
   await press(page, "c", "]", "l");
   await expect(page).toHaveURL(/vs=elect/);
   await expect(narration(page)).toHaveText(
-    "Above, P0 has lost no acknowledged record. Below, P0 has lost acknowledged records.",
+    "Above, P0 has lost no acknowledged records. Below, P0 has lost acknowledged records.",
   );
-  await expect(section(page, "What else differs")).toContainText(/Above, P0 is offline. Below, Broker \d leads P0./);
-  await expect(section(page, "Above: halt")).toContainText("offline");
-  await expect(section(page, "Below: elect").locator(".now").first()).toHaveText("P0");
+  await expect(section(page, "Other differences")).toContainText(/Above, P0 is offline. Below, Broker \d leads P0./);
+  await expect(section(page, `Above: ${variantName("unclean-election", "halt")}`)).toContainText("offline");
+  await expect(
+    section(page, `Below: ${variantName("unclean-election", "elect")}`)
+      .locator(".now")
+      .first(),
+  ).toHaveText("P0");
   await expectCleanLayout(page);
   await choose(page, /^Compared with/, "stop comparing");
-  await choose(page, /^Variant/, "elect");
+  await choose(page, /^Variant/, variantName("unclean-election", "elect"));
   await playToEnd(page);
   await expect(page.getByTestId("ledger-lost-acked")).toHaveText(/^[1-9]/);
   await expect(page.getByTestId("ledger-truncated")).toHaveText(/^[1-9]/);
@@ -105,7 +145,10 @@ test("without an unclean election the partition is offline; with one, records ar
 
 test("a rebalance storm causes the most lag with the eager protocol", async ({ page }) => {
   await open(page, "explore/run/rebalance-storm?t=0&vs=static");
-  const [eager, ...others] = await compared(page, /^Lag area/);
+  const [eager, ...others] = await compared(
+    page,
+    specOf("rebalance-storm").results!.find(({ value }) => value.includes("lag_area"))!.label,
+  );
   expect(others).toHaveLength(3);
   expect(Math.max(...others)).toBeLessThan(eager!);
   await expect(page.getByRole("img", { name: /^Lag of/ })).toHaveCount(4);

@@ -1,6 +1,8 @@
+import { scenarios } from "../site";
+import { THEMES } from "../src/shell/themes";
 import { expectAccessible, expectCleanLayout } from "./harness/layout";
 import { startProxy } from "./harness/proxy";
-import { choose, clock, open, press, waitForIdle, narration } from "./harness/scene";
+import { choose, clock, open, press, waitForAddress, waitForIdle, narration } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test("every page works under a proxy prefix and makes no requests outside it", async ({ page, node }) => {
@@ -9,31 +11,37 @@ test("every page works under a proxy prefix and makes no requests outside it", a
   page.on("response", (response) => response.status() >= 400 && failed.push(response.url()));
   await page.goto(proxy.url);
   for (const name of [
+    "Simulator",
+    "Walkthrough",
     "Cluster",
     "Producing",
     "Groups",
     "Offsets",
     "Replication",
+    "Transactions",
     "One record",
     "Sandbox",
+    "Legend",
     "Guide",
-    "Key",
     "Live cluster",
   ]) {
     const link = page.getByRole("banner").getByRole("link", { name, exact: true });
     await link.click();
-    await expect(link).toHaveAttribute("aria-current", "page");
-    await expect(page.locator('[aria-busy="true"]')).toHaveCount(0);
+    await expect(link).toHaveAttribute("aria-current");
+    await expect(page.locator('main[aria-busy="true"]')).toHaveCount(0);
     await expect(page.getByRole("alert")).toHaveCount(0);
     await expect(narration(page)).not.toContainText("no page");
     const links = await page
       .locator("a[href]")
       .evaluateAll((all) => all.map((link) => new URL(link.getAttribute("href")!, document.baseURI).href));
-    expect(links.filter((href) => !href.startsWith(proxy.url))).toEqual([]);
+    expect(links.filter((href) => !href.startsWith(proxy.url) && !href.startsWith("https:"))).toEqual([]);
   }
+  await open(page, `${proxy.url}explore?t=0`);
   await choose(page, "Scenarios", "Kafka 101");
   await expect(page).toHaveTitle(/Kafka 101/);
-  await press(page, "]", "l");
+  await waitForIdle(page);
+  await press(page, "]");
+  await waitForAddress(page);
   await expect(page).toHaveURL(/\/tools\/ottla\/explore\/run\/kafka-101\?.*digest=/);
   const digest = await page.getByTestId("digest").innerText();
   await page.reload();
@@ -54,9 +62,23 @@ test("the first page load is small and includes no simulation code", async ({ pa
   expect((await Promise.all(scripts)).some((script) => script.includes("api/v1/sim"))).toBe(false);
 });
 
+test("every scenario is in exactly one theme", () => {
+  expect(THEMES.flatMap(({ slugs }) => slugs).sort()).toEqual(scenarios().sort());
+});
+
+test("the scenario menu fits a short window", async ({ page }) => {
+  await page.setViewportSize({ width: 1366, height: 650 });
+  await page.goto("explore/legend");
+  await page.getByRole("button", { name: "Scenarios" }).click();
+  const items = page.getByRole("menuitemradio");
+  await expect(items).toHaveCount(scenarios().length);
+  for (const item of await items.all()) await expect(item).toBeInViewport({ ratio: 0.99 });
+  await expectAccessible(page);
+});
+
 test("the theme follows the system setting until the user chooses one", async ({ page }) => {
   await page.emulateMedia({ colorScheme: "dark" });
-  await page.goto("explore/key");
+  await page.goto("explore/legend");
   await expect(page.locator("body")).toHaveCSS("background-color", "rgb(20, 22, 26)");
   await page.getByRole("button", { name: "Light" }).click();
   await page.reload();
@@ -67,7 +89,7 @@ test("the theme follows the system setting until the user chooses one", async ({
 for (const scene of ["cluster", "sandbox"]) {
   test(`the ${scene} is accessible in both themes and has a clean layout at every width`, async ({ page }) => {
     await open(page, `explore/${scene}?t=3&sel=rep:orders/1@2`);
-    await choose(page, "Break something", "Stop Broker 2");
+    await choose(page, "Break something", "Crash Broker 2");
     await expectAccessible(page);
     await page.emulateMedia({ colorScheme: "dark" });
     await expect(page.getByRole("button", { name: "Light" })).toBeVisible();
@@ -90,12 +112,12 @@ test("reduced motion disables movement, and values still update", async ({ page 
   });
   await page.emulateMedia({ reducedMotion: "reduce" });
   await open(page, "explore/cluster?t=1");
-  const written = async () => Number(await page.getByTestId("ledger-acked").innerText());
-  const before = await written();
+  const acked = async () => Number(await page.getByTestId("ledger-acked").innerText());
+  const before = await acked();
   await press(page, "+", "+", "Space");
-  await expect.poll(written).toBeGreaterThan(before + 5);
+  await expect.poll(acked).toBeGreaterThan(before + 5);
   await expect(page.locator("body")).not.toHaveAttribute("data-moved");
-  await page.getByLabel("Nothing flies").uncheck();
+  await page.getByLabel("Reduce motion").uncheck();
   await expect(page.locator("body")).toHaveAttribute("data-moved");
 });
 
@@ -105,7 +127,7 @@ test("a scenario plays on a phone with the clock visible", async ({ page }) => {
   await expect(clock(page)).toBeInViewport();
   await choose(page, /^Pace/, "×100");
   await page.getByRole("button", { name: "Play" }).click();
-  await expect(page.getByText("Kafka 101, the end.")).toBeVisible();
+  await expect(page.locator("main[data-ended]")).toBeVisible();
   await waitForIdle(page);
   await expect(clock(page)).toBeInViewport();
   await expectCleanLayout(page);

@@ -2,9 +2,10 @@
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
-import { basename, dirname } from "node:path";
+import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
+import { gzipSync } from "node:zlib";
 import { connectToEngine, SITE, scenarios } from "../site";
 import { goTo } from "../src/simulation/connect";
 import { OTTLA } from "./harness/node";
@@ -24,13 +25,23 @@ const test = withNode.extend({
   },
 });
 
+test("the whole site is a download of less than 2 MB from a host that uses gzip", () => {
+  const files = readdirSync(SITE, { recursive: true, encoding: "utf8" })
+    .map((path) => join(SITE, path))
+    .filter((path) => statSync(path).isFile());
+  const total = (size: (path: string) => number) => files.reduce((sum, path) => sum + size(path), 0);
+  const download = total((path) => gzipSync(readFileSync(path)).length);
+  console.log(`The site has ${total((path) => statSync(path).size)} bytes, or ${download} with gzip.`);
+  expect(download).toBeLessThan(2_000_000);
+});
+
 test("the simulation runs without a node", async ({ page }) => {
   await page.goto("explore");
   const moved = await page.waitForFunction(() => document.querySelector(".flight") && performance.now());
   console.log(`The first record moved after ${Math.round(Number(await moved.jsonValue()))} ms.`);
   await waitForIdle(page);
   console.log(`The engine had caught up after ${await page.evaluate(() => Math.round(performance.now()))} ms.`);
-  await expect(narration(page)).toContainText(/Broker \d stores order/);
+  await expect(narration(page)).toContainText(/Broker \d appends record order/);
 });
 
 test("the prerendered snapshot matches the state that the engine reaches", async ({ page, context }) => {
@@ -38,7 +49,7 @@ test("the prerendered snapshot matches the state that the engine reaches", async
   await context.route("**/engine-*", (route) => route.fulfill({ status: 503 }));
   await page.goto("explore");
   await expect(page.getByRole("alert")).toBeVisible();
-  await expect(narration(page)).toContainText("Orders sends order");
+  await expect(narration(page)).toContainText("Orders sends record order");
   const prerendered = await shown();
   await context.unrouteAll();
   await page.getByRole("button", { name: "Try again" }).click();
@@ -55,10 +66,25 @@ test("scenarios, the guide and the home page can be opened by URL", async ({ pag
   await expect(narration(page)).toBeVisible();
 });
 
+test("the engine is loaded only where a simulation runs", async ({ page, context }) => {
+  const requested: string[] = [];
+  context.on("request", (request) => /\/(engine|worker-main)-/.test(request.url()) && requested.push(request.url()));
+  for (const path of ["", "learn", "learn/glossary", "explore/legend"]) {
+    await page.goto(path);
+    await expect(narration(page)).toBeVisible();
+  }
+  await page.getByRole("button", { name: "Scenarios" }).click();
+  await expect(page.getByRole("menuitemradio")).toHaveCount(scenarios().length);
+  expect(requested).toEqual([]);
+  await page.goto("learn/keys");
+  await page.getByRole("figure").first().scrollIntoViewIfNeeded();
+  await expect.poll(() => requested.join()).toContain("/engine-");
+});
+
 test("an engine load failure is reported and can be retried", async ({ page, context }) => {
   await context.route("**/engine-*", (route) => route.fulfill({ status: 503 }));
   await page.goto("explore/groups");
-  await expect(page.getByRole("alert")).toContainText("answers 503");
+  await expect(page.getByRole("alert")).toContainText("HTTP status 503");
   await context.unrouteAll();
   await page.getByRole("button", { name: "Try again" }).click();
   await expect(page.locator(".drawing").first()).toBeVisible();

@@ -1,4 +1,3 @@
-import type { Cell } from "../contract";
 import type { Box } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { Strip, type StripProps } from "../marks/strip";
@@ -29,7 +28,7 @@ export function Cells({
   from,
   to,
   ...appearance
-}: CellRow & Span & Pick<StripProps, "isLeader" | "hw" | "highlight" | "isGap">) {
+}: CellRow & Span & Pick<StripProps, "isLeader" | "hw" | "highlight" | "isGap" | "cells">) {
   const within = (spans: Span[]) =>
     spans
       .map((span) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to) }))
@@ -64,23 +63,26 @@ export function MissingRecords({ axis, y, height, from, to }: CellRow & Span) {
   ) : null;
 }
 
-/**
- * Labels each column with its offset, shortened to two digits if it does not fit. Cells in `keyed` also show their key.
- */
-export function OffsetNumbers({ axis, y, keyed = [] }: { axis: Axis; y: number; keyed?: Cell[] }) {
+/** Labels each column with its offset, shortened to two digits if it does not fit. */
+export function OffsetNumbers({ axis, y }: { axis: Axis; y: number }) {
   const isShort = textWidth(number(axis.offsets.at(-1))) > axis.pitch - 4;
-  const caption = (offset: number) => {
-    const digits = isShort && offset > 99 ? `’${String(offset).slice(-2)}` : number(offset);
-    const key = keyed.find((cell) => cell.offset === offset)?.key;
-    return key ? fit([axis.pitch < 54 ? key : `${digits} ${key}`, key, digits], axis.pitch - 8) : digits;
-  };
   return (
-    <g class="mid" aria-hidden="true">
+    <g class="mid" data-word="Offset" aria-hidden="true">
       {axis.offsets.map((offset) => (
         <text x={cellMiddle(axis, offset)} y={y}>
-          {caption(offset)}
+          {isShort && offset > 99 ? `’${String(offset).slice(-2)}` : number(offset)}
         </text>
       ))}
     </g>
+  );
+}
+
+/** Labels a cell with the first of `words` that fits, if any. `y` is the baseline. */
+export function CellLabel(props: { axis: Axis; offset: number; y: number; words: string[]; appearance?: string }) {
+  const { axis, offset, y, words, appearance = "" } = props;
+  return (
+    <text class={`mid ${appearance}`} x={cellMiddle(axis, offset)} y={y}>
+      {fit([...words, ""], axis.pitch - 4)}
+    </text>
   );
 }

@@ -1,58 +1,60 @@
-import type { TopicPartition } from "../cluster/entities";
-import type { Event, Group, GroupOffset, Member, Partition } from "../contract";
+import type { ComponentChildren } from "preact";
+import { partitionsOf, type TopicPartition } from "../cluster/entities";
+import type { Event, Group, GroupOffset, Partition, Topic } from "../contract";
 import { Drawing, Selectable, Sized } from "../marks/drawing";
+import { clamp } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
-import { MachineBox, Ring } from "../marks/shapes";
-import { count, number } from "../text/format";
+import { count, duration, number } from "../text/format";
 import { ofKind } from "../simulation/view";
-import { Commits } from "./commits";
-import { Choices, CHOICES_HEIGHT, focusGroup, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
-import { HeartbeatReceiver } from "./heartbeat-receiver";
-import { coordinatorOf, MEMBER_CAPTIONS, memberRing, memberProblem } from "./member-status";
+import {
+  Choices,
+  CHOICES_HEIGHT,
+  findCell,
+  focusGroup,
+  focusLog,
+  logsOf,
+  useSubjects,
+  type CloseUpProps,
+} from "./focus";
+import { holdersHeight, OffsetHolders } from "./offset-holders";
+import { OUTPUT_LOG_HEIGHT, outputLabel, OutputLog } from "./output-log";
 import { Progress, progressHeight, progressLabel } from "./progress";
-import { leaderOf, segmentsOf } from "./replica-status";
+import { leaderOf } from "./replica-status";
+import { SEGMENT_LABELS_HEIGHT } from "./segments";
 
 interface ConsumerProgressProps extends CloseUpProps {
   /** Past poll, stop and processing events, used to label redelivered and skipped records. */
   past?: Event[];
-  /** Hides the consumer and its coordinator. */
+  /** Hides the consumer, its coordinators and its output. */
   isLogOnly?: boolean;
 }
 
-type ComputedLayout = ConsumerProgressProps & TopicPartition & { group: Group; offsets: GroupOffset; width: number };
+type PictureProps = ConsumerProgressProps & TopicPartition & { group?: Group; width: number; height: number };
 
-const RING_X = 26;
-const TEXT_X = RING_X + 16;
-const BOX_HEIGHT = 64;
+const WIDE_FROM = 800;
+const DAY_MS = 86_400_000;
+/** The room for a log's title: to its left in the wide layout, and otherwise above it. */
+const TITLE = { width: 156, height: 32 };
 
-/** Shows one group's progress on one partition: the log, the consumer and the committed offsets. */
+/** Shows one group's progress on one partition: the log, the consumer, the committed offsets and the group's output. */
 export function ConsumerProgress(props: ConsumerProgressProps) {
   const subjects = useSubjects(props.highlight);
   const group = focusGroup(props.state, subjects);
   const log = focusLog(props.state, subjects, group);
   if (!log) return null;
-  return <Sized>{(width) => <Picture {...props} {...log} group={group} width={width} />}</Sized>;
+  return (
+    <Sized>{(width, height) => <Picture {...props} {...log} group={group} width={width} height={height} />}</Sized>
+  );
 }
 
-function Picture(props: ConsumerProgressProps & TopicPartition & { group: Group | undefined; width: number }) {
-  const { state, topic, partition, group, past = [], width, isLogOnly } = props;
-  const [part, { id, start, leo }] = [props.part, partition];
-  const unread = {
-    id,
-    owner: null,
-    from: null,
-    committed: null,
-    position: null,
-    last_processed: null,
-    delivered_to: start,
-    lag: leo - start,
-  };
-  const offsets = group?.offsets[id] ?? unread;
+function Picture(props: PictureProps) {
+  const { state, part, topic, partition, group, past = [], width, isLogOnly } = props;
+  const offsets = group?.offsets[partition.id] ?? unread(partition);
+  const outputs = partitionsOf(state).filter((log) => !isLogOnly && log.topic.id === group?.output);
+  const output = outputs[partition.id] ?? outputs[0];
   const choices = [state.groups.map((one) => `group:${one.id}`), logsOf(state, group).map((log) => `part:${log.part}`)]
     .filter((ids) => ids.length > 1)
     .flat();
-  const top = choices.length > 0 ? CHOICES_HEIGHT : 0;
-  const bottom = top + 40 + progressHeight(true);
   const own = ofKind(past, "consumer.polled", "consumer.processed", "consumer.stopped").filter(
     ({ d }) => d.group === group?.id,
   );
@@ -60,116 +62,146 @@ function Picture(props: ConsumerProgressProps & TopicPartition & { group: Group 
     ofKind(own, "consumer.polled").some(
       ({ d }) => d.part === part && d.offset <= offset && offset < d.offset + d.again,
     );
-  const title = fit(`P${id} of ${topic.id}`, width / 2, "name");
-  const segments = segmentsOf(partition).length;
-  const remark =
-    start > 0 || segments > 1
-      ? `${count(segments, "segment")}, log start ${number(start)}`
-      : leo === 0
-        ? "no records yet"
-        : "only grows at its end";
+
+  const [isWide, cleanup] = [width >= WIDE_FROM, cleanupOf(topic)];
+  const [logX, titleHeight] = isWide ? [TITLE.width, 0] : [7, TITLE.height];
+  const top = choices.length > 0 ? CHOICES_HEIGHT : 0;
+  const progressY = titleHeight + (cleanup.length > 0 ? SEGMENT_LABELS_HEIGHT : 0);
+  const inputHeight = progressY + progressHeight(true);
+  const middleHeight = group && !isLogOnly ? holdersHeight(group, isWide) : 0;
+  const outputHeight = output ? titleHeight + OUTPUT_LOG_HEIGHT : 0;
+  const gap = clamp(
+    Math.floor((props.height - top - inputHeight - middleHeight - outputHeight) / 2),
+    4,
+    isWide ? 28 : 8,
+  );
+  const middleY = top + inputHeight + (middleHeight && gap);
+  const outputY = middleY + middleHeight + (outputHeight && gap);
+  const remarks = [
+    ...(output ? ["input topic"] : cleanup.length > 0 ? cleanup : ["append-only log"]),
+    ...(partition.start > 0 ? [`log start offset ${number(partition.start)}`] : []),
+    ...(partition.lso < partition.hw ? [`LSO ${number(partition.lso)}`] : []),
+  ];
   return (
     <Drawing
       width={width}
-      height={bottom + (isLogOnly ? 0 : 236)}
-      label={`How far ${group?.id ?? "a group"} has read P${id}`}
+      height={outputY + outputHeight}
+      label={`Offsets of ${group?.id ?? "a group"} in P${partition.id}`}
     >
       <Choices ids={choices} shown={[`part:${part}`, `group:${group?.id}`]} width={width} />
-      <Selectable
-        id={`part:${part}`}
+      <LogRow
+        log={props}
         label={progressLabel(partition, offsets)}
-        box={{ x: -10, y: top, width: width + 20, height: bottom - top }}
+        remarks={remarks}
+        {...{ width, y: top, height: inputHeight, titleY: isWide ? progressY + 66 : null }}
       >
-        <text y={top + 22}>
-          <tspan class="name">{title}</tspan>
-          <tspan dx={8}>{fit(remark, width - textWidth(title, "name") - 8)}</tspan>
-        </text>
         <Progress
-          x={width < 560 ? 7 : TEXT_X}
-          y={top + 40}
+          x={logX}
+          y={progressY}
           right={width}
           partition={partition}
           offsets={offsets}
           again={again}
-          showsKeys={topic.config["cleanup.policy"]?.includes("compact")}
+          showsKeys={isCompacted(topic)}
+          showsSegments={cleanup.length > 0}
           skipped={skippedIn(partition, own)}
+          subject={findCell(partition, props.highlight)?.offset}
           isHighlighted
           isTall
         />
-      </Selectable>
-      {group && !isLogOnly && <OffsetHolders {...props} group={group} offsets={offsets} y={bottom + 20} />}
+      </LogRow>
+      {group && !isLogOnly && (
+        <g transform={`translate(0 ${middleY})`}>
+          <OffsetHolders {...props} group={group} offsets={offsets} isWide={isWide} />
+        </g>
+      )}
+      {output && (
+        <LogRow
+          log={output}
+          label={outputLabel(output.partition, output.topic.id)}
+          remarks={["output topic"]}
+          {...{ width, y: outputY, height: outputHeight, titleY: isWide ? 47 : null }}
+        >
+          <OutputLog
+            x={logX}
+            y={titleHeight}
+            right={width}
+            partition={output.partition}
+            showsLso={Boolean(group?.is_transactional) || output.partition.lso < output.partition.hw}
+          />
+        </LogRow>
+      )}
     </Drawing>
   );
 }
+
+interface LogRowProps {
+  log: TopicPartition;
+  label: string;
+  remarks: string[];
+  y: number;
+  width: number;
+  height: number;
+  /** The baseline of the title to the left of the log, or `null` to put the title above the log. */
+  titleY: number | null;
+  children: ComponentChildren;
+}
+
+/** A selectable log with its title. The children's coordinates are relative to `y`. */
+function LogRow({ log, label, remarks, y, width, height, titleY, children }: LogRowProps) {
+  const room = titleY === null ? width / 2 : TITLE.width - 8;
+  const title = fit(`P${log.partition.id} of ${log.topic.id}`, room, "name");
+  return (
+    <g transform={`translate(0 ${y})`}>
+      <Selectable id={`part:${log.part}`} label={label} box={{ x: -10, y: -2, width: width + 20, height: height + 4 }}>
+        <text class="name" y={titleY ?? 20}>
+          {title}
+        </text>
+        {titleY === null ? (
+          <text x={textWidth(title, "name") + 8} y={20}>
+            {fit([remarks.join(", "), remarks.at(-1) ?? ""], width - textWidth(title, "name") - 8)}
+          </text>
+        ) : (
+          remarks.map((remark, index) => <text y={titleY + 17 + index * 16}>{fit(remark, room)}</text>)
+        )}
+        {children}
+      </Selectable>
+    </g>
+  );
+}
+
+const isCompacted = ({ config }: Topic) => Boolean(config["cleanup.policy"]?.includes("compact"));
+
+/** Describes the topic's own compaction and retention settings. The list is empty if it uses the defaults. */
+function cleanupOf(topic: Topic): string[] {
+  const [ms = 0, bytes = 0] = ["retention.ms", "retention.bytes"].map((name) => Number(topic.config[name] ?? 0));
+  return [
+    ...(isCompacted(topic) ? ["compacted topic"] : []),
+    ...(ms > 0 ? [`retention ${ms < DAY_MS ? duration(ms * 1000) : count(ms / DAY_MS, "day")}`] : []),
+    ...(bytes > 0 ? [`retention ${count(bytes, "byte")}`] : []),
+  ];
+}
+
+/** The offsets of a partition that no group reads. */
+const unread = ({ id, start, leo }: Partition): GroupOffset => ({
+  id,
+  owner: null,
+  from: null,
+  committed: null,
+  position: null,
+  last_processed: null,
+  delivered_to: start,
+  redelivered: null,
+  pending: null,
+  poisoned: null,
+  lag: leo - start,
+});
 
 /** Returns the offsets in the log's tail that were committed but never processed because their consumer stopped. */
 function skippedIn(partition: Partition, past: Event[]): number[] {
   const concerns = (kind: Event["kind"], rec: number) => ofKind(past, kind).some(({ recs }) => recs.includes(rec));
   const tail = leaderOf(partition)?.tail ?? [];
   return tail
-    .filter(({ rec }) => concerns("consumer.stopped", rec) && !concerns("consumer.processed", rec))
+    .filter(({ rec }) => rec !== null && concerns("consumer.stopped", rec) && !concerns("consumer.processed", rec))
     .map(({ offset }) => offset);
-}
-
-/** Shows where each offset is stored: the position in the consumer, the committed offset in the coordinator. */
-function OffsetHolders({ y, ...layout }: ComputedLayout & { y: number }) {
-  const { group, offsets, highlight, passed, width } = layout;
-  const member = group.members.find(({ id }) => id === offsets.owner) ?? group.members[0];
-  const [ringY, listenerY] = [y + BOX_HEIGHT / 2, y + BOX_HEIGHT + 40];
-  return (
-    <>
-      {member && <Consumer {...layout} member={member} y={y} />}
-      <HeartbeatReceiver
-        {...coordinatorOf(group, highlight)}
-        rings={member ? [ringY] : []}
-        x={RING_X}
-        y={listenerY}
-        width={width}
-      />
-      <Commits
-        group={group}
-        partition={offsets.id}
-        passed={passed}
-        x={TEXT_X}
-        y={listenerY + 30}
-        availableWidth={width - TEXT_X}
-        senderY={ringY}
-      />
-    </>
-  );
-}
-
-function Consumer({ group, offsets, member, t_us, width, y }: ComputedLayout & { member: Member; y: number }) {
-  const box = { x: 0, y, width, height: BOX_HEIGHT };
-  const problem = memberProblem(member, t_us);
-  const words = problem
-    ? [problem]
-    : member.state === "active"
-      ? ["keeps its position in memory only", "knows the position"]
-      : MEMBER_CAPTIONS[member.state];
-  const name = `${member.id} of ${group.id}`;
-  return (
-    <>
-      <MachineBox {...box} isDown={member.state === "dead"} />
-      <Selectable
-        id={`cons:${group.id}/${member.id}`}
-        label={`${name}, ${words[0]}, last processed ${offsets.last_processed ?? "none"}`}
-        box={box}
-      >
-        <Ring x={RING_X} y={y + 32} left={memberRing(group, member, t_us)} />
-        <text class="name" x={TEXT_X} y={y + 29}>
-          {fit(name, width - 150, "name")}
-        </text>
-        <text class={problem ? "bad" : undefined} x={TEXT_X} y={y + 47}>
-          {fit(words, width - 156)}
-        </text>
-        <text class="label strong end" x={width - 20} y={y + 29}>
-          {number(offsets.last_processed)}
-        </text>
-        <text class="end" x={width - 20} y={y + 47}>
-          last processed
-        </text>
-      </Selectable>
-    </>
-  );
 }

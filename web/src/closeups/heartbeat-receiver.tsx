@@ -32,7 +32,11 @@ export function HeartbeatReceiver({
   const caption = fit(words, width - captionX);
   return (
     <>
-      <path class="pulse" d={rings.map((ring, index) => `M${x} ${ring + 7}V${(rings[index + 1] ?? y) - 7}`).join("")} />
+      <path
+        class="pulse"
+        data-word="Heartbeat"
+        d={rings.map((ring, index) => `M${x} ${ring + 7}V${(rings[index + 1] ?? y) - 7}`).join("")}
+      />
       <Selectable
         id={id}
         label={`${name}, ${words[0]}`}

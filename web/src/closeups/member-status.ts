@@ -2,8 +2,8 @@
 
 import type { Group, Member, Move } from "../contract";
 import { sessionLeft } from "../marks/shapes";
-import { duration, SECOND } from "../text/format";
-import { faultCaption } from "../text/names";
+import { count, duration, SECOND } from "../text/format";
+import { faultCaption, isShuttingDown } from "../text/names";
 
 /** How long the drawing and the narration show the partitions that a rebalance moved. */
 export const MOVES_SHOWN_US = 6 * SECOND;
@@ -22,15 +22,22 @@ const silence = ({ last_heartbeat_us }: Member, t_us: number) => t_us - (last_he
 export function memberRing(group: Group, member: Member, t_us: number): number {
   const isOut = member.state === "out" || (member.state === "dead" && member.assigned.length === 0);
   // A session does not expire while the member waits for its JoinGroup response.
-  if (["paused", "joining"].includes(member.state) && member.faults.length === 0) return 1;
+  const isWaiting =
+    ["paused", "joining"].includes(member.state) || (group.state === "PreparingRebalance" && member.state === "active");
+  if (isWaiting && member.faults.length === 0) return 1;
   return isOut ? 0 : sessionLeft(t_us, member.last_heartbeat_us, group.session_us);
 }
 
 /** Returns the error caption for a consumer, or `null` if it is healthy. */
 export function memberProblem(member: Member, t_us: number): string | null {
-  if (isSilentOwner(member)) return `silent for ${duration(silence(member, t_us))}`;
-  const words = [faultCaption(member.faults, t_us), member.state === "out" && "out of the group"];
-  return words.filter(Boolean).join(", ") || null;
+  if (isShuttingDown(member.faults, member.state !== "dead")) return "shutting down";
+  const frozen_us = t_us - (member.faults.find(({ fault }) => fault === "freeze")?.since_us ?? t_us);
+  const detail = isSilentOwner(member)
+    ? `no heartbeat for ${duration(silence(member, t_us))}`
+    : member.state === "out"
+      ? "not a member"
+      : frozen_us >= SECOND && `no poll for ${duration(frozen_us)}`;
+  return [faultCaption(member.faults), detail].filter(Boolean).join(", ") || null;
 }
 
 /** Alternative captions for each member state, longest first. The states `active` and `out` have none. */
@@ -39,26 +46,53 @@ export const MEMBER_CAPTIONS: Record<Member["state"], string[]> = {
   out: [],
   dead: ["stopped"],
   joining: ["joining"],
-  idle: ["idle: no partition left", "idle"],
+  idle: ["idle: no partition assigned", "idle"],
   paused: ["paused for the rebalance", "paused"],
 };
 
+/** Returns alternative captions for a consumer, longest first, and whether they describe a fault. */
+export function memberCaptions(member: Member, t_us: number) {
+  const problem = memberProblem(member, t_us);
+  const words = problem ? [problem, faultCaption(member.faults) ?? problem] : MEMBER_CAPTIONS[member.state];
+  return { words, isFaulty: problem !== null };
+}
+
+/** Counts a group's consumers. Those that have stopped or left are still drawn, so they are counted separately. */
+export function consumerCount({ members }: Group): string {
+  const running = members.filter(({ state }) => state !== "dead").length;
+  const all = count(members.length, "consumer");
+  if (running < members.length) return `${running} of ${all} running`;
+  const joined = members.filter(({ state }) => state !== "out").length;
+  return joined < members.length ? `${joined} of ${all} in the group` : all;
+}
+
+/** Returns the name of the group's assignor, which is unknown for the live cluster. */
+export const assignorOf = ({ config }: Group): string | undefined =>
+  config["group.protocol"] === "consumer"
+    ? config["group.remote.assignor"] || "uniform"
+    : config["partition.assignment.strategy"];
+
+/** KIP-848 replaces the generation with the group epoch. */
+export const generationName = ({ config }: Group) =>
+  config["group.protocol"] === "consumer" ? "group epoch" : "generation";
+
 const PHASES: Record<string, string> = {
-  Empty: "hears nobody",
-  PreparingRebalance: "waits for all to join again",
-  CompletingRebalance: "waits for the assignment",
-  Reconciling: "hands partitions over",
+  Empty: "the group has no members",
+  PreparingRebalance: "rebalancing: waiting for all members to join",
+  CompletingRebalance: "rebalancing: waiting for the assignment",
+  Reconciling: "rebalancing: moving partitions",
 };
 
 /** Returns the `HeartbeatReceiver` props for the group's coordinator, except for its position. */
 export function coordinatorOf(group: Group, highlight?: string | null) {
-  const missed = group.members.find(isSilentOwner);
-  const doing = PHASES[group.state] ?? (missed && `waits ${duration(group.session_us)} for ${missed.id}`);
   const [id, isDown] = [`coordinator:${group.id}`, group.coordinator === null];
+  const missed = group.members.find(isSilentOwner);
+  const [host, timeout] = [`on Broker ${group.coordinator}`, `session timeout ${duration(group.session_us)}`];
+  const place = `${host}, ${generationName(group)} ${group.gen}`;
+  const phase = PHASES[group.state];
+  const activity = phase ?? `${missed ? `no heartbeats from ${missed.id}` : "receiving heartbeats"}, ${timeout}`;
   const words = isDown
-    ? ["has no broker"]
-    : doing
-      ? [doing]
-      : [`on Broker ${group.coordinator}, generation ${group.gen}`, `generation ${group.gen}`];
-  return { id, name: "Coordinator", words, isDown, isHighlighted: highlight === id };
+    ? ["unavailable"]
+    : [`${place}, ${activity}`, ...(phase ? [phase, phase.replace(/:.*/, "")] : [`${host}, ${timeout}`, place, host])];
+  return { id, name: "Group coordinator", words, isDown, isHighlighted: highlight === id };
 }

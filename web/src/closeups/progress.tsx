@@ -5,11 +5,14 @@ import type { GroupOffset, Partition } from "../contract";
 import { clamp, type Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { cellPath } from "../marks/strip";
+import { hasTxnMark, LsoLine } from "../marks/transaction";
 import { number } from "../text/format";
 import { layoutAxis } from "./axis";
-import { MissingRecords, cellBox, cellMiddle, Cells, OffsetNumbers, type CellRow } from "./cells";
-import { leaderOf, segmentsOf } from "./replica-status";
+import { MissingRecords, cellBox, CellLabel, Cells, OffsetNumbers, type CellRow } from "./cells";
+import { leaderOf } from "./replica-status";
+import { SegmentEdges, SegmentLabels } from "./segments";
 import "./closeups.css";
+import "./progress.css";
 
 interface ProgressProps extends Point {
   /** The right edge. */
@@ -20,14 +23,18 @@ interface ProgressProps extends Point {
   isHighlighted: boolean;
   /** Draws larger cells, each labeled with its offset and its record's status. */
   isTall?: boolean;
-  /** Shows keys next to the offsets, which is useful for compacted logs. */
+  /** Labels the cells with their keys instead of their status, which is useful for compacted logs. */
   showsKeys?: boolean;
-  /** Returns whether an offset was delivered to the group more than once. */
+  /** Names the segments, in a row of `SEGMENT_LABELS_HEIGHT` above `y`. */
+  showsSegments?: boolean;
+  /** Returns whether an offset was redelivered to the group. Default: whether it is in `offsets.redelivered`. */
   again?: (offset: number) => boolean;
+  /** Keeps the redelivered records visible and highlighted after they have been committed. */
+  keepsRedelivered?: boolean;
   /** The offsets that were committed but never processed. */
   skipped?: number[];
-  /** The positions of other groups on the same partition. Each adds `POINTER_HEIGHT` to the height. */
-  others?: { group: string; position: number | null }[];
+  /** The offset of the record that the narration is about. Its cell is outlined. */
+  subject?: number;
 }
 
 export const POINTER_HEIGHT = 20;
@@ -35,27 +42,46 @@ export const POINTER_HEIGHT = 20;
 export const progressHeight = (isTall = false) => (isTall ? 136 : 106);
 
 export const progressLabel = (partition: Partition, { committed, position, lag }: GroupOffset) =>
-  `P${partition.id}, log end ${partition.leo}, position ${position ?? "none"}, committed ${committed ?? "none"}, lag ${lag}`;
+  `P${partition.id}, log end offset ${partition.leo}, position ${position ?? "none"}, ` +
+  `committed offset ${committed ?? "none"}, lag ${lag}`;
+
+const LEO_NAMES = ["Log end offset (LEO)", "LEO"];
+const NARROW_BELOW = 560;
+
+/** Divides the space from `x` to `right` into cells at least `minPitch` wide, and leaves room for the `LogEnd`. */
+export function logSpace(x: number, right: number, minPitch: number) {
+  const width = right - x - (right < NARROW_BELOW ? 56 : 136);
+  const slots = Math.max(4, Math.floor(width / minPitch));
+  return { x, slots, pitch: Math.floor(width / slots) };
+}
+
+/** The pitch of a cell that has room for a word such as "redelivered", or for a short word in a narrow drawing. */
+export const labeledPitch = (right: number) => (right < NARROW_BELOW ? 44 : 74);
 
 export function Progress(props: ProgressProps) {
-  const { x, y, right, partition, offsets, isHighlighted, isTall, others = [] } = props;
-  const { start, hw, leo } = partition;
+  const { x, y, right, partition, offsets, isHighlighted, isTall, showsSegments } = props;
+  const { start, hw, lso, leo } = partition;
+  const { redelivered } = offsets;
+  const again = props.again ?? ((offset) => !!redelivered && redelivered.from <= offset && offset < redelivered.to);
   // If the group has not committed, lag is measured from its starting offset. If no consumer owns the partition, there
   // is no position, so `delivered_to` is used instead.
   const [base, reached] = [offsets.committed ?? leo - (offsets.lag ?? 0), offsets.position ?? offsets.delivered_to];
-  const [availableWidth, min] = [right - x - 56, right < 560 ? (isTall ? 36 : 24) : isTall ? 54 : 46];
-  const slots = Math.max(4, Math.floor(availableWidth / min));
+  const isDense = !isTall || (showsSegments && !props.showsKeys);
+  const minPitch = isDense ? (right < NARROW_BELOW ? 24 : isTall ? 50 : 46) : labeledPitch(right);
   const marks = [
     base,
     reached,
     ...(isTall && start > 0 ? [start] : []),
-    ...others.flatMap(({ position }) => position ?? []),
+    ...(props.keepsRedelivered && reached < offsets.delivered_to ? [offsets.delivered_to] : []),
+    ...(props.keepsRedelivered && redelivered ? [redelivered.from + 2] : []),
   ];
-  const axis = layoutAxis({ x, slots, pitch: Math.floor(availableWidth / slots) }, leo, marks);
-  const isGap = compactedOn(leaderOf(partition));
+  const axis = layoutAxis(logSpace(x, right, minPitch), leo, marks);
+  const [isGap, cells] = [compactedOn(leaderOf(partition)), leaderOf(partition)?.tail];
   // After a backward seek, also highlight the redelivered records, which lie below the committed offset.
   const highlighted = axis.offsets.filter(
-    (offset) => isHighlighted && (offset >= base || (reached < base && offset < reached && props.again?.(offset))),
+    (offset) =>
+      isHighlighted &&
+      (offset >= base || ((reached < base || props.keepsRedelivered) && offset < reached && again(offset))),
   );
   const cellRow = { axis, y: y + (isTall ? 69 : 45), height: isTall ? 34 : 28 };
   const [under, endX] = [cellRow.y + cellRow.height / 2, axis.x(leo) - 1];
@@ -63,68 +89,79 @@ export function Progress(props: ProgressProps) {
   const pointer = (offset: number | null, fallback: number) => ({
     offset,
     x: axis.x(offset ?? fallback) - 1,
-    from: 0,
+    from: x,
     to: right,
   });
   return (
     <>
+      {showsSegments && <SegmentLabels axis={axis} y={y} partition={partition} />}
       {offsets.lag !== null && <LagBracket from={axis.x(base) - 1} to={endX} y={y + 19} lag={offsets.lag} />}
-      {isTall && <OffsetNumbers axis={axis} y={y + 44} keyed={props.showsKeys ? leaderOf(partition)?.tail : []} />}
+      {isTall && <OffsetNumbers axis={axis} y={y + 44} />}
       {isTall && <SegmentEdges {...cellRow} partition={partition} />}
-      {isTall && <Unwritten {...cellRow} from={endX + 64} to={right} isEmpty={leo === 0} />}
+      {isTall && <Unwritten {...cellRow} from={endX + 140} to={right} isEmpty={leo === 0} />}
       <MissingRecords {...cellRow} from={0} to={start} />
-      <Cells {...cellRow} from={start} to={filled} isLeader isGap={isGap} highlight={highlighted} />
-      <Cells {...cellRow} from={filled} to={hw} isLeader={false} isGap={isGap} />
-      <Cells {...cellRow} from={Math.max(filled, hw)} to={leo} isLeader hw={hw} />
-      {axis.offsets
-        .filter((offset) => offset < start || !isGap(offset))
-        .map((offset) => (
-          <RecordStatus
-            {...props}
-            cellRow={cellRow}
-            offset={offset}
-            isHighlighted={highlighted.includes(offset)}
-            reached={reached}
-          />
-        ))}
-      <path class="mark" d={`M${endX} ${under - cellRow.height - 3}V${under + 3}`} />
-      <text class="label strong" x={endX + 10} y={cellRow.y - 3} data-testid="leo">
-        {number(leo)}
-      </text>
-      <text x={endX + 10} y={cellRow.y + 13}>
-        log end
-      </text>
-      <Pointer
-        kind="committed"
-        name="committed"
-        testId="committed"
-        {...pointer(offsets.committed, base)}
-        y={under + 8}
-      />
-      <Pointer
-        kind="position"
-        name="position"
-        testId="position"
-        {...pointer(offsets.position, reached)}
-        y={under + 8 + POINTER_HEIGHT}
-      />
-      {others.map(({ group, position }, index) => (
-        <Pointer
-          kind="position"
-          name={positionName(group)}
-          {...pointer(position, start)}
-          y={under + 8 + (index + 2) * POINTER_HEIGHT}
+      <Cells {...cellRow} from={start} to={filled} isLeader isGap={isGap} cells={cells} highlight={highlighted} />
+      <Cells {...cellRow} from={filled} to={hw} isLeader={false} isGap={isGap} cells={cells} />
+      <Cells {...cellRow} from={Math.max(filled, hw)} to={leo} isLeader hw={hw} cells={cells} />
+      {axis.offsets.map((offset) => (
+        <RecordStatus
+          {...props}
+          cellRow={cellRow}
+          offset={offset}
+          isHighlighted={highlighted.includes(offset)}
+          isAgain={again(offset)}
+          isCompacted={isGap(offset)}
+          isDark={offset < filled || offset >= hw}
+          reached={reached}
         />
       ))}
+      {props.subject !== undefined && axis.offsets.includes(props.subject) && (
+        <rect class="highlight" {...cellBox({ ...cellRow, height: cellRow.height + 4 }, props.subject)} rx={2} />
+      )}
+      {lso < hw && <LsoLine x={axis.x(lso) - 1} top={under - cellRow.height - 18} bottom={under + 4} />}
+      <LogEnd {...cellRow} leo={leo} right={right} testId="leo" />
+      <g data-word="Committed offset">
+        <Pointer
+          kind="committed"
+          name="Committed offset"
+          testId="committed"
+          {...pointer(offsets.committed, base)}
+          y={under + 8}
+        />
+      </g>
+      <g data-word="Position">
+        <Pointer
+          kind="position"
+          name="Position"
+          testId="position"
+          {...pointer(offsets.position, base)}
+          y={under + 8 + POINTER_HEIGHT}
+        />
+      </g>
     </>
   );
 }
 
-/** Marks segment boundaries, which matter because retention deletes only whole segments. */
-function SegmentEdges({ axis, y, height, partition }: CellRow & { partition: Partition }) {
-  const bases = segmentsOf(partition).filter((base) => base > 0 && axis.offsets.includes(base));
+/** Draws a bar at the log end offset, followed by its value and name. */
+export function LogEnd({
+  axis,
+  y,
+  height,
+  leo,
+  right,
+  testId,
+}: CellRow & { leo: number; right: number; testId: string }) {
+  const x = axis.x(leo) - 1;
   return (
-    <path class="mark" d={bases.map((base) => `M${axis.x(base) - 1} ${y + height / 2}v${-height - 20}`).join("")} />
+    <g data-word="Log end offset (LEO)">
+      <path class="mark" d={`M${x} ${y - height / 2 - 3}v${height + 6}`} />
+      <text class="label strong" x={x + 10} y={y - 3} data-testid={testId}>
+        {number(leo)}
+      </text>
+      <text x={x + 10} y={y + 13}>
+        {fit(LEO_NAMES, right - x - 10)}
+      </text>
+    </g>
   );
 }
 
@@ -136,7 +173,10 @@ function Unwritten({ y, height, from, to, isEmpty }: CellRow & { from: number; t
       <path class="cut" stroke-dasharray="3 4" d={`M${from} ${y - height / 2 + 0.5}H${to}m0 ${height - 1}H${from}`} />
       {isEmpty && (
         <text x={from + 12} y={y + 4}>
-          {fit(["the first record will get offset 0", ""], to - from - 12)}
+          {fit(
+            ["append-only log: the first record will get offset 0", "the first record will get offset 0", ""],
+            to - from - 12,
+          )}
         </text>
       )}
     </>
@@ -149,56 +189,63 @@ function LagBracket({ from, to, y, lag }: { from: number; to: number; y: number;
       <path class="bracket" d={`M${from} ${y + 6}v-6H${to}v6`} />
       <text
         data-word="Offset and lag"
-        class="label mid"
-        x={Math.max((from + to) / 2, textWidth(`lag ${number(lag)}`, "label") / 2)}
+        class="label strong mid"
+        x={Math.max((from + to) / 2, textWidth(`Lag ${number(lag)}`, "strong") / 2)}
         y={y - 7}
       >
-        lag <tspan data-testid="lag">{number(lag)}</tspan>
+        Lag <tspan data-testid="lag">{number(lag)}</tspan>
       </text>
     </>
   );
 }
 
-/**
- * Labels a record as deleted or skipped. A highlighted, delivered record is labeled read, done, again (redelivered)
- * or seen (delivered earlier and due for redelivery).
- */
-function RecordStatus({
-  partition,
-  offsets,
-  isHighlighted,
-  isTall,
-  again,
-  skipped,
-  cellRow,
-  offset,
-  reached,
-}: ProgressProps & { cellRow: CellRow; offset: number; reached: number }) {
-  const word = (words: string[], appearance: string) =>
-    isTall && (
-      <text class={`mid ${appearance}`} x={cellMiddle(cellRow.axis, offset)} y={cellRow.y + 4}>
-        {fit([...words, ""], cellRow.axis.pitch - 4)}
-      </text>
+interface RecordStatusProps extends ProgressProps {
+  cellRow: CellRow;
+  offset: number;
+  /** The position, or the last known one. */
+  reached: number;
+  isAgain: boolean;
+  isCompacted: boolean;
+  /** Whether the cell has a full-strength fill. */
+  isDark: boolean;
+}
+
+/** Labels a cell with what has happened to its record. */
+function RecordStatus(props: RecordStatusProps) {
+  const { partition, offsets, isHighlighted, isTall, skipped, cellRow, offset, reached } = props;
+  const cell = leaderOf(partition)?.tail.find((each) => each.offset === offset);
+  const label = (words: string[], appearance?: string) =>
+    isTall ? <CellLabel {...{ axis: cellRow.axis, offset, words, appearance }} y={cellRow.y + 4} /> : null;
+  if (offset < partition.start)
+    return offset >= (offsets.committed ?? Infinity) && offset > (offsets.last_processed ?? -1)
+      ? label(["unread"], "bad")
+      : label(["deleted"]);
+  if (props.isCompacted)
+    return (
+      <>
+        <rect class="late compacted" {...cellBox(cellRow, offset)} />
+        {label(["removed"])}
+      </>
     );
-  if (offset < partition.start) return <>{word(["deleted", "gone"], "")}</>;
+  if (hasTxnMark(cell?.txn)) return null;
+  if (props.showsKeys) return label([cell?.key ?? ""], props.isDark ? "label strong on-ink" : "label strong");
   if (skipped?.includes(offset))
     return (
       <>
         <rect class="orphan skipped" {...cellBox(cellRow, offset)} />
-        {word(["skipped", "skip"], "bad")}
+        {label(["skipped", "skip"], "bad")}
       </>
     );
+  if (props.isAgain && offset < reached) return label(["redelivered", "again"], "on-ink");
   if (!isHighlighted || offset >= offsets.delivered_to) return null;
-  if (offset < reached)
+  if (offset >= reached)
     return (
-      <>{word([again?.(offset) ? "again" : offset <= (offsets.last_processed ?? -1) ? "done" : "read"], "on-ink")}</>
+      <>
+        <path class="highlight-open" d={`${cellPath(cellBox(cellRow, offset))}z`} />
+        {label(["will repeat", "repeat"], "on-light")}
+      </>
     );
-  return (
-    <>
-      <path class="highlight-open" d={`${cellPath(cellBox(cellRow, offset))}z`} />
-      {word(["seen"], "now")}
-    </>
-  );
+  return label(offset <= (offsets.last_processed ?? -1) ? ["processed", "done"] : ["polled"], "on-ink");
 }
 
 export const positionName = (group: string) => `${fit(group, 72, "strong")}’s position`;
@@ -223,7 +270,7 @@ export function Pointer({ kind, name, offset, x, y, from, to, isHighlighted, tes
       {offset !== null && <path class={kind} d={`M${x} ${y}l6 9h-12z`} />}
       <text class={isLeft ? "end" : undefined} x={x + (isLeft ? -12 : 12)} y={y + 9}>
         <tspan class={`label strong${isHighlighted ? " now" : ""}`}>{name}</tspan>{" "}
-        <tspan data-testid={testId}>{number(offset)}</tspan>
+        <tspan data-testid={testId}>{offset === null ? "none" : number(offset)}</tspan>
       </text>
     </>
   );

@@ -1,9 +1,25 @@
 // Lookups and captions for the entities in a state. The drawing, the tables and the panel share them to stay
 // consistent.
 
-import type { Broker, Group, Id, Member, Part, Partition, Producer, Replica, State, Topic } from "../contract";
+import type {
+  ActiveFault,
+  Broker,
+  Group,
+  GroupOffset,
+  GroupRole,
+  Id,
+  Member,
+  Part,
+  Partition,
+  Producer,
+  Registry,
+  Replica,
+  State,
+  Topic,
+  Transaction,
+} from "../contract";
 import { count, number } from "../text/format";
-import { faultCaption, partitionNames, splitId } from "../text/names";
+import { faultCaption, partitionNames, processCaption, splitId } from "../text/names";
 
 export interface TopicPartition {
   part: Part;
@@ -19,6 +35,10 @@ export const findPartition = (state: State, part?: Part) => partitionsOf(state).
 export const ledBy = (state: State, broker: number) =>
   partitionsOf(state).filter(({ partition }) => partition.leader === broker);
 export const memberId = (group: Group, member: Member): Id => `cons:${group.id}/${member.id}`;
+
+/** Returns the consumer that owns a partition (by default the group's first), or else the group's first consumer. */
+export const consumerOf = (group: Group, offsets: GroupOffset | undefined = group.offsets[0]): Member | undefined =>
+  group.members.find(({ id }) => id === offsets?.owner) ?? group.members[0];
 
 /**
  * Resolves an id to its entity and the entity's parents. For example, a replica resolves to its partition, topic and
@@ -42,6 +62,8 @@ export function lookUp(state: State, id: Id) {
     topic: named(state.topics, "topic") ?? log?.topic,
     broker: named(state.brokers, "broker") ?? state.brokers.find((broker) => String(broker.id) === host),
     producer: named(state.producers, "prod"),
+    transaction: named(state.transactions, "txn"),
+    registry: (id === "registry" && state.registry) || undefined,
     voter: id === "ctrl:active" ? (voters.find((voter) => voter.id === active) ?? voters[0]) : named(voters, "ctrl"),
   };
 }
@@ -69,41 +91,97 @@ export function compactedOn({ tail = [] }: Partial<Replica> = {}) {
 
 /** Returns a caption for a broker's problem, or `null` if it is healthy. */
 export const brokerProblem = ({ faults, is_running, is_fenced }: Broker, t_us?: number) =>
-  faultCaption(faults, t_us) ?? (!is_running ? "stopped" : is_fenced ? "fenced" : null);
+  processCaption(faults, is_running, t_us) ?? (!is_running ? "stopped" : is_fenced ? "fenced" : null);
+
+/** Returns whether a network partition separates a node from all others, or from all nodes of one kind. */
+export const isCutOff = (faults: ActiveFault[], ...sides: string[]) =>
+  faults.some(({ fault, from }) => fault === "cut" && ["all", ...sides].includes(from ?? "all"));
+
+/** Returns whether a network partition separates two brokers. */
+export const areSeparated = (a: Broker, b: Broker) =>
+  isCutOff(a.faults, "nodes", "brokers", `broker:${b.id}`) || isCutOff(b.faults, "nodes", "brokers", `broker:${a.id}`);
+
+const isResponsive = ({ is_running, faults }: Broker) =>
+  is_running && !faults.some(({ fault }) => fault === "freeze" || fault === "deaf");
+
+/** Returns whether one broker can currently fetch from the other. */
+export const canReplicate = (a?: Broker, b?: Broker) =>
+  a !== undefined && b !== undefined && isResponsive(a) && isResponsive(b) && !areSeparated(a, b);
 
 export function lagCaption({ lag, commit, offsets }: Group): string {
-  if (lag) return `${number(lag)} behind`;
   // In a real cluster the commit mode is unknown (`null`), and committed offsets are the only evidence of progress.
-  if (commit === null && offsets.every(({ committed }) => committed === null)) return "no commits";
-  return lag === null ? "lag unknown" : "up to date";
+  if (!lag && commit === null && offsets.every(({ committed }) => committed === null)) return "no commits";
+  return lag === null ? "lag unknown" : `lag ${number(lag)}`;
 }
 
-export function memberCaption({ state, assigned, faults }: Member): string {
-  const word =
-    faultCaption(faults) ??
-    { active: "", joining: "joining", idle: "idle", paused: "paused", out: "no member", dead: "stopped" }[state];
-  return [word, partitionNames(assigned)].filter(Boolean).join(", ");
+const MEMBER_STATES = {
+  active: "",
+  joining: "joining",
+  idle: "idle",
+  paused: "paused",
+  out: "not a member",
+  dead: "stopped",
+};
+const MEMBER_ERRORS = { DESERIALIZATION_ERROR: "cannot deserialize", REGISTRY_UNAVAILABLE: "no registry" };
+
+/** Returns why a consumer is not reading, or "" if it is. */
+export const memberStatus = ({ state, faults, error }: Member) =>
+  processCaption(faults, state !== "dead") ?? (error ? MEMBER_ERRORS[error] : MEMBER_STATES[state]);
+
+export const memberCaption = (member: Member) =>
+  [memberStatus(member), partitionNames(member.assigned)].filter(Boolean).join(", ");
+
+/** What the simulated connectors and processors stand in for. */
+export const SOURCE_ROLE = "Kafka Connect source";
+export const GROUP_ROLES = { sink: "Kafka Connect sink", processor: "Stream processor" };
+
+export const roleNote = (role: GroupRole) => `${GROUP_ROLES[role]} (stand-in)`;
+
+/** Returns the lines below a group's name. `word` is the glossary term that a line names. */
+export function groupNotes({ role, out_of_order }: Group): { text: string; word?: string; isProblem?: boolean }[] {
+  return [
+    ...(role ? [{ text: roleNote(role), word: role === "sink" ? "Kafka Connect" : "Stream processor" }] : []),
+    ...(out_of_order > 0 ? [{ text: `${count(out_of_order, "record")} out of order`, isProblem: true }] : []),
+  ];
 }
 
-export const producerCaption = ({ note, config }: Producer) => note ?? `acks=${config.acks}`;
+export const producerCaption = ({ note, source, config }: Producer) =>
+  note ?? (source ? `reads ${source.table}` : `acks=${config.acks}`);
 
 export function controllerCaption({ controller, brokers }: State): string {
-  if (controller.active === null) return "none is active";
-  const live = brokers.filter((broker) => broker.is_running && !broker.is_fenced).length;
-  const all = count(brokers.length, "broker");
-  return live < brokers.length ? `hears ${live} of ${all}` : `hears ${live > 2 ? "all " : ""}${all}`;
+  if (controller.active === null) return "no active controller";
+  const fenced = brokers.filter((broker) => broker.is_fenced).length;
+  return fenced > 0 ? `${fenced} of ${count(brokers.length, "broker")} fenced` : "metadata, leaders, ISR";
 }
 
-/** Descriptions of Kafka components that the explorer does not simulate yet, keyed by the name in `unbuilt:<name>`. */
-export const UNBUILT = new Map([
-  [
-    "Schema registry",
-    "It keeps the Avro, Protobuf or JSON schemas of records, and rejects changes that would break readers.",
-  ],
-  ["Transactions", "They make writes to several partitions, and a commit of offsets, count together or not at all."],
-  [
-    "Stream processor",
-    "A program, such as Kafka Streams or Flink, that reads topics, keeps state, and writes other topics.",
-  ],
-  ["Connect", "Its sources copy records from other systems into topics, and its sinks copy them out."],
-]);
+/** Describes where a coordinator runs. */
+export const hostCaption = (broker: number | null) => (broker === null ? "unavailable" : `on Broker ${broker}`);
+
+/** The coordinator's states, whose names are Kafka's, in plain words. */
+export const TRANSACTION_STATES: Record<Transaction["state"], string> = {
+  Empty: "no transaction",
+  Ongoing: "transaction open",
+  PrepareCommit: "committing",
+  PrepareAbort: "aborting",
+  CompleteCommit: "committed",
+  CompleteAbort: "aborted",
+};
+
+export const transactionOf = ({ transactions }: State, group: Group, member = consumerOf(group)) =>
+  member && transactions.find(({ owner }) => owner === memberId(group, member));
+
+/** Returns the time until the coordinator aborts the transaction, or `null` if none is open. */
+export const timeLeft = ({ state, began_us, timeout_us }: Transaction, t_us: number) =>
+  state === "Ongoing" && began_us !== null ? Math.max(0, began_us + timeout_us - t_us) : null;
+
+export const transactionCaption = ({ state, coordinator }: Transaction) =>
+  coordinator === null ? "unavailable" : `${TRANSACTION_STATES[state]}, ${hostCaption(coordinator)}`;
+
+/** Returns a caption for the registry's problem, or `null` if it is healthy. */
+export const registryProblem = ({ faults, is_running, leader }: Registry) =>
+  faultCaption(faults) ?? (!is_running ? "stopped" : leader === null ? "_schemas is offline" : null);
+
+export function registryCaption(registry: Registry): string {
+  const schemas = new Set(registry.subjects.flatMap(({ versions }) => versions.map(({ id }) => id)));
+  return registryProblem(registry) ?? count(schemas.size, "Avro schema");
+}

@@ -1,27 +1,30 @@
-// Narration for faults and their consequences.
+// Narration for faults and their consequences. An event is narrated only while the state still agrees with it.
 
-import type { Details, Event, Fault, Filter, Id, State } from "../contract";
-import { capitalize, count, duration, list, SECOND, spellOut, type NarrationText } from "../text/format";
-import { endsProcess, nameOf, partName } from "../text/names";
+import type { Details, Event, EventOf, Filter, Id, State } from "../contract";
+import { count, duration, list, number, SECOND } from "../text/format";
+import { findPartition, lookUp } from "./entities";
+import { faultyEntities, narrateFault } from "./fault-narration";
 import { narrateRedirect } from "./journey";
-import { findPartition, lookUp, partitionsOf } from "./entities";
+import { makeNarration, narrateConsumerError, type Narration } from "./status-narration";
+import { groupTitle, partTitle, titleOf } from "./titles";
 
-/** The narration text and the entity to highlight. */
-export interface Narration {
-  text: NarrationText;
-  highlight: Id | null;
-}
-
-export const makeNarration = (highlight: Id | null, ...text: NarrationText): Narration => ({ text, highlight });
+export { makeNarration, type Narration };
 
 /** Incident kinds in ascending priority. When incidents coincide, the one with the highest priority is narrated. */
 const KINDS: (keyof Details)[] = [
+  "schema.registered",
   "isr.shrunk",
   "rebalance.started",
   "heartbeat.missed",
   "consumer.stalled",
   "isr.expanded",
   "rebalance.finished",
+  "schema.unavailable",
+  "schema.rejected",
+  "consumer.poisoned",
+  "txn.failed",
+  "txn.fenced",
+  "txn.timed_out",
   "log.truncated",
   "ctrl.resigned",
   "ctrl.elected",
@@ -29,189 +32,292 @@ const KINDS: (keyof Details)[] = [
   "part.offline",
   "loss.detected",
 ];
-/**
- * The event kinds that result directly from user actions. These events and their first consequence are always narrated.
- */
+/** The event kinds that result directly from user actions. They and their first consequence are always narrated. */
 const CAUSES: (keyof Details)[] = ["fault.injected", "fault.cleared", "command.rejected"];
+/** The errors that recur whenever a client retries. Only the first of a series is an incident. */
+const RECURRING: (keyof Details)[] = ["schema.unavailable", "schema.rejected", "consumer.poisoned"];
 const SAME_INCIDENT_US = SECOND / 2;
+const SAME_SERIES_US = 5 * SECOND;
 
-export const INCIDENTS: Filter[] = [{ kinds: [...KINDS, ...CAUSES] }];
+export const INCIDENTS: Filter[] = [
+  { kinds: [...KINDS, ...CAUSES] },
+  { kinds: ["txn.state"], d: { state: "CompleteAbort" } },
+];
 
 /** Returns the incident to narrate after these events. Ignores the setup events at time 0. */
 export function leadingIncident(events: Event[]): Event | undefined {
   let leading: Event | undefined;
   let isRedirectPending = false;
+  const lastSeen = new Map<string, number>();
   for (const event of events) {
+    if (RECURRING.includes(event.kind)) {
+      const series = `${event.kind} ${event.node}`;
+      const isRepeat = event.t_us - (lastSeen.get(series) ?? -Infinity) < SAME_SERIES_US;
+      lastSeen.set(series, event.t_us);
+      if (isRepeat) continue;
+    }
     // Narrate only the first redirect after an election. This requires `producer.redirected` in the scene's
     // `historyQueries`.
     if (event.kind === "leader.elected") isRedirectPending = true;
     if (event.kind === "producer.redirected" && isRedirectPending) [leading, isRedirectPending] = [event, false];
-    const rank = KINDS.indexOf(event.kind);
-    const takesPrecedence =
-      !leading || event.t_us - leading.t_us > SAME_INCIDENT_US || rank > KINDS.indexOf(leading.kind);
-    if (CAUSES.includes(event.kind) || (rank >= 0 && event.t_us > 0 && takesPrecedence)) leading = event;
+    const rank = rankOf(event);
+    const takesPrecedence = !leading || event.t_us - leading.t_us > SAME_INCIDENT_US || rank > rankOf(leading);
+    if (CAUSES.includes(event.kind) || (rank >= 0 && !isRoutine(event) && takesPrecedence)) leading = event;
   }
   return leading;
 }
 
+/** An abort ranks with a failed transaction, so that it does not replace the timeout or fencing that caused it. */
+const rankOf = (event: Event) =>
+  KINDS.indexOf(event.kind === "txn.state" && event.d.state === "CompleteAbort" ? "txn.failed" : event.kind);
+
+/** A subject's first version is registered by the first send, which is part of the setup. */
+const isRoutine = (event: Event) => event.t_us === 0 || (event.kind === "schema.registered" && event.d.version === 1);
+
+/** Returns `null` if the event is not an incident, or if what it reported no longer holds in `state`. */
 export function narrateIncident(event: Event, state: State): Narration | null {
   switch (event.kind) {
-    case "fault.injected":
-      return makeNarration(
-        event.d.target,
-        `${fullName(event.d.target, state)} ${FAULT_VERBS[event.d.fault]}.`,
-        consequence(event.d, state),
+    case "fault.injected": {
+      const text = narrateFault(event.d.target, state);
+      return text && makeNarration(event.d.target, ...text);
+    }
+    case "fault.cleared":
+      return narrateHealing(event.d.target, state);
+    case "command.rejected":
+      return makeNarration(null, "The command was rejected.", event.d.reason);
+    default:
+      return (
+        narrateControlPlane(event, state) ??
+        narratePartition(event, state) ??
+        narrateGroup(event, state) ??
+        narrateSchema(event, state) ??
+        narrateTransaction(event, state)
       );
-    case "fault.cleared": {
-      const { target } = event.d;
-      if (target === "cluster")
-        return makeNarration(
-          null,
-          "Everything is mended.",
-          "Followers copy what they missed, and consumers join their groups again.",
-        );
-      const back = `${fullName(target, state)} is back.`;
-      if (target.startsWith("broker:") && partitionsOf(state).some(({ partition }) => partition.leader === null))
-        return makeNarration(
-          target,
-          back,
-          "An offline partition still waits, if another replica may have more records.",
-        );
+  }
+}
+
+function narrateHealing(target: Id, state: State): Narration | null {
+  const faulty = faultyEntities(state);
+  if (target === "cluster")
+    return faulty.length > 0
+      ? null
+      : makeNarration(null, "All faults are cleared.", "Stopped processes restart, and network partitions end.");
+  const { broker, voter, producer, member } = lookUp(state, target);
+  if (faulty.includes(target) || !(broker ?? voter ?? producer ?? member ?? target === "registry")) return null;
+  const back = (effect: string) => makeNarration(target, `${titleOf(state, target)} is back.`, effect);
+  if (broker) return back("A replica outside the ISR must catch up before it can rejoin.");
+  if (voter) return back("A controller becomes active only with the votes of a majority.");
+  if (member) return back("If it has to rejoin its group, it starts from the committed offsets.");
+  if (producer?.source) return back("If it had crashed, it resumes from its stored source offset.");
+  if (producer) return back("It can send records again.");
+  return back("Its schemas are stored in the topic _schemas, so none were lost.");
+}
+
+function narrateControlPlane(event: Event, state: State): Narration | null {
+  const { active } = state.controller;
+  switch (event.kind) {
+    case "heartbeat.missed": {
+      const { from, session_us } = event.d;
       return makeNarration(
-        target,
-        back,
-        target.startsWith("broker:")
-          ? "It copies what it has missed, and only then counts as in sync."
-          : "It finds the others again, and goes on with its work.",
+        from,
+        `The session of ${titleOf(state, from)} expired ${duration(session_us)} after its last heartbeat.`,
+        from.startsWith("broker:")
+          ? "The controller fences a broker whose session expires."
+          : "The group coordinator removes a member whose session expires.",
       );
     }
-    case "command.rejected":
-      return makeNarration(null, "The cluster said no.", event.d.reason);
-    case "heartbeat.missed":
-      return makeNarration(
-        event.d.from,
-        `The last heartbeat of ${fullName(event.d.from, state)} is ${duration(event.d.session_us)} old.`,
-        event.d.from.startsWith("broker:")
-          ? "Its session is over, so the controller fences it."
-          : "Its session is over, so the coordinator takes it out of the group.",
-      );
     case "ctrl.resigned":
+      if (active !== null) return null;
       return makeNarration(
         `ctrl:${event.d.ctrl}`,
-        `Controller ${event.d.ctrl} has lost its majority, and steps down.`,
-        "It may choose leaders only while most controllers agree.",
+        `Controller ${event.d.ctrl} is no longer the active controller.`,
+        "Metadata can change only with a majority of the KRaft quorum.",
       );
     case "ctrl.elected":
+      if (active !== event.d.ctrl) return null;
       return makeNarration(
-        `ctrl:${event.d.ctrl}`,
-        `Controller ${event.d.ctrl} is the active one now.`,
-        "It has the whole metadata log, and goes on from there.",
+        `ctrl:${active}`,
+        `Controller ${active} is now the active KRaft controller.`,
+        "It has every committed record of the metadata log.",
       );
-    case "leader.elected":
-      return makeNarration(
-        `rep:${event.d.part}@${event.d.to}`,
-        `Broker ${event.d.to} leads ${partName(event.d.part)} now.`,
-        event.d.clean
-          ? "The controller chose it: it has every record below the high watermark."
-          : "It was not sure to have every record. Any that it lacks are gone.",
-      );
-    case "producer.redirected":
-      return makeNarration(`prod:${event.d.prod}`, ...narrateRedirect(event));
-    case "part.offline":
-      return makeNarration(
-        `part:${event.d.part}`,
-        `${partName(event.d.part)} is offline.`,
-        "No replica that is sure to have every record is left to lead it.",
-      );
-    case "isr.shrunk": {
-      const needed = findPartition(state, event.d.part)?.topic.min_isr ?? 0;
-      return makeNarration(
-        `rep:${event.d.part}@${event.d.broker}`,
-        `Broker ${event.d.broker} is out of sync on ${partName(event.d.part)}.`,
-        event.d.isr.length < needed
-          ? `Writes with acks=all need ${spellOut(needed)} in sync, so they are rejected.`
-          : "The leader no longer waits for it, so writes go on.",
-      );
-    }
-    case "isr.expanded":
-      return makeNarration(
-        `rep:${event.d.part}@${event.d.broker}`,
-        `Broker ${event.d.broker} is in sync again on ${partName(event.d.part)}.`,
-        "It has caught up with the leader, and may be elected from now on.",
-      );
-    case "log.truncated":
-      return makeNarration(
-        `rep:${event.d.part}@${event.d.broker}`,
-        `Broker ${event.d.broker} drops ${count(event.d.from - event.d.to, "record")} of ${partName(event.d.part)}.`,
-        "Only the leader’s log counts, and every follower must match it.",
-      );
-    case "loss.detected":
-      return makeNarration(
-        null,
-        `${partName(event.d.part)} has lost ${count(event.recs.length, "record")}.`,
-        event.d.acked
-          ? "The producer had heard “written”, but the new leader had no copy."
-          : "The producer asked for no answer, so it will never know.",
-      );
-    case "consumer.stalled":
-      return makeNarration(
-        `cons:${event.d.group}/${event.d.member}`,
-        `${event.d.member} has not polled for too long.`,
-        `It leaves ${event.d.group}, although its heartbeats never stopped.`,
-      );
-    case "rebalance.started":
-      return makeNarration(
-        `group:${event.d.group}`,
-        `${capitalize(event.d.group)} is rebalancing.`,
-        "Its partitions are shared out anew among the members.",
-      );
-    case "rebalance.finished": {
-      const { group, moved } = event.d;
-      const moves =
-        moved.length > 3
-          ? `${moved.length} partitions changed hands`
-          : list(moved.map(({ partition, to }) => `${to} took P${partition}`));
-      return makeNarration(
-        `group:${group}`,
-        `${capitalize(group)} has rebalanced.`,
-        moves ? `${moves}. Reading resumes at the last commit.` : "No partition changed hands.",
-      );
-    }
     default:
       return null;
   }
 }
 
-function fullName(id: Id, state: State): string {
-  const { group } = lookUp(state, id);
-  return group && state.groups.length > 1 ? `${nameOf(id)} of ${group.id}` : nameOf(id);
+function narratePartition(event: Event, state: State): Narration | null {
+  const log = "part" in event.d && findPartition(state, event.d.part);
+  if (!log) return null;
+  const { part, topic, partition } = log;
+  const name = partTitle(state, part);
+  switch (event.kind) {
+    case "leader.elected":
+      if (partition.leader !== event.d.to) return null;
+      return makeNarration(
+        `rep:${part}@${event.d.to}`,
+        `Broker ${event.d.to} is the new leader of ${name}.`,
+        explainElection(event, state),
+      );
+    case "producer.redirected":
+      return partition.leader === event.d.to ? makeNarration(event.node, ...narrateRedirect(event, state)) : null;
+    case "part.offline":
+      if (partition.leader !== null) return null;
+      return makeNarration(
+        `part:${part}`,
+        `${name} is offline.`,
+        "No available replica is known to have every committed record.",
+      );
+    case "isr.shrunk":
+      if (partition.isr.includes(event.d.broker) || partition.leader === null) return null;
+      return makeNarration(
+        `rep:${part}@${event.d.broker}`,
+        `Broker ${event.d.broker} was removed from the ISR of ${name}.`,
+        partition.isr.length < Math.min(topic.min_isr, topic.rf)
+          ? `The ISR is below min.insync.replicas=${topic.min_isr}, so acks=all writes are rejected.`
+          : "The high watermark no longer waits for that replica.",
+      );
+    case "isr.expanded":
+      if (!partition.isr.includes(event.d.broker)) return null;
+      return makeNarration(
+        `rep:${part}@${event.d.broker}`,
+        `Broker ${event.d.broker} has rejoined the ISR of ${name}.`,
+        "It caught up with the leader, so it is eligible for election again.",
+      );
+    case "log.truncated":
+      return makeNarration(
+        `rep:${part}@${event.d.broker}`,
+        `Broker ${event.d.broker} truncated ${name} from offset ${number(event.d.from)} to ${number(event.d.to)}.`,
+        "A follower removes the records that the leader’s log does not have.",
+      );
+    case "loss.detected":
+      return makeNarration(
+        null,
+        `${name} lost ${count(event.recs.length, event.d.acked ? "acknowledged record" : "record")}.`,
+        event.d.acked
+          ? "The new leader’s log lacks data that the producer received an ack for."
+          : "With acks=0, the producer is not notified of the loss.",
+      );
+    default:
+      return null;
+  }
 }
 
-const FAULT_VERBS: Record<Fault, string> = {
-  crash: "has stopped without a word",
-  kill: "was killed",
-  wipe: "has lost its disk",
-  stop: "shuts down",
-  freeze: "stands still",
-  slow: "has become slow",
-  cut: "is cut off",
-  deaf: "hears nothing any more",
-};
+function explainElection({ d }: EventOf<"leader.elected">, state: State): string {
+  if (!d.clean) return "It was an unclean election: any records that it lacked are lost.";
+  const former = state.brokers.find(({ id }) => id === d.from);
+  return former?.faults.some(({ fault }) => fault === "kill" || fault === "wipe")
+    ? `Ottla detects a killed broker at once. Kafka would wait up to ${duration(former.session_us)}.`
+    : "The controller elected a replica that has every committed record.";
+}
 
-function consequence({ fault, target, from }: Details["fault.injected"], state: State): string {
-  const { broker, group, producer } = lookUp(state, target);
-  if (producer) return "No answer reaches it, so it will send its records again.";
-  if (group) {
-    if (fault === "stop") return "It commits and leaves, so the group can rebalance at once.";
-    if (fault === "freeze" || fault === "slow")
-      return "Its heartbeats go on, so it keeps its partitions while lag grows.";
-    return `Nobody reads its partitions until its session of ${duration(group.session_us)} runs out.`;
+function narrateGroup(event: Event, state: State): Narration | null {
+  const group = state.groups.find(({ id }) => "group" in event.d && id === event.d.group);
+  if (!group) return null;
+  const id = `group:${group.id}`;
+  const isRebalancing = group.rebalance?.ended_us === null;
+  const isDeserted = group.members.every(({ state }) => state === "dead");
+  // A consumer that keeps crashing on a poison pill also keeps rebalancing. The status narrates the cause instead.
+  const error = narrateConsumerError(group, state);
+  switch (event.kind) {
+    case "consumer.poisoned": {
+      const { member, offset, part, policy } = event.d;
+      if (policy === "crash") return error;
+      return makeNarration(
+        id,
+        `${titleOf(state, `cons:${group.id}/${member}`)} could not deserialize offset ${number(offset)} of ${partTitle(state, part)}.`,
+        policy === "skip"
+          ? "It skips the poison pill and continues with the next record."
+          : `It copies the poison pill to the dead letter topic ${group.dead_letters}.`,
+      );
+    }
+    case "consumer.stalled": {
+      const consumer = `cons:${group.id}/${event.d.member}`;
+      return makeNarration(
+        consumer,
+        `${titleOf(state, consumer)} exceeded max.poll.interval.ms.`,
+        "A consumer that stops polling leaves its group, despite its heartbeats.",
+      );
+    }
+    case "rebalance.started":
+      if (error || !isRebalancing || isDeserted) return null;
+      return makeNarration(
+        id,
+        `${groupTitle(group)} is rebalancing.`,
+        "Its partitions are being reassigned among its members.",
+      );
+    case "rebalance.finished": {
+      if (error || isRebalancing || isDeserted) return null;
+      const { moved } = event.d;
+      const moves =
+        moved.length > 2
+          ? `${moved.length} partitions moved`
+          : list(moved.map(({ partition, to }) => `P${partition} moved to ${to}`));
+      return makeNarration(
+        id,
+        `${groupTitle(group)} has rebalanced.`,
+        moves ? `${moves}. A new owner starts at the committed offset.` : "No partition moved to a different consumer.",
+      );
+    }
+    case "txn.failed":
+      return makeNarration(
+        id,
+        `A transaction of ${group.id} failed with ${event.d.code}.`,
+        event.d.is_fatal
+          ? "The error is fatal, so the application restarts its producer."
+          : "The application aborts it and rewinds to its committed offsets.",
+      );
+    default:
+      return null;
   }
-  if (!broker) return "Records keep flowing: they never pass through a controller.";
-  if (fault === "stop") return "It hands its partitions over first, so nobody has to wait.";
-  if (fault !== "crash" && endsProcess(fault)) return "Its connections close, so the controller knows at once.";
-  if (fault === "slow") return "While it is in sync, every write with acks=all waits for it.";
-  if (from === "clients") return "The controller still hears it, so it keeps leading, out of reach.";
-  if (from?.startsWith("broker")) return "The controller still hears it, but copies fall behind and acks=all waits.";
-  return `Nobody knows yet: the controller waits ${duration(broker.session_us)} for a heartbeat.`;
+}
+
+function narrateSchema(event: Event, state: State): Narration | null {
+  switch (event.kind) {
+    case "schema.registered":
+      return makeNarration(
+        "registry",
+        `Schema Registry stored version ${event.d.version} of ${event.d.subject}.`,
+        `Records that are written with it carry the schema id ${event.d.id}.`,
+      );
+    case "schema.rejected":
+      return makeNarration(
+        "registry",
+        `Schema Registry rejected an incompatible schema for ${event.d.subject}.`,
+        "The send failed in the serializer, so the record never reached a broker.",
+      );
+    case "schema.unavailable":
+      return makeNarration(
+        "registry",
+        `A request from ${titleOf(state, event.node)} to Schema Registry failed.`,
+        "A client needs the registry only for schemas that it has not cached.",
+      );
+    default:
+      return null;
+  }
+}
+
+function narrateTransaction(event: Event, state: State): Narration | null {
+  switch (event.kind) {
+    case "txn.timed_out":
+      return makeNarration(
+        `txn:${event.d.id}`,
+        `A transaction of ${event.d.id} timed out after ${duration(event.d.timeout_us)}.`,
+        "Ottla aborts it at the deadline. Kafka checks for timeouts every 10 s.",
+      );
+    case "txn.fenced":
+      return makeNarration(
+        `txn:${event.d.id}`,
+        `The transaction coordinator fenced an old producer of ${event.d.id}.`,
+        "Requests with the old producer epoch are rejected.",
+      );
+    case "txn.state":
+      if (event.d.state !== "CompleteAbort" || !state.transactions.some(({ id }) => id === event.d.id)) return null;
+      return makeNarration(
+        `txn:${event.d.id}`,
+        `A transaction of ${event.d.id} was aborted.`,
+        "Its records stay in the log, and read_committed consumers skip them.",
+      );
+    default:
+      return null;
+  }
 }

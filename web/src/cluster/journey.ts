@@ -1,10 +1,11 @@
 // Tracks one record from `send()` to its consumers.
 
 import type { Event, EventOf, Rec, State } from "../contract";
-import { capitalize, duration, list, number, spellOut, type NarrationText } from "../text/format";
-import { partName } from "../text/names";
+import { capitalize, duration, number, spellOut, type NarrationText } from "../text/format";
 import { lastOf, ofKind } from "../simulation/view";
+import { brokerNames } from "../text/names";
 import { findPartition } from "./entities";
+import { partTitle, titleOf } from "./titles";
 
 /** The event kinds that update a tracked record's narration. */
 export const JOURNEY_KINDS = [
@@ -18,14 +19,13 @@ export const JOURNEY_KINDS = [
   "consumer.polled",
 ] as const;
 
-/** The value of a record that the user sends manually. The narration recognizes such records by this value. */
-export const MANUAL_SEND_VALUE = "sent by hand";
-
 export type Journey = ReturnType<typeof journeyOf>;
 
 export function journeyOf(rec: Rec, events: Event[]) {
   const tracked = events.filter(({ recs }) => recs.includes(rec));
-  const sent = lastOf(tracked, "producer.send");
+  const [sent, stored] = [lastOf(tracked, "producer.send"), lastOf(tracked, "log.appended")];
+  // A retry can append the record again. Only the copies of the latest append count.
+  const copies = ofKind(tracked, "log.appended", "log.copied").filter(({ seq }) => seq >= (stored?.seq ?? 0));
   return {
     rec,
     name: sent?.d.key || `record ${number(rec)}`,
@@ -35,8 +35,8 @@ export function journeyOf(rec: Rec, events: Event[]) {
     /** The last request failed and the retry has not been sent yet. */
     isAwaitingRetry:
       lastOf(tracked, "producer.request", "producer.retry", "producer.failed")?.kind === "producer.retry",
-    stored: lastOf(tracked, "log.appended"),
-    holders: new Set(ofKind(tracked, "log.appended", "log.copied").map(({ d }) => d.broker)),
+    stored,
+    holders: new Set(copies.map(({ d }) => d.broker)),
     acked: lastOf(tracked, "producer.acked"),
     failed: lastOf(tracked, "producer.failed"),
     reads: ofKind(tracked, "consumer.polled"),
@@ -49,66 +49,63 @@ export function narrateRecord(tracked: Event[], state: State): NarrationText | n
   if (rec === undefined || !last) return null;
   const journey = journeyOf(rec, tracked);
   const key = journey.sent?.d.key;
-  const name =
-    key && /^order-\d+$/.test(key)
-      ? key.replace("-", " ")
-      : key
-        ? `the record “${key.replace(/^(.{24}).+/su, "$1…")}”`
-        : journey.name;
+  const name = key ? `record ${key.replace(/^(.{24}).+/su, "$1…")}` : journey.name;
+  const producer = titleOf(state, journey.sent?.node ?? last.node);
   switch (last.kind) {
-    case "producer.request": {
-      const part = partName(last.d.part);
-      if (isMisdirected(last, state))
-        return [
-          `${last.d.prod} sends ${name} to Broker ${last.d.to}.`,
-          `It takes that broker for the leader of ${part}, and is wrong.`,
-        ];
-      const isHashed = lastOf(tracked, "producer.partitioned")?.d.hash != null;
+    case "producer.request":
       return [
-        `${last.d.prod} sends ${name} to Broker ${last.d.to}${last.d.attempt > 1 ? ", in another try" : ""}.`,
-        `${isHashed ? "Its key belongs to" : "The producer chose"} ${part}, and only the leader of ${part} takes writes.`,
+        `${producer} ${last.d.attempt > 1 ? "resends" : "sends"} ${name} to Broker ${last.d.to}.`,
+        explainRequest(last, lastOf(tracked, "producer.partitioned")?.d.hash != null, state),
       ];
-    }
     case "log.appended":
       return [
-        `Broker ${last.d.broker} stores ${name} at offset ${number(last.d.base + last.recs.indexOf(rec))}.`,
+        `Broker ${last.d.broker} appends ${name} at offset ${number(last.d.base + last.recs.indexOf(rec))}.`,
         pendingReplicas(journey, state).length > 0
-          ? "Nobody may read it until the in-sync followers have copied it."
-          : "No follower is in sync, so this copy is the only one.",
+          ? "Consumers cannot read it until the in-sync followers replicate it."
+          : "No follower is in the ISR, so only the leader has it.",
       ];
     case "log.copied":
       return narrateReplication(capitalize(name), journey, state);
-    case "producer.acked":
+    case "producer.acked": {
       if (last.d.base_offset === null)
-        return [`${last.d.prod} does not wait for an answer.`, `With acks=0 it never learns whether ${name} arrived.`];
+        return [`${producer} does not wait for an ack.`, `With acks=0, it cannot know whether ${name} arrived.`];
+      const { size } = journey.holders;
       return [
-        `Its producer has heard “written”, after ${duration(last.t_us - (journey.sent?.t_us ?? 0))}.`,
-        journey.holders.size > 1
-          ? `${capitalize(name)} is on ${spellOut(journey.holders.size)} brokers, and outlives any one of them.`
-          : `Only one broker has ${name}. It can still be lost.`,
+        `${producer} receives the ack after ${duration(last.t_us - (journey.sent?.t_us ?? 0))}.`,
+        size > 1
+          ? `${capitalize(name)} is on ${spellOut(size)} replicas.`
+          : `Only one replica has ${name}, so a single failure can lose it.`,
       ];
+    }
     case "producer.redirected":
-      return narrateRedirect(last);
+      return narrateRedirect(last, state);
     case "producer.retry":
       if (last.d.code === "NOT_LEADER_OR_FOLLOWER" && journey.request)
         return [
-          `Broker ${journey.request.d.to} answers ${last.d.code}.`,
-          `Only the leader of ${partName(last.d.part)} takes writes, so ${last.d.prod} must find it.`,
+          `Broker ${journey.request.d.to} responds with ${last.d.code}.`,
+          "Only the leader accepts writes. The producer refreshes its metadata and retries.",
         ];
-      return [`${last.d.prod} must send ${name} again.`, `The last try ended with ${last.d.code}.`];
+      return [`${producer} will retry ${name}.`, `The last attempt failed with ${last.d.code}.`];
     case "producer.failed":
-      return [`${last.d.prod} gives up on ${name}.`, `Its program hears ${last.d.code}: nothing was promised.`];
+      if (last.d.code === "SERIALIZATION_ERROR")
+        return [
+          `The serializer rejects ${name}.`,
+          "Its value does not match the schema, so it never reaches a broker.",
+        ];
+      return [`${producer} failed to send ${name}.`, `The application receives the error ${last.d.code}.`];
     case "consumer.polled": {
       const topic = findPartition(state, last.d.part)?.topic.id;
-      const next = state.groups.find(
+      const other = state.groups.find(
         (group) =>
-          group.topic === topic && group.members.length > 0 && !journey.reads.some(({ d }) => d.group === group.id),
+          group.topic === topic &&
+          group.members.every(({ error, state }) => !error && state !== "dead") &&
+          !journey.reads.some(({ d }) => d.group === group.id),
       );
       return [
-        `${last.d.member} of ${last.d.group} reads ${name}.`,
-        next
-          ? `The log keeps the record: ${next.id} will read the same one.`
-          : "Reading removes nothing. Each group keeps its own place in the log.",
+        `${last.d.member} of ${last.d.group} fetches ${name}.`,
+        other
+          ? `The record stays in the log, so ${other.id} can read it too.`
+          : "The record stays in the log. Each group commits its own offsets.",
       ];
     }
   }
@@ -117,10 +114,25 @@ export function narrateRecord(tracked: Event[], state: State): NarrationText | n
 export const isMisdirected = ({ d }: EventOf<"producer.request">, state: State) =>
   findPartition(state, d.part)?.partition.leader !== d.to;
 
-export const narrateRedirect = ({ d }: EventOf<"producer.redirected">): NarrationText => [
-  `${d.prod} learns that Broker ${d.to} leads ${partName(d.part)}.`,
-  `With fresh metadata it sends there, and no longer to Broker ${d.from}.`,
-];
+export const isUnanswerable = ({ d }: EventOf<"producer.request">, state: State) =>
+  state.brokers.some(({ id, is_running }) => id === d.to && !is_running);
+
+function explainRequest(request: EventOf<"producer.request">, isHashed: boolean, state: State): string {
+  const part = partTitle(state, request.d.part);
+  if (isUnanswerable(request, state)) return "That broker is down, so the request gets no response.";
+  if (isMisdirected(request, state)) return `That broker is not the leader of ${part}.`;
+  return `${isHashed ? "Its key hashes to" : "The producer chose"} ${part}, and that broker is the partition’s leader.`;
+}
+
+export function narrateRedirect({ d, node }: EventOf<"producer.redirected">, state: State): NarrationText {
+  const isLeader = findPartition(state, d.part)?.partition.leader === d.to;
+  return [
+    `${titleOf(state, node)} now sends to Broker ${d.to} for ${partTitle(state, d.part)}.`,
+    isLeader
+      ? `Its metadata names that broker as the leader, instead of Broker ${d.from}.`
+      : "That broker is not the partition’s leader.",
+  ];
+}
 
 /** Returns the in-sync replicas that do not have the record yet. */
 function pendingReplicas({ stored, holders }: Journey, state: State): number[] {
@@ -128,16 +140,20 @@ function pendingReplicas({ stored, holders }: Journey, state: State): number[] {
 }
 
 function narrateReplication(name: string, journey: Journey, state: State): NarrationText {
-  const [has, all] = [
-    journey.holders.size,
-    findPartition(state, journey.stored?.d.part)?.partition.replicas.length ?? 0,
-  ];
-  const where = `${name} is on ${has < all ? `${spellOut(has)} of ${spellOut(all)}` : all === 2 ? "both" : `all ${spellOut(all)}`} brokers.`;
-  const lacking = pendingReplicas(journey, state).map(String);
-  if (lacking.length === 0) return [where, "Every in-sync replica has it, so the high watermark can pass it."];
-  const who = lacking.length > 1 ? `Brokers ${list(lacking)} have` : `Broker ${lacking[0]} has`;
-  return [
-    where,
-    `${journey.request?.d.acks === "all" ? "Its producer hears “written”" : "Consumers may read it"} once ${who} copied it too.`,
-  ];
+  const log = findPartition(state, journey.stored?.d.part);
+  if (!log) return [`${name} was replicated.`, ""];
+  const [has, all] = [journey.holders.size, log.partition.replicas.length];
+  const share = has < all ? `${spellOut(has)} of ${spellOut(all)}` : all === 2 ? "both" : `all ${spellOut(all)}`;
+  const where = `${name} is on ${share} replicas.`;
+  const lacking = pendingReplicas(journey, state);
+  if (lacking.length > 0) {
+    const who = `${brokerNames(lacking)} ${lacking.length > 1 ? "replicate" : "replicates"}`;
+    return [
+      where,
+      `${journey.request?.d.acks === "all" ? "The leader sends the ack" : "Consumers can read it"} once ${who} it too.`,
+    ];
+  }
+  return log.partition.isr.length < Math.min(log.topic.min_isr, all)
+    ? [where, "The ISR is below min.insync.replicas, so the high watermark waits."]
+    : [where, "Every in-sync replica has it, so the high watermark can advance past it."];
 }

@@ -11,6 +11,8 @@ export interface Layer {
   highlight: Id | null;
   /** The tracked record. */
   journey: Journey | null;
+  /** The tracked record's events so far. */
+  tracked: Event[];
   /** The tracked record's latest event, whose animation may still be running. */
   latestEvent?: Event;
 }

@@ -1,103 +1,43 @@
+// The brokers and the replicas that they hold.
+
 import { useContext } from "preact/hooks";
 import type { Replica } from "../contract";
 import { Selectable, SelectionContext } from "../marks/drawing";
 import { range } from "../marks/geometry";
-import { fit, textWidth } from "../marks/measure";
+import { fit } from "../marks/measure";
 import { MachineBox, Ring, sessionLeft } from "../marks/shapes";
 import { cellPath, LostCell, Strip } from "../marks/strip";
+import { LsoLine } from "../marks/transaction";
 import { count, number } from "../text/format";
 import { termOf, type GlossaryTerm } from "../text/glossary";
-import { nameOf } from "../text/names";
+import { isShuttingDown, nameOf } from "../text/names";
+import { brokerProblem, canReplicate, compactedOn, replicaLag, roleOf } from "./entities";
 import { withHighlight, type Layer } from "./layer";
-import { rowOf, type Column, type ClusterLayout } from "./layout";
-import { brokerProblem, compactedOn, replicaLag, roleOf } from "./entities";
+import { rowOf, WIDE_COLUMN, type ClusterLayout, type Column, type Row } from "./layout";
 
-export const LEADER_HEIGHT = 26;
-export const FOLLOWER_HEIGHT = 18;
-/** The maximum length of `Partition.lost`. */
-const MAX_LOST = 12;
+const SHORT_ROLES = { leader: "L", follower: "F", "out of sync": "out", offline: "off" };
 
-export function Headings(layer: Layer) {
-  const { layout, state, highlight } = layer;
-  const isAlone = state.topics.length === 1;
-  return (
-    <>
-      {state.topics.map((topic) => {
-        const x = isAlone
-          ? layout.matrix.x + (layout.ringX ? 18 : 12)
-          : (layout.columns.find((column) => column.topic === topic)?.x ?? 0);
-        const y = layout.matrix.y - (isAlone ? 18 : 48);
-        const availableWidth = isAlone
-          ? layout.headWidth - 24
-          : Math.max(1, topic.partitions.length) * layout.columnWidth - 8;
-        const id = `topic:${topic.id}`;
-        return (
-          <Selectable
-            key={id}
-            id={id}
-            label={`Topic ${topic.id}, ${count(topic.partitions.length, "partition")}`}
-            box={{ x: x - 6, y: y - 17, width: availableWidth + 4, height: 24 }}
-          >
-            <text x={x} y={y}>
-              {textWidth(`topic ${topic.id}`, "label") <= availableWidth && "topic "}
-              <tspan class={withHighlight("label", highlight === id)}>{fit(topic.id, availableWidth, "label")}</tspan>
-            </text>
-            {!isAlone && <path class="thread" d={`M${x} ${y + 4.5}h${availableWidth}`} />}
-          </Selectable>
-        );
-      })}
-      {layout.columns.map((column) => (
-        <PartitionHeading key={column.part} {...layer} column={column} />
-      ))}
-    </>
-  );
-}
-
-function PartitionHeading({ layout, highlight, column: { x, part, topic, partition } }: Layer & { column: Column }) {
-  const { rate, lost, leader } = partition;
-  const [id, name, y] = [`part:${part}`, `P${partition.id}`, layout.matrix.y - 18];
-  const records = count(partition.records, "record");
-  const amount = rate ? [`${number(rate)} a second`, `${number(rate)}/s`] : [records, number(partition.records)];
-  const loss = lost.length > 0 && `${lost.length}${lost.length === MAX_LOST ? "+" : ""} lost`;
-  const label = [`${name} of ${topic.id}`, records, leader === null && "offline", loss].filter(Boolean).join(", ");
-  return (
-    <Selectable id={id} label={label} box={{ x: x - 6, y: y - 17, width: layout.columnWidth - 2, height: 24 }}>
-      <text x={x} y={y}>
-        <tspan class={withHighlight("label strong", highlight === id)}>{name}</tspan>{" "}
-        {fit([...amount, ""], layout.columnWidth - textWidth(name, "strong") - 14)}
-      </text>
-      {loss && (
-        <>
-          <LostCell x={x} y={y - 26} width={12} height={12} />
-          <text class="bad strong" x={x + 16} y={y - 15}>
-            {fit([loss, "lost"], layout.columnWidth - 18)}
-          </text>
-        </>
-      )}
-    </Selectable>
-  );
-}
-
-export function Brokers({ layout, t_us, highlight }: Layer) {
-  const x = layout.matrix.x + (layout.ringX ? 38 : 12);
-  const availableWidth = layout.matrix.x + layout.headWidth - x - 6;
+export function Brokers({ layout, state, t_us, highlight }: Layer) {
+  const x = layout.ringX ? layout.ringX + 13 : layout.matrix.x + 12;
+  const availableWidth = layout.matrix.x + layout.headWidth - x - 4;
   return (
     <>
       {layout.rows.map(({ broker, box, y }) => {
         const id = `broker:${broker.id}`;
         const problem = brokerProblem(broker);
         const left = broker.is_fenced ? 0 : sessionLeft(t_us, broker.last_heartbeat_us, broker.session_us);
-        const since = brokerProblem(broker, t_us) ?? "";
+        const shortProblem = isShuttingDown(broker.faults, broker.is_running) ? "stopping" : problem?.split(" ").at(-1);
         const caption = problem
-          ? [since, since.replace(" ago", ""), problem]
+          ? [brokerProblem(broker, t_us) ?? "", problem, shortProblem ?? ""]
           : broker.rack && [`rack ${broker.rack}`, broker.rack];
+        const isEmpty = !layout.columns.some(({ partition }) => partition.replicas.some(({ id }) => id === broker.id));
         return (
           <g key={id}>
             <MachineBox {...box} isDown={!broker.is_running} />
             <Selectable
               id={id}
-              label={`${nameOf(id)}, ${problem ?? "alive"}`}
-              box={{ x: box.x + 4, y: box.y + 4, width: layout.headWidth - 8, height: box.height - 8 }}
+              label={`${nameOf(id)}, ${problem ?? "running"}`}
+              box={{ x: box.x + 2, y: box.y + 2, width: layout.headWidth - 6, height: box.height - 4 }}
             >
               {layout.ringX ? (
                 <Ring x={layout.ringX} y={y} left={left} />
@@ -108,11 +48,16 @@ export function Brokers({ layout, t_us, highlight }: Layer) {
                 {fit([nameOf(id), String(broker.id)], availableWidth + 4, "name")}
               </text>
               {caption && (
-                <text class={problem ? "bad" : ""} x={x} y={y + 22}>
+                <text class={problem ? "bad" : ""} x={x} y={y + layout.captionDrop}>
                   {fit(caption, availableWidth)}
                 </text>
               )}
             </Selectable>
+            {isEmpty && (
+              <text x={box.x + layout.headWidth + 4} y={y + 5}>
+                {state.src === "live" ? "no replicas of these topics" : "holds no replicas"}
+              </text>
+            )}
           </g>
         );
       })}
@@ -133,7 +78,7 @@ export function Replicas(layer: Layer) {
                 {...layer}
                 column={column}
                 replica={replica}
-                y={row.y}
+                row={row}
               />
             )
           );
@@ -143,14 +88,26 @@ export function Replicas(layer: Layer) {
   );
 }
 
-export function replicaCaption({ columnWidth }: ClusterLayout, { partition }: Column, replica: Replica): string {
-  const alternatives = {
-    leader: partition.epoch > 0 ? [`leader, epoch ${partition.epoch}`, "leader"] : ["leader"],
-    follower: ["follower", ""],
-    "out of sync": ["out of sync", "out"],
-    offline: ["offline"],
-  };
-  return fit(alternatives[roleOf(partition, replica)], columnWidth - 4);
+/** Returns the leader's captions, longest first. Whatever holds back producers or consumers takes precedence. */
+function leaderCaptions(layout: ClusterLayout, { partition: { leader, isr, epoch, lso, hw, leo } }: Column): string[] {
+  const host = rowOf(layout, leader)?.broker;
+  // If the leader itself is down or isolated, it is among these, and the followers are not to blame.
+  const [stalled, ...others] = layout.rows.filter(
+    ({ broker }) => isr.includes(broker.id) && !canReplicate(host, broker),
+  );
+  if (hw < leo && stalled && ![stalled, ...others].some(({ broker }) => broker.id === leader)) {
+    const awaited = others.length > 0 ? `${others.length + 1} brokers` : `Broker ${stalled.broker.id}`;
+    return [`leader, waits for ${awaited}`, `waits for ${awaited}`, "leader, waiting", "leader waits"];
+  }
+  if (lso < hw) return [`leader, LSO ${number(lso)}`, `LSO ${number(lso)}`];
+  return epoch > 0 ? [`leader, epoch ${epoch}`] : [];
+}
+
+export function replicaCaption(layout: ClusterLayout, column: Column, replica: Replica): string {
+  const role = roleOf(column.partition, replica);
+  const names = [...(role === "leader" ? leaderCaptions(layout, column) : []), role, SHORT_ROLES[role]];
+  const hasEnd = layout.columnWidth >= WIDE_COLUMN && replica.leo !== null;
+  return fit(hasEnd ? [`${names[0]}, LEO ${number(replica.leo)}`, ...names] : names, layout.columnWidth - 4);
 }
 
 function ReplicaStrip({
@@ -160,38 +117,37 @@ function ReplicaStrip({
   latestEvent,
   column,
   replica,
-  y,
-}: Layer & { column: Column; replica: Replica; y: number }) {
+  row: { broker, y },
+}: Layer & { column: Column; replica: Replica; row: Row }) {
   const { x, first, part, partition } = column;
-  const { pitch, cells } = layout;
+  const { pitch, cells, leaderHeight, captionDrop } = layout;
   const id = `rep:${part}@${replica.id}`;
-  const [role, missing, leo] = [
-    roleOf(partition, replica),
-    replicaLag(partition, replica),
-    replica.leo ?? partition.leo,
-  ];
+  const [role, missing] = [roleOf(partition, replica), replicaLag(partition, replica)];
+  const leo = replica.leo ?? partition.leo;
   const isLeader = role === "leader";
-  const height = isLeader ? LEADER_HEIGHT : FOLLOWER_HEIGHT;
+  const height = isLeader ? leaderHeight : layout.followerHeight;
   // A replica that is far behind still shows its last few records. `Gap` shows how many it is missing.
-  const from = Math.max(0, Math.min(first, leo - Math.ceil(cells / 4)));
+  const from = Math.max(0, Math.min(first, leo - Math.ceil(cells / (partition.lost.length > 0 ? 2 : 4))));
   const isSubject = highlight === id || (isLeader && highlight === `part:${part}`);
-  const highlightedOffsets =
-    isSubject && isLeader
-      ? range(from, leo)
-      : replica.tail.filter(({ rec }) => rec === journey?.rec).map(({ offset }) => offset);
+  const highlightedOffsets = isSubject
+    ? range(from, leo)
+    : replica.tail.filter(({ rec }) => rec === journey?.rec).map(({ offset }) => offset);
   const lost = replica.tail.filter(
-    ({ rec, offset }) => offset >= from && partition.lost.some((cell) => cell.rec === rec),
+    ({ rec, offset }) => offset >= from && rec !== null && partition.lost.some((cell) => cell.rec === rec),
   );
   const hasGap = missing > 0 && (role !== "follower" || missing > 2);
   const word = termOf(useContext(SelectionContext)?.value);
   const inset = layout.columnWidth > 100 ? 8 : 4;
+  const caption = replicaCaption(layout, column, replica);
+  const isLanding = latestEvent?.kind === "log.copied" && latestEvent.d.broker === replica.id;
+  const top = y - leaderHeight / 2 - 4;
   return (
     <Selectable
       id={id}
-      label={`${nameOf(id)}, ${role}${hasGap ? `, ${count(missing, "record")} missing` : ""}`}
-      box={{ x: x - inset, y: y - 20, width: cells * pitch + 2 * inset - 2, height: 58 }}
+      label={`${nameOf(id)}, ${role}${hasGap ? `, ${count(missing, "record")} missing` : ""}, topic ${column.topic.id}`}
+      box={{ x: x - inset, y: top, width: cells * pitch + 2 * inset - 2, height: y + captionDrop + 5 - top }}
     >
-      <g class={latestEvent?.kind === "log.copied" && latestEvent.d.broker === replica.id ? "lands" : ""}>
+      <g class={!broker.is_running ? "unavailable" : isLanding ? "lands" : ""} data-word="Replica">
         <Strip
           x={x}
           y={y}
@@ -204,54 +160,71 @@ function ReplicaStrip({
           hw={partition.hw}
           highlight={highlightedOffsets}
           isGap={compactedOn(replica)}
+          cells={replica.tail}
         />
       </g>
       {lost.map(({ offset }) => (
         <LostCell x={x + (offset - from) * pitch} y={y - height / 2} width={pitch - 2} height={height} />
       ))}
       {hasGap && (
-        <Gap from={x + (leo - from) * pitch + 2} to={x + (partition.leo - first) * pitch - 2} y={y} missing={missing} />
+        <Gap
+          from={x + (leo - from) * pitch + 2}
+          to={x + (partition.leo - first) * pitch - 2}
+          y={y}
+          height={Math.max(14, height)}
+          missing={missing}
+        />
+      )}
+      {isLeader && partition.lso < partition.hw && (
+        <LsoLine x={x + Math.max(0, partition.lso - from) * pitch - 1} top={top - 1} bottom={y + height / 2 + 3} />
       )}
       {(isLeader && termMark(word, layout, column, replica, y)) || (
-        <text class={role === "offline" ? "bad" : withHighlight("", isSubject)} x={x} y={y + 31}>
-          {replicaCaption(layout, column, replica)}
+        <text
+          class={role === "offline" ? "bad" : withHighlight("", isSubject)}
+          data-word={caption.includes("LSO") ? "Last stable offset (LSO)" : undefined}
+          x={x}
+          y={y + captionDrop}
+        >
+          {caption}
         </text>
       )}
     </Selectable>
   );
 }
 
-/**
- * Marks the high watermark or a record's key while the glossary term "High watermark" or "Key" is selected. The drawing
- * normally shows neither. The mark's label replaces the leader's caption.
- */
+/** Marks an offset or a key on the leader while its glossary term is selected. The label replaces the caption. */
 function termMark(word: GlossaryTerm | undefined, layout: ClusterLayout, column: Column, { tail }: Replica, y: number) {
-  const [{ x, first }, { hw }] = [column, column.partition];
+  const [{ x, first }, { hw, leo, lso }, height] = [column, column.partition, layout.leaderHeight];
   const mark = (appearance: string, path: string, ...alternatives: string[]) => (
     <g data-word={word}>
       <path class={appearance} d={path} />
-      <text x={x} y={y + 31}>
+      <text x={x} y={y + layout.captionDrop}>
         {fit(alternatives, layout.columnWidth - 4)}
       </text>
     </g>
   );
   const left = (offset: number) => x + Math.max(0, offset - first) * layout.pitch;
-  if (word === "High watermark")
-    return mark("highlight", `M${left(hw)} ${y - 19}v38`, `high watermark ${number(hw)}`, number(hw));
+  const line = (offset: number, ...names: string[]) =>
+    mark(
+      "highlight",
+      `M${left(offset) - 1} ${y - height / 2 - 5}v${height + 8}`,
+      ...names.map((name) => `${name} ${number(offset)}`),
+      number(offset),
+    );
+  if (word === "High watermark") return line(hw, "high watermark", "HW");
+  if (word === "Log end offset (LEO)") return line(leo, "LEO");
+  if (word === "Last stable offset (LSO)") return line(lso, "LSO");
   const cell = tail.findLast(({ key, offset }) => key && offset >= first);
   if (word !== "Key" || !cell?.key) return null;
-  return mark(
-    "highlight-fill",
-    cellPath({ x: left(cell.offset), y: y - LEADER_HEIGHT / 2, width: layout.pitch - 2, height: LEADER_HEIGHT }),
-    cell.key,
-  );
+  const box = { x: left(cell.offset), y: y - height / 2, width: layout.pitch - 2, height };
+  return mark("highlight-fill", cellPath(box), cell.key);
 }
 
-function Gap({ from, to, y, missing }: { from: number; to: number; y: number; missing: number }) {
+function Gap({ from, to, y, height, missing }: Record<"from" | "to" | "y" | "height" | "missing", number>) {
   if (to <= from) return null;
   return (
     <>
-      <path class="late" d={`M${from} ${y - 8.5}H${to}M${from} ${y + 8.5}H${to}`} />
+      <path class="late" d={`M${from} ${y - height / 2 + 0.5}H${to}M${from} ${y + height / 2 - 0.5}H${to}`} />
       <text class="mid" x={(from + to) / 2} y={y + 4}>
         {fit([number(missing), ""], to - from)}
       </text>

@@ -2,11 +2,15 @@ import type { Event, State } from "../contract";
 import { Drawing, Sized } from "../marks/drawing";
 import { Flights } from "../marks/flights";
 import type { View } from "../simulation/view";
-import { Groups, Producers, ConnectionLines } from "./clients";
+import { ConnectionLines } from "./connections";
+import { Groups } from "./groups";
+import { Headings } from "./headings";
+import { Producers } from "./producers";
+import { SchemaRegistry } from "./registry";
 import { Footer, layoutFooter } from "./footer";
 import { fetchOf, flightOf, TrackedRecordOverlay } from "./tracked-record";
 import { journeyOf } from "./journey";
-import { Brokers, Headings, Replicas } from "./matrix";
+import { Brokers, Replicas } from "./matrix";
 import { layoutCluster, type HiddenPart } from "./layout";
 
 export interface ClusterStageProps {
@@ -19,23 +23,10 @@ export interface ClusterStageProps {
   /** The events since the previous frame, which drive the animations. */
   passed?: Pick<View, "events" | "isJump">;
   hide?: HiddenPart[];
-  /** Uses shorter rows to leave space for other content. Defaults to true in a short window. */
-  isLow?: boolean;
-  /** Uses the minimum row height and spacing, so that two cluster drawings fit on screen. */
-  isTight?: boolean;
 }
 
 /** Draws a whole cluster, simulated or live. */
-export function ClusterStage({
-  state,
-  t_us,
-  highlight,
-  tracked = [],
-  passed,
-  hide = [],
-  isLow = innerHeight < 830,
-  isTight = false,
-}: ClusterStageProps) {
+export function ClusterStage({ state, t_us, highlight, tracked = [], passed, hide = [] }: ClusterStageProps) {
   const rec =
     highlight === undefined
       ? tracked[0]?.recs[0]
@@ -48,8 +39,8 @@ export function ClusterStage({
       : undefined;
   return (
     <Sized>
-      {(availableWidth) => {
-        const layout = layoutCluster(state, availableWidth, hide, { isLow, isTight });
+      {(width, height) => {
+        const layout = layoutCluster(state, width, height, hide);
         const layer = {
           layout,
           state,
@@ -57,8 +48,9 @@ export function ClusterStage({
           latestEvent,
           highlight: highlight ?? null,
           journey: rec === undefined ? null : journeyOf(rec, tracked),
+          tracked: tracked.filter(({ recs }) => rec !== undefined && recs.includes(rec)),
         };
-        const footer = layoutFooter(layout, state, hide, availableWidth);
+        const footer = layoutFooter(layer, hide.includes("controlRoles"));
         return (
           <Drawing width={layout.width} height={footer.bottom} label="The cluster">
             <g class={passed && !passed.isJump ? "moving" : ""}>
@@ -69,9 +61,10 @@ export function ClusterStage({
               <Replicas {...layer} />
               <Groups {...layer} />
               <Footer {...layer} footer={footer} />
-              <TrackedRecordOverlay {...layer} />
+              {footer.registry && <SchemaRegistry {...layer} at={footer.registry} />}
+              <TrackedRecordOverlay {...layer} footer={footer} />
             </g>
-            {passed && <Flights view={passed} route={(event) => flightOf(event, layer)} />}
+            {passed && <Flights view={passed} route={(event) => flightOf(event, layer, footer)} />}
             {passed && <Flights view={passed} route={(event) => fetchOf(event, layer)} />}
           </Drawing>
         );

@@ -11,13 +11,19 @@ import {
   memberCaption,
   memberId,
   producerCaption,
+  registryCaption,
   roleOf,
+  SOURCE_ROLE,
+  roleNote,
+  hostCaption,
+  TRANSACTION_STATES,
 } from "./entities";
 
 /** Text mode: shows the same rows, columns and captions as the drawing, as tables. */
 export function ClusterTables({ state }: { state: State }) {
   const producers = state.producers.map((producer) => [
     <Name id={`prod:${producer.id}`} />,
+    producer.source ? `${SOURCE_ROLE} (stand-in)` : "Producer",
     producer.topic,
     faultCaption(producer.faults) ?? producerCaption(producer),
     number(producer.sent),
@@ -32,14 +38,35 @@ export function ClusterTables({ state }: { state: State }) {
         <Table
           caption="Brokers"
           head={["Broker", "State"]}
-          rows={state.brokers.map((broker) => [<Name id={`broker:${broker.id}`} />, brokerProblem(broker) ?? "alive"])}
+          rows={state.brokers.map((broker) => [
+            <Name id={`broker:${broker.id}`} />,
+            brokerProblem(broker) ?? "running",
+          ])}
         />
       )}
       {state.groups.map((group) => (
         <GroupTable group={group} />
       ))}
       {producers.length > 0 && (
-        <Table caption="Producers" head={["Producer", "Topic", "Note", "Sent", "Written"]} rows={producers} />
+        <Table caption="Producers" head={["Name", "Kind", "Topic", "Note", "Sent", "Acknowledged"]} rows={producers} />
+      )}
+      {state.transactions.length > 0 && (
+        <Table
+          caption="Transaction coordinator"
+          head={["Transactional id", "State", "Coordinator", "Committed", "Aborted"]}
+          rows={state.transactions.map((txn) => [
+            <Name id={`txn:${txn.id}`} words={txn.id} />,
+            TRANSACTION_STATES[txn.state],
+            hostCaption(txn.coordinator),
+            number(txn.committed),
+            number(txn.aborted),
+          ])}
+        />
+      )}
+      {state.registry && (
+        <p>
+          <Name id="registry" />: {registryCaption(state.registry)}.
+        </p>
       )}
       <p>
         <Name id="ctrl:active" />: {controllerCaption(state)}.
@@ -48,7 +75,7 @@ export function ClusterTables({ state }: { state: State }) {
   );
 }
 
-function TopicTable({ state, topic: { id, partitions } }: { state: State; topic: Topic }) {
+function TopicTable({ state, topic: { id, rf, partitions } }: { state: State; topic: Topic }) {
   const brokers = state.brokers.map((broker) => [
     <>
       <Name id={`broker:${broker.id}`} /> <span class="bad">{brokerProblem(broker)}</span>
@@ -57,7 +84,7 @@ function TopicTable({ state, topic: { id, partitions } }: { state: State; topic:
       const replica = partition.replicas.find(({ id }) => id === broker.id);
       return replica ? (
         <>
-          <Name id={`rep:${id}/${partition.id}@${broker.id}`} words={roleOf(partition, replica)} />, log end{" "}
+          <Name id={`rep:${id}/${partition.id}@${broker.id}`} words={roleOf(partition, replica)} />, LEO{" "}
           {number(replica.leo)}
         </>
       ) : (
@@ -69,14 +96,17 @@ function TopicTable({ state, topic: { id, partitions } }: { state: State; topic:
     <Table
       caption={
         <>
-          Topic <Name id={`topic:${id}`} />
+          Topic <Name id={`topic:${id}`} />, replication factor {rf}
         </>
       }
       head={["Partition", ...partitions.map((partition) => <Name id={`part:${id}/${partition.id}`} />)]}
       rows={[
         ...brokers,
-        ["In sync", ...partitions.map(({ isr }) => isr.toSorted((a, b) => a - b).join(", ") || "none")],
+        ["ISR", ...partitions.map(({ isr }) => isr.toSorted((a, b) => a - b).join(", ") || "none")],
         ["High watermark", ...partitions.map(({ hw }) => number(hw))],
+        ...(state.transactions.length > 0
+          ? [["Last stable offset (LSO)", ...partitions.map(({ lso }) => number(lso))]]
+          : []),
         ["Leader epoch", ...partitions.map(({ epoch }) => epoch)],
       ]}
     />
@@ -84,6 +114,7 @@ function TopicTable({ state, topic: { id, partitions } }: { state: State; topic:
 }
 
 function GroupTable({ group }: { group: Group }) {
+  const destination = group.output ?? group.external;
   const row = (name: string, field: "committed" | "position" | "lag") => [
     name,
     ...group.offsets.map((offset) => number(offset[field])),
@@ -93,17 +124,19 @@ function GroupTable({ group }: { group: Group }) {
       <Table
         caption={
           <>
-            Group <Name id={`group:${group.id}`} />, {lagCaption(group)}
+            {group.role ? roleNote(group.role) : "Consumer group"} <Name id={`group:${group.id}`} />,{" "}
+            {lagCaption(group)}
+            {destination && `, writes to ${destination}`}
           </>
         }
         head={[group.topic, ...group.offsets.map(({ id }) => `P${id}`)]}
         rows={[
-          ["Reader", ...group.offsets.map(({ owner }) => owner ?? "none")],
-          row("Committed", "committed"),
+          ["Consumer", ...group.offsets.map(({ owner }) => owner ?? "none")],
+          row("Committed offset", "committed"),
           row("Position", "position"),
           row("Lag", "lag"),
           ...(group.commits.length > 0
-            ? [["Last commits kept", ...group.offsets.map(({ id }) => keptCommits(group, id))]]
+            ? [["Latest commits", ...group.offsets.map(({ id }) => keptCommits(group, id))]]
             : []),
         ]}
       />
@@ -113,8 +146,7 @@ function GroupTable({ group }: { group: Group }) {
             <Name id={memberId(group, member)} />: {memberCaption(member)}.{" "}
           </>
         ))}
-        <Name id={`coordinator:${group.id}`} words="Coordinator" />:{" "}
-        {group.coordinator === null ? "none" : `Broker ${group.coordinator}`}.
+        <Name id={`coordinator:${group.id}`} words="Group coordinator" />: {hostCaption(group.coordinator)}.
       </p>
     </div>
   );
@@ -152,7 +184,7 @@ function Table({
         </thead>
         <tbody>
           {rows.map(([name, ...cells]) => (
-            <tr data-word={name === "High watermark" ? name : undefined}>
+            <tr data-word={typeof name === "string" ? name : undefined}>
               <th scope="row">{name}</th>
               {cells.map((cell) => (
                 <td>{cell}</td>

@@ -1,79 +1,79 @@
 // Draws the tracked record's path through the cluster, and computes the animations for events.
 
-import type { Event } from "../contract";
+import type { Event, EventOf } from "../contract";
 import { FLIGHT_MS, type Flight } from "../marks/flights";
-import { line } from "../marks/geometry";
+import { line, type Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { cellPath } from "../marks/strip";
+import { outputPath, readPath, writePath } from "./connections";
+import { canReplicate } from "./entities";
+import { commitPath, trackedCommit, type FooterLayout } from "./footer";
 import type { Journey } from "./journey";
 import type { Layer } from "./layer";
-import { FOLLOWER_HEIGHT, LEADER_HEIGHT, replicaCaption } from "./matrix";
-import { cellX, columnOf, readPath, rowOf, writePath, type Column, type ClusterLayout, type Row } from "./layout";
+import { cellX, columnOf, NAMED_GAP, rowOf, type ClusterLayout, type Column, type Row } from "./layout";
+import { replicaCaption } from "./matrix";
+import { registryPath } from "./registry";
 
-type Read = Journey["reads"][number];
+const pathOfRead = (layout: ClusterLayout, { d }: EventOf<"consumer.polled">) =>
+  readPath(layout, d.from, `cons:${d.group}/${d.member}`, d.part);
 
-const pathOfRead = (layout: ClusterLayout, { d }: Read) =>
-  readPath(layout, d.from, { id: d.group, topic: columnOf(layout, d.part)?.topic.id ?? "" }, d.member);
+/** The sender is a producer, or the consumer of a stream processor. */
+const pathOfWrite = (
+  layout: ClusterLayout,
+  { node, d }: { node: string; d: { prod: string } },
+  broker: number | null,
+) => (node.startsWith("cons:") ? outputPath(layout, node, broker) : writePath(layout, d.prod, broker));
 
-export function TrackedRecordOverlay({ layout, journey, latestEvent }: Layer) {
+export function TrackedRecordOverlay({ footer, ...layer }: Layer & { footer: FooterLayout }) {
+  const { layout, journey, latestEvent } = layer;
   if (!journey) return null;
   const { request, acked, failed, stored, reads, redirected, isAwaitingRetry } = journey;
-  const arrival = request && !stored && !failed && !isAwaitingRetry && rowOf(layout, request.d.to);
+  const requestPath = request && pathOfWrite(layout, request, request.d.to);
+  const arrival = requestPath && !stored && !failed && !isAwaitingRetry && rowOf(layout, request.d.to);
+  const commit = trackedCommit(layer);
+  const committed = commit && commitPath(layout, footer, commit.group, commit.member);
   return (
     <g aria-hidden="true">
-      {request && !acked && !failed && !(isAwaitingRetry && redirected) && (
-        <path class="highlight" d={writePath(layout, request.d.prod, request.d.to)} />
+      {requestPath && !acked && !failed && !(isAwaitingRetry && redirected) && (
+        <path class="highlight" d={requestPath} />
       )}
       {isAwaitingRetry && redirected && (
-        <path class="highlight-next" d={writePath(layout, redirected.d.prod, redirected.d.to)} />
+        <path class="highlight-next" d={pathOfWrite(layout, redirected, redirected.d.to)} />
       )}
       {arrival && (
         <g class={latestEvent?.kind === "producer.request" ? "after-flight" : ""}>
           <Token x={arrival.box.x} y={arrival.y} />
-          <Name
-            layout={layout}
-            x={arrival.box.x + 20}
-            y={gapAt(layout, arrival)}
-            name={layout.isStacked ? "" : journey.name}
-          />
+          {!layout.isStacked && (
+            <Name layout={layout} x={arrival.box.x + 15} y={gapAt(layout, arrival)} name={journey.name} />
+          )}
         </g>
       )}
       {layout.columns.map((column) => (
-        <ReplicaLinks layout={layout} column={column} journey={journey} latestEvent={latestEvent} />
+        <ReplicaLinks {...layer} column={column} journey={journey} />
       ))}
-      {reads.map((read) => (
-        <path class="highlight" d={pathOfRead(layout, read)} />
-      ))}
+      {committed ? (
+        <path class="highlight" data-word="Committed offset" d={`${committed}m-5-4.5 5 4.5-5 4.5`} />
+      ) : (
+        reads.map((read) => <path class="highlight" d={pathOfRead(layout, read)} />)
+      )}
     </g>
   );
 }
 
-const Token = ({ x, y }: { x: number; y: number }) => (
-  <rect class="highlight-fill" x={x - 7.5} y={y - 7.5} width={15} height={15} rx={2.5} />
-);
+const Token = ({ x, y }: Point) => <rect class="highlight-fill" x={x - 7} y={y - 7} width={14} height={14} rx={2.5} />;
 
 /** Returns the vertical center of the gap above or below a row. */
 function gapAt({ rows, rowGap }: ClusterLayout, row: Row, isAbove = rows.length > 1 && row === rows.at(-1)): number {
   return isAbove ? row.box.y - rowGap / 2 : row.box.y + row.box.height + rowGap / 2;
 }
 
-/** Draws the record's key in the gap between two rows, on the side of `x` that has space. */
-function Name({
-  layout: { matrix, rowGap },
-  x,
-  y,
-  name,
-}: {
-  layout: ClusterLayout;
-  x: number;
-  y: number;
-  name: string;
-}) {
-  if (rowGap < 20 || y > matrix.y + matrix.height) return null;
+/** Draws the record's key in the gap between two rows: left of `x` if there is space, where no line runs. */
+function Name({ layout: { matrix, rowGap }, x, y, name }: Point & { layout: ClusterLayout; name: string }) {
+  if (rowGap < NAMED_GAP || y > matrix.y + matrix.height) return null;
   const text = fit(name, 120, "strong");
-  const isLeft = x + 16 + textWidth(text, "strong") > matrix.x + matrix.width;
+  const isLeft = x - 14 - textWidth(text, "strong") > matrix.x + 24;
   return (
-    <text class={`label strong now ${isLeft ? "end" : ""}`} x={x + (isLeft ? -16 : 16)} y={y + 5}>
+    <text class={`label strong now ${isLeft ? "end" : ""}`} x={x + (isLeft ? -14 : 14)} y={y + 4.5}>
       {text}
     </text>
   );
@@ -81,66 +81,55 @@ function Name({
 
 /**
  * Draws a solid line from the leader's cell to each replica that has the record, and a dotted line to each in-sync
- * follower that does not.
+ * follower that is about to fetch it. No line leads to or from a broker that cannot replicate.
  */
-function ReplicaLinks({
-  layout,
-  column,
-  journey,
-  latestEvent,
-}: {
-  layout: ClusterLayout;
-  column: Column;
-  journey: Journey;
-  latestEvent?: Event;
-}) {
+function ReplicaLinks({ layout, column, journey, latestEvent }: Layer & { column: Column; journey: Journey }) {
   const { partition } = column;
   const cellOn = (broker: number | null) =>
     partition.replicas.find(({ id }) => id === broker)?.tail.find(({ rec }) => rec === journey.rec);
   const [cell, leader] = [cellOn(partition.leader), rowOf(layout, partition.leader)];
   if (!cell || !leader || cell.offset < column.first) return null;
   const x = cellX(layout, column, cell.offset);
-  const holders = layout.rows.filter(({ broker }) => cellOn(broker.id));
-  const pendingReplicas = layout.rows.filter((row) => partition.isr.includes(row.broker.id) && !holders.includes(row));
-  const next = pendingReplicas.at(-1);
+  const linked = layout.rows.filter(
+    ({ broker }) => canReplicate(leader.broker, broker) && (cellOn(broker.id) || partition.isr.includes(broker.id)),
+  );
+  const pending = linked.filter(({ broker }) => !cellOn(broker.id));
+  const next = pending.at(-1);
   const y = next ? gapAt(layout, next, next.y > leader.y) : gapAt(layout, leader);
+  const openCell = { x: x - layout.pitch / 2 + 1, width: layout.pitch - 2.5, height: layout.followerHeight - 1 };
   return (
     <>
-      {verticalSegments(layout, column, x, [...holders, ...pendingReplicas]).map(({ path, upper, lower }) => (
-        <path
-          class={pendingReplicas.includes(upper.y < leader.y ? upper : lower) ? "highlight-next" : "highlight"}
-          d={path}
-        />
+      {linked.map((upper, index) => {
+        const lower = linked[index + 1];
+        const isPending = lower && pending.includes(upper.y < leader.y ? upper : lower);
+        return (
+          lower && (
+            <path class={isPending ? "highlight-next" : "highlight"} d={linkPath(layout, column, x, upper, lower)} />
+          )
+        );
+      })}
+      {pending.map((row) => (
+        <path class="highlight-open" d={`${cellPath({ ...openCell, y: row.y - openCell.height / 2 }, true)}z`} />
       ))}
-      {pendingReplicas.map((row) => (
-        <path
-          class="highlight-open"
-          d={`${cellPath({ x: x - layout.pitch / 2 + 1, y: row.y - 8.5, width: layout.pitch - 2.5, height: 17 }, true)}z`}
-        />
-      ))}
-      <g key={holders.length} class={latestEvent?.kind === "log.copied" ? "after-flight" : ""}>
-        {next && layout.rowGap >= 20 && <Token x={x} y={y} />}
+      <g key={pending.length} class={latestEvent?.kind === "log.copied" ? "after-flight" : ""}>
+        {next && layout.rowGap >= NAMED_GAP && <Token x={x} y={y} />}
         <Name layout={layout} x={x} y={y} name={journey.name} />
       </g>
     </>
   );
 }
 
-/** Returns the segments of a vertical line through the given rows, skipping strips and captions. */
-function verticalSegments(layout: ClusterLayout, column: Column, x: number, some: Row[]) {
-  const ys = some.map(({ y }) => y);
-  const stops = layout.rows.flatMap((row) => {
-    const { broker, y } = row;
-    const replica = column.partition.replicas.find(({ id }) => id === broker.id);
-    if (!replica || y < Math.min(...ys) || y > Math.max(...ys)) return [];
-    const half = (broker.id === column.partition.leader ? LEADER_HEIGHT : FOLLOWER_HEIGHT) / 2;
-    const isOnCaption = x < column.x + textWidth(replicaCaption(layout, column, replica)) + 3;
-    return [{ row, top: y - half, bottom: y + (isOnCaption ? 37 : half) }];
-  });
-  return stops.flatMap(({ row, bottom }, index) => {
-    const next = stops[index + 1];
-    return next ? { path: `M${x} ${bottom}V${next.top}`, upper: row, lower: next.row } : [];
-  });
+/** Returns a vertical line between two replicas. It avoids the upper caption and any replica in between. */
+function linkPath(layout: ClusterLayout, column: Column, x: number, upper: Row, lower: Row): string {
+  const { replicas, leader } = column.partition;
+  const replicaOn = ({ broker }: Row) => replicas.find(({ id }) => id === broker.id);
+  const half = ({ broker }: Row) => (broker.id === leader ? layout.leaderHeight : layout.followerHeight) / 2;
+  const above = replicaOn(upper);
+  const isOnCaption = above && x < column.x + textWidth(replicaCaption(layout, column, above)) + 3;
+  const isBlocked = layout.rows.some((row) => upper.y < row.y && row.y < lower.y && replicaOn(row));
+  const detour = `V${gapAt(layout, upper, false)}H${column.x + layout.columnWidth - 5}V${gapAt(layout, lower, true)}H${x}`;
+  const top = upper.y + (isOnCaption ? layout.captionDrop + 4 : half(upper));
+  return `M${x} ${top}${isBlocked ? detour : ""}V${lower.y - half(lower)}`;
 }
 
 /** Returns the tracked record's cells on the leader and on the follower, if `event` replicates that record. */
@@ -148,7 +137,7 @@ function replicationPath(event: Event, { layout, journey }: Layer) {
   if (event.kind !== "log.copied" || !journey || !event.recs.includes(journey.rec)) return null;
   const column = columnOf(layout, event.d.part);
   const [from, to] = [rowOf(layout, column?.partition.leader), rowOf(layout, event.d.broker)];
-  if (!column || !from || !to) return null;
+  if (!column || !from || !to || !canReplicate(from.broker, to.broker)) return null;
   const x = cellX(layout, column, event.d.base + event.recs.indexOf(journey.rec));
   return { leader: { x, y: from.y }, follower: { x, y: to.y } };
 }
@@ -159,7 +148,7 @@ export function fetchOf(event: Event, layer: Layer): Flight | null {
   return hop && { path: line(hop.follower, hop.leader), appearance: "request", delay_ms: FLIGHT_MS };
 }
 
-export function flightOf(event: Event, layer: Layer): Flight | null {
+export function flightOf(event: Event, layer: Layer, footer: FooterLayout): Flight | null {
   const { layout, journey } = layer;
   const isTracked = journey !== null && event.recs.includes(journey.rec);
   const along = (path: string | undefined, appearance: Flight["appearance"], delay_ms = 0): Flight | null => {
@@ -168,14 +157,20 @@ export function flightOf(event: Event, layer: Layer): Flight | null {
   };
   switch (event.kind) {
     case "producer.request":
-      return along(writePath(layout, event.d.prod, event.d.to), "highlight");
+      return along(pathOfWrite(layout, event, event.d.to), "highlight");
     case "producer.acked":
       return isTracked && event.d.base_offset !== null
-        ? along(writePath(layout, event.d.prod, event.d.from), "response")
+        ? along(pathOfWrite(layout, event, event.d.from), "response")
         : null;
     // Consumers fetch within milliseconds. Delay the animation so that the record visibly arrives first.
     case "consumer.polled":
       return along(pathOfRead(layout, event), "highlight", FLIGHT_MS);
+    case "commit.requested":
+      return isTracked ? along(commitPath(layout, footer, event.d.group, event.d.member), "highlight") : null;
+    case "schema.requested": {
+      const path = registryPath(layer, footer.registry, event.node);
+      return path ? { path, appearance: "request" } : null;
+    }
     case "log.copied": {
       const hop = replicationPath(event, layer);
       return hop && { path: line(hop.leader, hop.follower), appearance: "highlight" };

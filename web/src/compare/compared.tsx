@@ -1,12 +1,15 @@
 // Shows two runs at the same simulated time, one above the other. Their most severe difference is narrated and
 // highlighted.
 
+import type { ComponentType } from "preact";
 import type { HiddenPart } from "../cluster/layout";
 import { ClusterStage } from "../cluster/stage";
 import { ClusterTables } from "../cluster/tables";
 import type { Event, Frame } from "../contract";
 import { Setting } from "../controls/setting";
+import type { StageProps } from "../frame/scene";
 import { SelectionContext } from "../marks/drawing";
+import { HalfHeight } from "../marks/height";
 import { Section } from "../panel/facts";
 import { isTextMode } from "../shell/preferences";
 import type { NarrationText } from "../text/format";
@@ -30,8 +33,8 @@ export function narrateComparison(comparison: Comparison): NarrationText {
   return mostSevere
     ? sentences(mostSevere)
     : [
-        "The two runs are much alike at this moment.",
-        "They have one seed and one clock. Ink will show where they part.",
+        "The two runs do not differ significantly at this point.",
+        "They share a seed and a clock. Differences will be highlighted.",
       ];
 }
 
@@ -39,28 +42,35 @@ export async function toggleComparison(player: Player) {
   const [first] = comparisonVariantsOf(player.setup);
   if (first) await player.compare(player.view.value?.comparison ? null : first.id);
   else
-    player.notice.value =
-      "Change a setting or break something first. Then you can compare the run with and without it.";
+    player.notice.value = "Change a setting or inject a fault first. You can then compare the run with and without it.";
 }
 
-export function TwoStages({ player, view, comparison }: { player: Player; view: View; comparison: Comparison }) {
+interface TwoStagesProps {
+  player: Player;
+  view: View;
+  comparison: Comparison;
+  /** Replaces the cluster drawing. It must fit half of the stage, and gets no past events. */
+  Stage?: ComponentType<StageProps>;
+}
+
+export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
   const { otherVariant, own, other } = comparison;
   const highlight = between(comparison)[0]?.highlight ?? null;
-  const hide: HiddenPart[] = ["controlRoles", "unbuilt"];
+  const hide: HiddenPart[] = ["controlRoles"];
   if (player.setup?.spec.stage === "groups") hide.push("producers");
-  const stage = ({ state, t_us }: Frame, events: Event[]) =>
-    isTextMode.value ? (
-      <ClusterTables state={state} />
-    ) : (
-      <ClusterStage
-        state={state}
-        t_us={t_us}
-        highlight={highlight}
-        passed={{ events, isJump: view.isJump }}
-        hide={hide}
-        isTight
-      />
+  const stage = (frame: Frame, events: Event[]) => {
+    if (isTextMode.value) return <ClusterTables state={frame.state} />;
+    const shown: View = { ...frame, events, pastEvents: [], rec: null, isJump: view.isJump };
+    return (
+      <HalfHeight>
+        {Stage ? (
+          <Stage view={shown} highlight={highlight} />
+        ) : (
+          <ClusterStage state={frame.state} t_us={frame.t_us} highlight={highlight} passed={shown} hide={hide} />
+        )}
+      </HalfHeight>
     );
+  };
   const choices = [
     ...comparisonVariantsOf(player.setup).map(({ id, name }) => ({ value: id, label: name })),
     { value: "", label: "stop comparing" },
@@ -69,7 +79,7 @@ export function TwoStages({ player, view, comparison }: { player: Player; view: 
     <>
       <section class="compared" aria-label={`Above: ${otherVariant.ownName}`}>
         <p>
-          Above: <b>{otherVariant.ownName}</b>. <small>{own.state.narration?.text[0]}</small>
+          Above: <b>{otherVariant.ownName}</b>.
         </p>
         {stage(own, view.events)}
       </section>
@@ -82,7 +92,7 @@ export function TwoStages({ player, view, comparison }: { player: Player; view: 
             choices={choices}
             onChange={(id) => player.compare(id || null)}
           />
-          . <small>{other.state.narration?.text[0]}</small>
+          .
         </p>
         {/* The panel and its actions apply to the upper run only. */}
         <SelectionContext.Provider value={null}>{stage(other, other.events)}</SelectionContext.Provider>
@@ -95,7 +105,7 @@ export function FurtherDifferences({ comparison }: { comparison: Comparison }) {
   const further = between(comparison).slice(1);
   if (further.length === 0) return null;
   return (
-    <Section title="What else differs">
+    <Section title="Other differences">
       {further.slice(0, LISTED).map((difference) => (
         <p>{sentences(difference).join(" ")}</p>
       ))}

@@ -5,17 +5,17 @@ import { count, duration } from "../text/format";
 
 const MAX_LISTED = 12;
 
-export const CANNOT_REMOVE_PARTITIONS = "Partitions can be added, never removed: their records would have no place.";
+export const CANNOT_REMOVE_PARTITIONS = "Kafka can add partitions to a topic, but cannot remove them.";
 
 export const ACKS = [
-  { value: "all", label: "every in-sync copy", note: "acks=all" },
-  { value: "1", label: "the leader alone", note: "acks=1" },
-  { value: "0", label: "nobody", note: "acks=0" },
+  { value: "all", label: "all in-sync replicas", note: "acks=all" },
+  { value: "1", label: "the leader only", note: "acks=1" },
+  { value: "0", label: "no broker", note: "acks=0" },
 ];
 export const COMMITS = [
-  { value: "sync", label: "after processing", note: "a crash repeats records" },
-  { value: "before", label: "before processing", note: "a crash skips records" },
-  { value: "auto", label: "on a timer", note: "enable.auto.commit: a crash repeats records" },
+  { value: "sync", label: "after processing", note: "at-least-once: a crash redelivers records" },
+  { value: "before", label: "before processing", note: "at-most-once: a crash skips records" },
+  { value: "auto", label: "on a timer", note: "enable.auto.commit: a crash redelivers records" },
   {
     value: "background",
     label: "on a timer, while another thread works",

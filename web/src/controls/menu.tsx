@@ -7,6 +7,8 @@ import { useActionError, type Action } from "./action";
 export interface MenuItem extends Action {
   /** Set on the items of a single-choice menu. */
   isChosen?: boolean;
+  /** The heading under which the item is listed. Set it on all items of a menu, or on none. */
+  group?: string;
 }
 
 interface MenuProps {
@@ -42,6 +44,28 @@ export function Menu({ appearance, name, shortcut, items, children }: MenuProps)
     button.current?.focus();
     void attempt(run);
   };
+  const entry = (item: MenuItem) => (
+    <button
+      type="button"
+      role={item.isChosen === undefined ? "menuitem" : "menuitemradio"}
+      aria-checked={item.isChosen}
+      aria-disabled={Boolean(item.disabled)}
+      onClick={() => item.disabled || choose(item)}
+    >
+      <span>{item.label}</span> <small>{item.disabled ?? item.note}</small>
+    </button>
+  );
+  const section = (name?: string) => {
+    const entries = shown?.filter(({ group }) => group === name).map(entry);
+    return name ? (
+      <span role="group" aria-label={name}>
+        <b aria-hidden="true">{name}</b>
+        {entries}
+      </span>
+    ) : (
+      entries
+    );
+  };
   return (
     <>
       <button
@@ -64,17 +88,7 @@ export function Menu({ appearance, name, shortcut, items, children }: MenuProps)
         onToggle={({ newState }) => (newState === "open" ? fill() : setShown(null))}
         onKeyDown={moveFocus}
       >
-        {shown?.map((item) => (
-          <button
-            type="button"
-            role={item.isChosen === undefined ? "menuitem" : "menuitemradio"}
-            aria-checked={item.isChosen}
-            aria-disabled={Boolean(item.disabled)}
-            onClick={() => item.disabled || choose(item)}
-          >
-            <span>{item.label}</span> <small>{item.disabled ?? item.note}</small>
-          </button>
-        ))}
+        {[...new Set(shown?.map(({ group }) => group))].map(section)}
       </span>
       {errorMessage}
     </>
@@ -94,7 +108,7 @@ function present(menu: HTMLElement, button: HTMLElement) {
   (menu.querySelector<HTMLElement>('[aria-checked="true"]') ?? menu.querySelector("button"))?.focus();
 }
 
-function moveFocus(event: KeyboardEvent) {
+export function moveFocus(event: KeyboardEvent) {
   const menu = event.currentTarget as HTMLElement;
   if (event.key === "Tab") return menu.hidePopover();
   const items = [...menu.querySelectorAll("button")];

@@ -28,8 +28,10 @@ export function Setting<T extends string | number | boolean>({ name, value, choi
     }));
   const word = items.find((item) => item.isChosen)?.label ?? String(value);
   return (
-    <Menu appearance="word" name={`${name}: ${word}`} items={items}>
-      {word}
-    </Menu>
+    <span class="unbroken">
+      <Menu appearance="word" name={`${name}: ${word}`} items={items}>
+        {word}
+      </Menu>
+    </span>
   );
 }

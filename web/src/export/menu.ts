@@ -14,20 +14,20 @@ export function exportMenu(player: Player): Action[] {
     async run() {
       await player.pauseAndDrain();
       const text = await write();
-      if (text === null) throw new Error("The run does not answer.");
+      if (text === null) throw new Error("The simulation is not responding.");
       download(`${player.setup?.spec.name.toLowerCase().replace(/\W+/g, "-")}.${ending}`, text);
     },
   });
   return [
-    file("Run file", "opens here again, or in ottla sim replay", "ottla-run.json", () => json(player.saved())),
-    file("Events", "all so far, one JSON object a line", "ndjson", () => player.query(eventLines)),
+    file("Run file", "replay it with “Open run” or ottla sim replay", "ottla-run.json", () => json(player.saved())),
+    file("Events", "all events so far, one JSON object per line", "ndjson", () => player.query(eventLines)),
     file(
       "Test",
-      "ottla sim check fails if the run ends otherwise",
+      "a regression test for ottla sim check",
       "ottla-test.json",
       async () => player.setup && json(await asTest(player.setup, player.view.value?.t_us ?? 0)),
     ),
-    file("Picture", "the stage, as SVG", "svg", stagePicture),
+    file("Picture", "the current drawing, as SVG", "svg", stagePicture),
   ];
 }
 

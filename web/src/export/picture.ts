@@ -10,7 +10,7 @@ const TYPE = "font-family font-size font-weight text-anchor text-decoration".spl
 /** Returns the stage's drawings, stacked vertically, as an SVG document in the current theme. */
 export function stagePicture(): string {
   const drawings = document.querySelectorAll<SVGSVGElement>(".stage svg.drawing");
-  if (drawings.length === 0) throw new Error("The stage shows tables. Press T for the picture.");
+  if (drawings.length === 0) throw new Error("Text mode has no drawing to export. Press T to leave it.");
   const page = getComputedStyle(document.body);
   const parts = [...document.querySelectorAll("pattern")].map(withInlineStyles);
   let [width, y] = [0, MARGIN];

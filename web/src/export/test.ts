@@ -23,7 +23,7 @@ export async function asTest({ run, spec, limits }: Setup, t_us: number): Promis
   });
   const connection = connect();
   const { state } = await playScenario(connection.sendRequest, testWith([])).finally(() => connection.close());
-  if (!state.ending) throw new Error("This run does not reach the end of its story, so it cannot be a test.");
+  if (!state.ending) throw new Error("This run cannot be exported as a test, because its scenario does not finish.");
   return testWith(expectations(state).slice(0, MAX_EXPECTATIONS));
 }
 
@@ -35,13 +35,13 @@ function expectations(state: State) {
       : [{ that: `${path.join(".")} == ${value}`, description: `${what}: ${value ?? "none"}.` }];
   const { acked, lost_acked, rejected, stored_twice } = state.ledger;
   return [
-    expect(["ledger", "acked"], acked, "Written"),
-    expect(["ledger", "lost_acked"], lost_acked, "Written, then lost"),
+    expect(["ledger", "acked"], acked, "Acknowledged"),
+    expect(["ledger", "lost_acked"], lost_acked, "Acknowledged, then lost"),
     expect(["ledger", "rejected"], rejected, "Rejected"),
-    expect(["ledger", "stored_twice"], stored_twice, "Stored twice"),
+    expect(["ledger", "stored_twice"], stored_twice, "Appended twice"),
     ...state.groups.flatMap(({ id, processed, duplicates, skipped }) => [
       expect(["groups", id, "processed"], processed, `Processed by ${id}`),
-      expect(["groups", id, "duplicates"], duplicates, `Read again by ${id}`),
+      expect(["groups", id, "duplicates"], duplicates, `Redelivered to ${id}`),
       expect(["groups", id, "skipped"], skipped, `Skipped by ${id}`),
     ]),
     ...partitionsOf(state).map(({ topic, partition: { id, leader } }) =>

@@ -8,24 +8,24 @@ import { SPEEDS, type Player } from "../simulation/player";
 
 const KEYS = {
   "Play or pause": "Space",
-  "Step back, step": ", .",
-  "The same, by single events": "< >",
-  "Previous, next act or change": "[ ]",
-  "Slower, faster, follow the story": "- + 0",
-  "Move on the stage or the time line": "← ↑ ↓ →",
-  "Pick, let go": "Enter Esc",
+  "Step back or forward": ", .",
+  "Step by a single event": "< >",
+  "Previous or next scenario step": "[ ]",
+  "Slower, faster or automatic pace": "- + 0",
+  "Move in the drawing or timeline": "← ↑ ↓ →",
+  "Select or deselect": "Enter Esc",
   "Break something": "F",
-  "Why did the last thing happen?": "W",
-  "Find events": "/",
+  "Show the cause of the last event": "W",
+  "Search events": "/",
   "Compare two runs": "C",
   "Change the seed": "S",
   "Copy a link to this moment": "L",
   "Text mode": "T",
-  "This list": "?",
+  "Show these shortcuts": "?",
 };
 
 export function useSceneKeys(player: Player) {
-  const turns = () => [player.setup?.spec.steps?.length ? { kinds: ["scenario."] } : { level: "notice" as const }];
+  const steps = () => [player.setup?.spec.steps?.length ? { kinds: ["scenario."] } : { level: "notice" as const }];
   const shift = (by: number) => () => {
     const speed = player.pace.value === "narrated" ? 1 : player.pace.value;
     player.pace.value = SPEEDS[SPEEDS.indexOf(speed) + by] ?? speed;
@@ -36,8 +36,8 @@ export function useSceneKeys(player: Player) {
     ",": () => player.back(),
     ">": () => player.step([{ level: "trace" }]),
     "<": () => player.back([{ level: "trace" }]),
-    "]": () => player.step(turns()),
-    "[": () => player.back(turns()),
+    "]": () => player.step(steps()),
+    "[": () => player.back(steps()),
     "+": shift(1),
     "=": shift(1),
     "-": shift(-1),
@@ -53,13 +53,13 @@ export function Help() {
   const show = () => dialog.current?.showModal();
   useKeys({ "?": show });
   const switches = {
-    "Tables in place of the picture": isTextMode,
-    "Pause at each turn of the story": isGuided,
-    "Nothing flies": isMotionReduced,
-    "Do not announce the story to a screen reader": isQuiet,
+    "Show tables instead of the drawing": isTextMode,
+    "Pause at each narrated event": isGuided,
+    "Reduce motion": isMotionReduced,
+    "Mute narration for screen readers": isQuiet,
   };
   return (
-    <Section title="Other ways to watch">
+    <Section title="Display options">
       <div class="switches">
         {Object.entries(switches).map(([name, preference]) => (
           <label>
@@ -69,12 +69,12 @@ export function Help() {
       </div>
       <div class="row">
         <button class="button" onClick={show}>
-          Keyboard
+          Keyboard shortcuts
         </button>
       </div>
-      <dialog ref={dialog} aria-label="Keyboard">
+      <dialog ref={dialog} aria-label="Keyboard shortcuts">
         <header>
-          <h2>Keyboard</h2>
+          <h2>Keyboard shortcuts</h2>
           <IconButton name="Close" onClick={() => dialog.current?.close()} />
         </header>
         <Facts rows={Object.entries(KEYS).map(([name, value]) => ({ name, value }))} />

@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import type { Id } from "../contract";
 import { SelectionContext, clearSelection } from "../marks/drawing";
+import { FillHeight } from "../marks/height";
 import { Bar } from "../shell/bar";
 import { useTitle } from "../shell/route";
 import { NarrationHeading } from "../shell/narration";
@@ -14,6 +15,10 @@ interface LayoutProps {
   text: NarrationText;
   selected: Signal<Id | null>;
   isBusy?: boolean;
+  /** Whether the scenario has finished its last step. */
+  hasEnded?: boolean;
+  /** Page-specific controls in the navigation bar. */
+  tools?: ComponentChildren;
   /** A `<p class="notice">` shown below the narration. */
   notice?: ComponentChildren;
   stage: ComponentChildren;
@@ -26,7 +31,8 @@ interface LayoutProps {
  * The page layout: navigation bar, narration, stage, settings, timeline and panel. It does not depend on a player, so
  * the live page uses it too.
  */
-export function Layout({ title, text, selected, isBusy = false, notice, stage, settings, time, panel }: LayoutProps) {
+export function Layout(props: LayoutProps) {
+  const { title, text, selected, isBusy = false, hasEnded, tools, notice, stage, settings, time, panel } = props;
   const stageRef = useRef<HTMLDivElement>(null);
   const skip = () => (stageRef.current?.querySelector<SVGElement>('[tabindex="0"]') ?? stageRef.current)?.focus();
   useTitle(title);
@@ -35,14 +41,14 @@ export function Layout({ title, text, selected, isBusy = false, notice, stage, s
     <SelectionContext.Provider value={selected}>
       <div class="app">
         <button class="skip button" onClick={skip}>
-          Skip to the stage
+          Skip to the drawing
         </button>
-        <Bar />
-        <main class="scene" aria-busy={isBusy}>
+        <Bar>{tools}</Bar>
+        <main class="scene" aria-busy={isBusy} data-ended={hasEnded ? "" : undefined}>
           <NarrationHeading text={text} />
           {notice}
           <div class="stage" ref={stageRef} tabindex={-1}>
-            {stage}
+            <FillHeight>{stage}</FillHeight>
           </div>
           {settings && <div class="rule">{settings}</div>}
           {time && (

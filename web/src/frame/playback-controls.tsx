@@ -5,10 +5,9 @@ import { clock } from "../text/format";
 import { SPEEDS, type Pace, type Player } from "../simulation/player";
 
 const PACES: Pace[] = ["narrated", ...SPEEDS];
-const paceName = (pace: Pace) =>
-  pace === "narrated" ? "follows the story" : pace === Infinity ? "as fast as possible" : `×${pace}`;
+const paceName = (pace: Pace) => (pace === "narrated" ? "auto" : pace === Infinity ? "maximum" : `×${pace}`);
 
-export function PlayButton({ player }: { player: Player }) {
+function PlayButton({ player }: { player: Player }) {
   return (
     <IconButton appearance="play" name={player.isPlaying.value ? "Pause" : "Play"} onClick={() => player.toggle()} />
   );
@@ -18,7 +17,7 @@ export function PlayButton({ player }: { player: Player }) {
 export function PlaybackControls({ player, children }: { player: Player; children?: ComponentChildren }) {
   const paces = PACES.map((pace) => ({
     label: paceName(pace),
-    note: pace === "narrated" ? "slows down for events, skips silence" : undefined,
+    note: pace === "narrated" ? "pauses briefly at each narrated event" : undefined,
     isChosen: pace === player.pace.value,
     run: () => (player.pace.value = pace),
   }));

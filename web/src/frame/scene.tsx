@@ -1,4 +1,4 @@
-import type { ComponentChildren } from "preact";
+import type { ComponentChildren, ComponentType } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ClusterTables } from "../cluster/tables";
 import { FurtherDifferences, narrateComparison, TwoStages } from "../compare/compared";
@@ -17,6 +17,7 @@ import type { NarrationText } from "../text/format";
 import { GLOSSARY, termOf } from "../text/glossary";
 import type { Player } from "../simulation/player";
 import type { View } from "../simulation/view";
+import { CopyLink } from "./copy-link";
 import { Help, useSceneKeys } from "./help";
 import { Layout } from "./layout";
 import { Timeline } from "./timeline";
@@ -42,6 +43,8 @@ export interface SceneProps {
   title: string;
   narration: Slot<NarrationText>;
   stage: Slot;
+  /** The drawing for each of two compared runs. Default: the cluster drawing. */
+  comparedStage?: ComponentType<StageProps>;
   /** The sentence below the drawing that describes the scene's settings and lets the user change them. */
   settings?: Slot;
   /** Controls shown next to the play button. */
@@ -75,6 +78,8 @@ export function Scene(props: SceneProps) {
       title={title}
       selected={player.selected}
       isBusy={(!view && !failure) || player.isBusy.value}
+      hasEnded={Boolean(view?.state.ending)}
+      tools={view && <CopyLink player={player} />}
       text={word ? [`${word}.`, GLOSSARY[word].meaning] : view ? narrate(view) : opening}
       notice={<Notice player={player} />}
       stage={
@@ -85,7 +90,7 @@ export function Scene(props: SceneProps) {
             <div />
           </div>
         ) : view.comparison ? (
-          <TwoStages player={player} view={view} comparison={view.comparison} />
+          <TwoStages player={player} view={view} comparison={view.comparison} Stage={props.comparedStage} />
         ) : isTextMode.value ? (
           <ClusterTables state={view.state} />
         ) : (
@@ -109,7 +114,7 @@ function useLoadingNarration(hasFailed: boolean): NarrationText {
     const timer = setTimeout(() => setSlow(true), 1000);
     return () => clearTimeout(timer);
   }, []);
-  return [hasFailed ? "This run could not be opened." : isSlow ? "Starting the brokers." : "", ""];
+  return [hasFailed ? "This run could not be opened." : isSlow ? "Starting the simulation." : "", ""];
 }
 
 function Notice({ player }: { player: Player }) {
@@ -117,7 +122,7 @@ function Notice({ player }: { player: Player }) {
   if (!failure) return <div role="status">{player.notice.value && <p class="notice">{player.notice.value}</p>}</div>;
   return (
     <p class="notice bad" role="alert">
-      {failure} {hasStarted && "The picture stays, and the run can still be saved."}
+      {failure} {hasStarted && "You can still copy the link or export the run."}
       <button class="button" onClick={() => (hasStarted ? player.retry() : location.reload())}>
         Try again
       </button>
@@ -147,7 +152,8 @@ function Time({ player, time, controls, faults }: SceneProps) {
 }
 
 function Panel({ player, view, panel, extras, hasLedger = true }: SceneProps & { view: View }) {
-  const [{ state, t_us }, selected] = [view, player.selected.value];
+  // A comparison draws the state after the last event at this time, and the panel must agree with it.
+  const [{ state, t_us }, selected] = [view.comparison?.own ?? view, player.selected.value];
   return (
     <>
       {selected === null || termOf(selected) ? (

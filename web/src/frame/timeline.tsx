@@ -25,7 +25,7 @@ export function Timeline({ player }: { player: Player }) {
   const length_us = player.length_us.value;
   const x = (at_us: number) => Math.round((at_us / length_us) * width);
   const hasNames = width >= NAMES_FROM_WIDTH;
-  const y = hasNames ? 36 : 16;
+  const y = hasNames ? 28 : 16;
   const end = `${Math.round(length_us / SECOND)} s`;
   const drag = (event: PointerEvent) => {
     const slider = event.currentTarget as Element;
@@ -43,7 +43,7 @@ export function Timeline({ player }: { player: Player }) {
       <svg
         class="time"
         width="100%"
-        height={y + 14}
+        height={y + (hasNames ? 10 : 14)}
         role="slider"
         tabindex={0}
         aria-label="Time"
@@ -60,17 +60,19 @@ export function Timeline({ player }: { player: Player }) {
         {fault_spans.map(({ from_us, until_us }) => (
           <line class="fault-span" x1={x(from_us)} x2={x(until_us ?? recorded_us)} y1={y} y2={y} />
         ))}
-        {flags.map((flag) => (
-          <line class={flag.is_fault ? "bad" : ""} x1={x(flag.t_us)} x2={x(flag.t_us)} y1={y - 12} y2={y} />
-        ))}
+        {flags
+          .toSorted((a, b) => Number(a.is_fault) - Number(b.is_fault))
+          .map((flag) => (
+            <line class={flag.is_fault ? "bad" : ""} x1={x(flag.t_us)} x2={x(flag.t_us)} y1={y - 10} y2={y} />
+          ))}
         {hasNames &&
-          named(flags, x, width - textWidth(end)).map((flag) => (
-            <text class={flag.is_fault ? "bad" : ""} x={x(flag.t_us)} y={16} onPointerDown={goTo(flag)}>
+          named(merged(flags), x, width - textWidth(end)).map((flag) => (
+            <text class={flag.is_fault ? "bad" : ""} x={x(flag.t_us)} y={13} onPointerDown={goTo(flag)}>
               {flag.text}
             </text>
           ))}
         {hasNames && (
-          <text class="end" x={width} y={16}>
+          <text class="end" x={width} y={13}>
             {end}
           </text>
         )}
@@ -88,16 +90,31 @@ function moveByKey(player: Player, event: KeyboardEvent) {
   void (by ? player.advance(by * SECOND) : player.seek(event.key === "End" ? player.length_us.value : 0));
 }
 
-/** Returns the flags whose labels fit without overlapping. Faults take priority. */
+/** Merges simultaneous flags that differ only in a number, such as the crashes of three brokers. */
+function merged(flags: Flag[]): Flag[] {
+  const pattern = ({ text }: Flag) => text.replace(/\d+/, "");
+  return flags.flatMap((flag) => {
+    const alike = flags.filter(
+      (other) => Math.abs(other.t_us - flag.t_us) < GRID_US && pattern(other) === pattern(flag),
+    );
+    if (alike[0] !== flag) return [];
+    return alike.length > 1 ? { ...flag, text: `${flag.text} (+${alike.length - 1} more)` } : flag;
+  });
+}
+
+/**
+ * Returns the flags whose labels fit without overlapping. Faults take priority, and a fault replaces an earlier one of
+ * the same entity, as it does in the drawing. Otherwise the earlier flag wins, because it is usually the cause.
+ */
 function named(flags: Flag[], x: (t_us: number) => number, availableWidth: number): Flag[] {
   const right = (flag: Flag) => x(flag.t_us) + textWidth(flag.text) + 12;
-  const placed: Flag[] = [];
+  const subject = ({ text }: Flag) => /^\S+( \d+)?/.exec(text)?.[0];
+  let placed: Flag[] = [];
   for (const flag of flags.toSorted((a, b) => Number(b.is_fault) - Number(a.is_fault))) {
-    if (
-      right(flag) <= availableWidth &&
-      placed.every((other) => right(other) <= x(flag.t_us) || right(flag) <= x(other.t_us))
-    )
-      placed.push(flag);
+    if (right(flag) > availableWidth) continue;
+    const overlapped = placed.filter((other) => right(other) > x(flag.t_us) && right(flag) > x(other.t_us));
+    if (overlapped.every((other) => flag.is_fault && subject(other) === subject(flag) && other.text !== flag.text))
+      placed = [...placed.filter((other) => !overlapped.includes(other)), flag];
   }
   return placed;
 }

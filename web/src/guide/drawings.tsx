@@ -5,6 +5,7 @@ import { ConsumerProgress } from "../closeups/consumer-progress";
 import { Replicas } from "../closeups/replicas";
 import { ClusterStage } from "../cluster/stage";
 import type { State } from "../contract";
+import { Pipeline as PipelineDrawing } from "../pages/pipeline/drawing";
 import { duration } from "../text/format";
 import { lastOf, ofKind } from "../simulation/view";
 import type { DrawingProps } from "./figure";
@@ -25,13 +26,13 @@ export const replicasOf =
       t_us={moment.t_us}
       passed={moment}
       highlight={highlight}
-      hide={hasController ? ["producers"] : ["producers", "controlRoles"]}
+      hide={hasController ? [] : ["controlRoles"]}
     />
   );
 
 /** Draws the replicas, the controller, and a stopwatch that runs from the leader's crash to the election. */
 export function failoverOf(partition: number) {
-  const ReplicaLinks = replicasOf(partition, { hasController: true });
+  const PartitionReplicas = replicasOf(partition, { hasController: true });
   return ({ moment, highlight }: DrawingProps) => {
     const fault = lastOf(moment.pastEvents, "fault.injected");
     const election = ofKind(moment.pastEvents, "leader.elected").find(
@@ -39,7 +40,7 @@ export function failoverOf(partition: number) {
     );
     return (
       <>
-        <ReplicaLinks moment={moment} highlight={highlight} />
+        <PartitionReplicas moment={moment} highlight={highlight} />
         <p class={election ? "stopwatch" : "stopwatch bad"}>
           {fault?.d.fault === "crash" &&
             `P${partition} ${election ? "was" : "has been"} unavailable for ${duration((election ?? moment).t_us - fault.t_us)}`}
@@ -66,15 +67,11 @@ export const Members = ({ moment, highlight }: DrawingProps) => (
   <MemberRows state={moment.state} t_us={moment.t_us} passed={moment} highlight={highlight} hide={["progress"]} />
 );
 
+export const Pipeline = ({ moment, highlight }: DrawingProps) => (
+  <PipelineDrawing state={moment.state} t_us={moment.t_us} passed={moment} highlight={highlight} />
+);
+
 export function Cluster({ moment: { state, t_us, pastEvents }, highlight }: DrawingProps) {
   const tracked = pastEvents.filter(({ recs }) => recs.some((rec) => highlight === `rec:${rec}`));
-  return (
-    <ClusterStage
-      state={state}
-      t_us={t_us}
-      highlight={highlight}
-      tracked={tracked}
-      hide={["controlRoles", "unbuilt"]}
-    />
-  );
+  return <ClusterStage state={state} t_us={t_us} highlight={highlight} tracked={tracked} hide={["controlRoles"]} />;
 }

@@ -35,7 +35,7 @@ export function useRecording<E extends Element>(script: Script) {
 
 /** Shows the loading or error state of a recording. */
 export function RecordingStatus({ recording }: { recording: Recording }) {
-  if (!recording.failure.value) return <span class="starting">Starting a small cluster.</span>;
+  if (!recording.failure.value) return <span class="starting">Starting a simulated cluster.</span>;
   return (
     <span class="bad" role="alert">
       This figure cannot run. {recording.failure.value}{" "}

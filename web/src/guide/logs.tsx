@@ -1,7 +1,7 @@
-import type { Group, Partition, Producer } from "../contract";
+import type { Cell, Group, Partition, Producer } from "../contract";
 import { Drawing, Sized } from "../marks/drawing";
 import { range } from "../marks/geometry";
-import { fit } from "../marks/measure";
+import { fit, textWidth } from "../marks/measure";
 import { ConnectionLine } from "../marks/shapes";
 import { Strip } from "../marks/strip";
 import { count, number } from "../text/format";
@@ -10,8 +10,10 @@ import { lastOf } from "../simulation/view";
 import type { DrawingProps } from "./figure";
 
 interface LogsProps extends DrawingProps {
-  /** Labels cells with keys instead of offsets, and shows the partitioner's formula below. */
+  /** Labels cells with keys instead of offsets. */
   showsKeys?: boolean;
+  /** Shows the partitioner's calculation for the latest record. */
+  showsFormula?: boolean;
   showsSegments?: boolean;
 }
 
@@ -25,7 +27,7 @@ interface Place {
 /** The maximum number of records that a script writes to a partition drawn by `Logs`. */
 const CELLS = 9;
 const ROW = 82;
-const READER = 26;
+const GROUP_ROW = 26;
 
 /**
  * Draws short logs from offset 0, with the producer to their left (above them on narrow screens) and each group's
@@ -35,21 +37,23 @@ export function Logs(props: LogsProps) {
   return <Sized>{(width) => <Picture {...props} width={width} />}</Sized>;
 }
 
-function Picture({ moment, highlight, width, showsKeys, showsSegments }: LogsProps & { width: number }) {
+function Picture({ moment, highlight, width, showsKeys, showsFormula, showsSegments }: LogsProps & { width: number }) {
   const { topics, producers, groups } = moment.state;
   const partitions = topics[0]?.partitions ?? [];
   const unstored = lastOf([moment.event], "producer.partitioned", "producer.batched", "producer.request");
   const bound = unstored && partitionOf(unstored.d.part);
+  const appended = partitions.flatMap(({ replicas }) => replicas.flatMap(({ tail }) => tail.map(({ rec }) => rec)));
   const isNarrow = width < 520;
   const [x, top] = isNarrow ? [28, 76] : [184, 38];
   const place = (id: number): Place => ({ x, y: top + id * ROW, pitch: Math.floor((width - x) / CELLS) });
   const bottom = place(partitions.length - 1).y + 36 + (showsSegments ? 26 : 0);
-  const height = bottom + groups.length * READER + (showsKeys ? 50 : 0);
+  const height = bottom + groups.length * GROUP_ROW + (showsFormula ? 50 : 0);
   return (
     <Drawing width={width} height={height} label="The logs of the topic orders">
       {producers.map((producer) => (
-        <Writer
+        <ProducerLabel
           producer={producer}
+          appended={appended}
           places={partitions.map(({ id }) => place(id))}
           isNarrow={isNarrow}
           highlight={highlight}
@@ -69,26 +73,29 @@ function Picture({ moment, highlight, width, showsKeys, showsSegments }: LogsPro
         </>
       ))}
       {groups.map((group, row) => (
-        <Reader
+        <CommittedOffset
           group={group}
           {...place(0)}
-          y={bottom + 6 + row * READER}
+          y={bottom + 6 + row * GROUP_ROW}
           reach={row === 0 ? bottom - top - 10 : 0}
           isHighlighted={highlight === `group:${group.id}`}
         />
       ))}
-      {showsKeys && <PartitionFormula moment={moment} x={isNarrow ? 0 : x} y={height - 24} />}
+      {showsFormula && <PartitionFormula moment={moment} x={isNarrow ? 0 : x} y={height - 24} />}
     </Drawing>
   );
 }
 
-function Writer({
+function ProducerLabel({
   producer,
+  appended,
   places,
   isNarrow,
   highlight,
 }: {
   producer: Producer;
+  /** The records in the logs. They are no longer drawn in flight, even if their ack is pending. */
+  appended: Cell["rec"][];
   places: Place[];
   isNarrow: boolean;
   highlight: string | null;
@@ -96,6 +103,7 @@ function Writer({
   const y = isNarrow ? 12 : places.reduce((sum, { y }) => sum + y, 0) / places.length;
   const batch = producer.batches[0];
   const openTo = batch?.to == null ? null : partitionOf(batch.part);
+  const fault = faultCaption(producer.faults);
   const note = isNarrow ? { x: 84, y: y + 5 } : { x: 0, y: y + 23 };
   return (
     <>
@@ -109,14 +117,15 @@ function Writer({
       <text class={highlight === `prod:${producer.id}` ? "name now" : "name"} y={y + 5}>
         {producer.id}
       </text>
-      <text class={batch && "now"} {...note}>
-        {!batch ? "producer" : openTo === null ? `batch of ${batch.recs.length}` : "waiting"}
+      <text class={fault ? "bad" : batch && "now"} {...note}>
+        {fault ?? (!batch ? "producer" : openTo === null ? "in accumulator" : "awaiting ack")}
       </text>
-      {batch?.recs.map((_, index) => {
+      {batch?.recs.map((rec, index) => {
         const to = places[openTo ?? -1];
+        if (to && appended.includes(rec)) return null;
         const at = to
           ? { x: to.x - (isNarrow ? 29 : 26), y: to.y - (isNarrow ? 22 : 0) }
-          : { x: isNarrow ? 166 : 86, y };
+          : { x: isNarrow ? 210 : 86, y };
         return <rect class="highlight-fill" x={at.x + index * 16} y={at.y - 7.5} width={15} height={15} rx={2.5} />;
       })}
     </>
@@ -143,7 +152,7 @@ function Log({
     <g role="img" aria-label={`${name} on Broker ${leader}, ${count(leo - start, "record")}`}>
       <text x={x} y={y - 22}>
         <tspan class={isHighlighted ? "label strong now" : "label strong"}>{name}</tspan> on Broker {leader}
-        {!isAlone && `, log end ${leo}`}
+        {`, log end offset ${leo}`}
       </text>
       {start > 0 && (
         <>
@@ -198,7 +207,7 @@ function Segments({ partition: { replicas, leo }, x, y, pitch }: Place & { parti
  * Draws a group's committed offset. `reach` is the length of the line up to the log. Only the first row has a line,
  * because a line from a lower row would cross the labels above that row.
  */
-function Reader({
+function CommittedOffset({
   group,
   x,
   y,
@@ -206,17 +215,20 @@ function Reader({
   reach,
   isHighlighted,
 }: Place & { group: Group; reach: number; isHighlighted: boolean }) {
-  const offset = group.offsets[0]?.committed ?? 0;
+  const committed = group.offsets[0]?.committed;
+  const offset = committed ?? 0;
   const at = x + offset * pitch - 1;
   const fault = faultCaption(group.members[0]?.faults ?? []);
   const isRight = offset > CELLS / 2;
+  const progress = committed == null ? "no committed offset" : `committed offset ${committed}`;
+  const textSpace = (isRight ? at : (CELLS - offset) * pitch) - textWidth(group.id, "strong") - 16;
   return (
     <>
       <path class="pulse" d={`M${at} ${y}v${-reach}`} />
       <path class={isHighlighted ? "highlight-fill" : "committed"} d={`M${at} ${y}l6 9h-12z`} />
       <text class={isRight ? "end" : undefined} x={at + (isRight ? -12 : 12)} y={y + 9}>
         <tspan class={isHighlighted ? "label strong now" : "label strong"}>{group.id}</tspan>{" "}
-        {fault ? <tspan class="bad">{fault}</tspan> : `reads ${offset} next`}
+        {fault ? <tspan class="bad">{fault}</tspan> : fit([`consumer group, ${progress}`, progress], textSpace)}
       </text>
     </>
   );

@@ -2,10 +2,10 @@ import type { ComponentChildren } from "preact";
 import { count, duration } from "../text/format";
 import { Members, replicasOf } from "./drawings";
 import { FigureWithSetting } from "./figure";
-import { Watch } from "./prose";
+import { InOttla, Watch } from "./prose";
 import { Racks } from "./racks";
 import {
-  allWritten,
+  allAcked,
   type NarrationStep,
   fault,
   heal,
@@ -13,37 +13,38 @@ import {
   type Script,
   send,
   stableWith,
-  shop,
+  ordersSpec,
   SHORT_LAG_TIME,
 } from "./script";
 
 const drawing = replicasOf(0);
 
-const leaderIsAlone: NarrationStep[] = [
-  { do: [send(6)], until: allWritten },
+const isrShrinksToLeader: NarrationStep[] = [
+  { do: [send(6)], until: allAcked },
   {
     do: [fault("cut", "broker:2", "brokers"), fault("cut", "broker:3", "brokers"), send(1)],
     until: ({ partition }) => partition(0).isr.length === 1,
-    text: "Both followers are cut off from the leader. It is the only copy in sync.",
+    text: "A network partition isolates both followers. The ISR shrinks to the leader alone.",
   },
 ];
 
-const leaderDies = [fault("crash", "broker:1"), heal("broker:2"), heal("broker:3")];
+const leaderCrashes = [fault("crash", "broker:1"), heal("broker:2"), heal("broker:3")];
 
 function outcome({ partition, state: { ledger } }: Moment): string {
   const { leader } = partition(0);
-  if (leader === null) return "The partition is offline. Two brokers are alive, but neither may lead.";
-  return `Broker ${leader} leads with what it has. Acknowledged records lost: ${ledger.lost_acked}.`;
+  if (leader === null)
+    return "The partition is offline. Two brokers are running, but neither is eligible to become the leader.";
+  return `Broker ${leader} becomes the leader in an unclean election. Acknowledged records lost: ${ledger.lost_acked}.`;
 }
 
-const oneCopy = (minInSync: string): Script => ({
-  spec: shop({
+const isrOfOne = (minInSync: string): Script => ({
+  spec: ordersSpec({
     cluster: SHORT_LAG_TIME,
     topic: { "min.insync.replicas": minInSync, "unclean.leader.election.enable": "true" },
     producer: { "enable.idempotence": "false", retries: "0" },
   }),
   narrationSteps: [
-    ...leaderIsAlone,
+    ...isrShrinksToLeader,
     { until: 10_000_000 },
     {
       do: [send(1)],
@@ -51,20 +52,20 @@ const oneCopy = (minInSync: string): Script => ({
       highlight: "rec:8",
       text: ({ event }) =>
         event.kind === "producer.failed"
-          ? `The next write is refused: ${event.d.code}. The producer still has the record.`
-          : "The producer writes with acks=all and hears “written”. There is one copy.",
+          ? `The leader rejects the next record with ${event.d.code}, so the application knows that it is not stored.`
+          : "The leader acknowledges the next record under acks=all, although no other replica has it.",
     },
     {
-      do: leaderDies,
+      do: leaderCrashes,
       until: 100_000,
-      text: "The leader dies for good. Waiting cannot help, so here any follower may be elected.",
+      text: "The leader crashes and never returns. This topic allows unclean elections, so that it can recover.",
     },
     { until: 12_000_000, text: outcome },
   ],
 });
 
 const nearest = (rack: string): Script => ({
-  spec: shop({
+  spec: ordersSpec({
     racks: ["west", "north", "east"],
     cluster: { "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector" },
     group: { members: 1, config: rack === "not set" ? {} : { "client.rack": rack } },
@@ -73,13 +74,13 @@ const nearest = (rack: string): Script => ({
     {
       do: [send(5)],
       until: 3_000_000,
-      text: "Three racks hold the same records. The leader is in the west, the consumer in the east.",
+      text: "Each rack has one replica. The leader is in the rack west, and the consumer of billing is in the rack east.",
     },
     {
       do: [send(1)],
       until: { kinds: ["log.appended"] },
       highlight: "rec:6",
-      text: "A write always goes to the leader.",
+      text: "A producer always writes to the leader.",
     },
     {
       until: { kinds: ["consumer.polled"] },
@@ -87,33 +88,37 @@ const nearest = (rack: string): Script => ({
       text: ({ last, partition }) => {
         const { from } = last("consumer.polled").d;
         return from === partition(0).leader
-          ? "The consumer reads from the leader too. The followers serve nobody."
-          : `The consumer reads from Broker ${from}, the follower in its own rack.`;
+          ? "The consumer fetches from the leader too. The followers serve no clients."
+          : `The consumer fetches from Broker ${from}, the follower in its own rack.`;
       },
     },
   ],
 });
 
 const unclean = (isEnabled: string): Script => ({
-  spec: shop({ cluster: SHORT_LAG_TIME, topic: { "unclean.leader.election.enable": isEnabled } }),
+  spec: ordersSpec({ cluster: SHORT_LAG_TIME, topic: { "unclean.leader.election.enable": isEnabled } }),
   narrationSteps: [
-    ...leaderIsAlone,
-    { do: [send(2)], until: allWritten },
-    { do: leaderDies, until: 100_000, text: "It takes two more records, and stops. The followers lack three." },
+    ...isrShrinksToLeader,
+    { do: [send(2)], until: allAcked },
+    {
+      do: leaderCrashes,
+      until: 100_000,
+      text: "The leader acknowledges more records and then crashes. Both followers are three records behind.",
+    },
     { until: 12_000_000, text: outcome },
     {
       do: [heal("broker:1")],
       until: ({ partition }) => partition(0).isr.length === 3,
       text: ({ state: { ledger } }) =>
         ledger.truncated > 0
-          ? `Broker 1 returns, and must cut off ${count(ledger.truncated, "record")} to match its new leader.`
-          : "Broker 1 returns and leads again. The wait has saved every record.",
+          ? `Broker 1 restarts and truncates ${count(ledger.truncated, "record")} to match the log of the new leader.`
+          : "Broker 1 restarts and becomes the leader again. No record was lost.",
     },
   ],
 });
 
 const storm = (strategy: string): Script => ({
-  spec: shop({
+  spec: ordersSpec({
     partitions: 4,
     rf: 1,
     rate: 3,
@@ -128,31 +133,32 @@ const storm = (strategy: string): Script => ({
     {
       do: [fault("crash", "cons:billing/C3"), { type: "add", what: "member", group: "billing" }],
       until: 3_500_000,
-      text: "C3 is killed without leaving, and C4 joins. The rebalance waits for all members, also for C3.",
+      text: "C3 crashes without leaving the group, and C4 joins. The rebalance waits for every member, including C3.",
     },
     {
       until: 3_000_000,
       text: ({ billing }, before) => {
         const processed = (billing?.processed ?? 0) - (before.billing?.processed ?? 0);
         return processed === 0
-          ? `The healthy consumers stand still meanwhile. The lag has grown to ${billing?.lag}.`
-          : `The healthy consumers work on: ${count(processed, "record")} so far. Only their commits must wait.`;
+          ? `C1 and C2 have revoked their partitions and process nothing. The lag has grown to ${billing?.lag}.`
+          : `C1 and C2 keep their partitions, and have processed ${count(processed, "more record")}. The lag grows only until they can commit again.`;
       },
     },
     {
       until: stableWith(3),
       text: ({ billing }) =>
-        `C3’s session ends, and the group settles. The pauses of its partitions add up to ${duration(billing?.rebalance?.paused_us ?? 0)}.`,
+        `The session of C3 expires, and the rebalance completes. Summed over all partitions, consumption paused for ${duration(billing?.rebalance?.paused_us ?? 0)}.`,
     },
   ],
 });
 
-function Misconception({ claim, children }: { claim: string; children: ComponentChildren }) {
+function Misconception({ topic, claim, children }: { topic: string; claim: string; children: ComponentChildren }) {
   return (
     <section>
-      <h2>
-        <small class="kicker">You may have heard</small> “{claim}”
-      </h2>
+      <h2>{topic}</h2>
+      <p>
+        <b class="kicker">You may have heard</b> “{claim}”
+      </p>
       <h3 class="kicker">What happens</h3>
       {children}
     </section>
@@ -163,37 +169,48 @@ export function Misconceptions() {
   return (
     <>
       <p>
-        Each of these four leaves out a condition. Each figure has the one setting that decides how it ends: try both
-        values.
+        Each of the following four claims omits a condition. In each figure, one setting determines the outcome, so try
+        both of its values.
       </p>
-      <Misconception claim="With acks=all, nothing can be lost.">
+      <Misconception
+        topic="acks=all with an ISR of one"
+        claim="acks=all guarantees zero data loss under all conditions."
+      >
         <p>
-          “All” means all copies that are in sync right now, and that can be the leader alone. If it never comes back,
-          neither do the records that only it had. With three replicas, set <code>min.insync.replicas</code> to 2: the
-          producer then gets an error instead of a weak promise.
+          <code>acks=all</code> waits for all current in-sync replicas (ISR), not for all replicas. If the followers
+          fall behind, the ISR shrinks to the leader, and a write succeeds on the leader alone. If that broker then
+          fails permanently, acknowledged records are lost.
+        </p>
+        <p>
+          To prevent this, set <code>min.insync.replicas</code> to 2 with a replication factor of 3. The default is 1.
+          The leader then rejects <code>acks=all</code> writes while it is the only in-sync replica.
         </p>
         <FigureWithSetting
-          name="acks=all with one copy"
-          script={oneCopy}
+          name="acks=all with an ISR of one"
+          script={isrOfOne}
           drawing={drawing}
-          setting="Copies in sync"
+          setting="Minimum ISR size"
           values={["1", "2"]}
           rule={(choice) => (
             <>
-              At least {choice} must be in sync. <code>min.insync.replicas</code>
+              A write requires an ISR of at least {choice}. <code>min.insync.replicas</code>
             </>
           )}
         />
         <Watch at="lostWithAcksAll">Watch acks=all lose records</Watch>
       </Misconception>
-      <Misconception claim="Consumers read from followers, for speed.">
+      <Misconception topic="Fetching from followers" claim="Consumers read directly from followers, for speed.">
         <p>
-          They read from the leader. More replicas add safety; more partitions add speed. There is one exception
-          (KIP-392). If brokers have racks and a <code>replica.selector.class</code>, a consumer that names its rack
-          reads from the copy there. That saves traffic between data centres, and records arrive a little later.
+          By default, clients read from and write to the partition leader only, and followers exist for redundancy. To
+          increase read throughput, add partitions and consumers, not replicas.
+        </p>
+        <p>
+          The exception is fetching from the closest replica (KIP-392). If the brokers set <code>broker.rack</code> and{" "}
+          <code>replica.selector.class</code>, a consumer that sets <code>client.rack</code> fetches from a replica in
+          its own rack. This reduces traffic between availability zones, but records arrive slightly later.
         </p>
         <FigureWithSetting
-          name="Where a consumer reads"
+          name="Fetching from followers"
           script={nearest}
           drawing={Racks}
           setting="The consumer’s rack"
@@ -204,47 +221,63 @@ export function Misconceptions() {
             </>
           )}
         />
-        <Watch at="nearestReplica">Watch reads move to the nearest replica</Watch>
+        <Watch at="nearestReplica">Watch a consumer fetch from the closest replica</Watch>
       </Misconception>
-      <Misconception claim="While one copy lives, Kafka carries on.">
+      <Misconception
+        topic="Unclean leader election"
+        claim="A partition is available as long as one replica is running."
+      >
         <p>
-          Only a copy that is known to be complete may lead: one in sync, or an eligible leader replica (KIP-966).
-          Without one, that partition waits, and the others work on. An unclean election lets any copy lead. The
-          partition is back at once, without the records that this copy lacks.
+          Only a replica that is known to have every committed record can become the leader: a member of the ISR, or an
+          eligible leader replica (ELR, KIP-966). If none is running, Kafka chooses consistency, and the partition goes
+          offline. The rest of the cluster keeps working.
+        </p>
+        <p>
+          With <code>unclean.leader.election.enable=true</code>, the controller elects an out-of-sync follower instead.
+          The partition is available again, but every record that this follower lacks is lost, even if it was
+          acknowledged. The old leader truncates those records when it returns.
         </p>
         <FigureWithSetting
-          name="An unclean election"
+          name="Unclean leader election"
           script={unclean}
           drawing={drawing}
-          setting="Unclean election"
+          setting="Unclean leader election"
           values={["false", "true"]}
           rule={(choice) => (
             <>
-              A copy that is behind may lead: {choice}. <code>unclean.leader.election.enable</code>
+              Allow an out-of-sync leader: {choice}. <code>unclean.leader.election.enable</code>
             </>
           )}
         />
-        <Watch at="uncleanElection">Watch an unclean election</Watch>
+        <InOttla>
+          After an unclean shutdown of all in-sync replicas, the controller compares their logs and elects the most
+          complete one. Apache Kafka elects the last known leader.
+        </InOttla>
+        <Watch at="uncleanElection">Watch an unclean leader election</Watch>
       </Misconception>
-      <Misconception claim="Consumers can come and go for free.">
+      <Misconception topic="Consumer rebalancing storm" claim="Consumers can join and leave a group at no cost.">
         <p>
-          Each arrival and each departure is a rebalance, and an eager one stops the whole group while producers write
-          on. Restart twenty members in turn, and there are up to forty: a rebalance storm. Cooperative rebalancing and
-          KIP-848 keep the others reading. With a <code>group.instance.id</code>, a quick restart causes none.
+          Whenever a consumer joins or leaves, the group recalculates its partition assignment. An eager rebalance
+          pauses every consumer while producers keep writing. A rolling restart of 20 consumers can cause 40 rebalances
+          in a row, and lag rises steeply.
+        </p>
+        <p>
+          Cooperative rebalancing and the consumer protocol (KIP-848) pause only the partitions that move. With static
+          membership (<code>group.instance.id</code>), a restart within the session timeout causes no rebalance at all.
         </p>
         <FigureWithSetting
-          name="What a rebalance costs"
+          name="The cost of a rebalance"
           script={storm}
           drawing={Members}
           setting="Assignment strategy"
           values={["range", "cooperative-sticky"]}
           rule={(choice) => (
             <>
-              The group rebalances by {choice}. <code>partition.assignment.strategy</code>
+              The assignment strategy is {choice}. <code>partition.assignment.strategy</code>
             </>
           )}
         />
-        <Watch at="storm">Watch a rebalance storm</Watch>
+        <Watch at="storm">Watch a rebalancing storm</Watch>
       </Misconception>
     </>
   );

@@ -71,6 +71,33 @@ export function CommonBelief({ children }: Words) {
   );
 }
 
+/** A note on how Ottla differs from Apache Kafka. */
+export function InOttla({ children }: Words) {
+  return (
+    <p class="difference">
+      <b>In Ottla:</b> {children}
+    </p>
+  );
+}
+
+/** A list of `Definition`s. */
+export const Definitions = ({ children }: Words) => <dl class="words">{children}</dl>;
+
+export function Definition({ term, children }: Words & { term: ComponentChildren }) {
+  return (
+    <div>
+      <dt>{term}</dt>
+      <dd>{children}</dd>
+    </div>
+  );
+}
+
+export const Link = ({ to, children }: Words & { to: string }) => (
+  <a class="link" href={to}>
+    {children}
+  </a>
+);
+
 export function Watch({ at, children }: Words & { at: keyof typeof SCENARIO_STEPS }) {
   return (
     <p>

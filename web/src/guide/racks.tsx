@@ -16,7 +16,7 @@ export function Racks({ moment: { state, partition, billing }, highlight }: Draw
     const right = Math.round(width * 0.68);
     const readerX = width - 60;
     return (
-      <Drawing width={width} height={readerY + 30} label={`Billing reads from Broker ${source}`}>
+      <Drawing width={width} height={readerY + 30} label={`The group billing fetches from Broker ${source}`}>
         {replicas.map(({ id, leo, tail }) => (
           <>
             <MachineBox x={0} y={rowY(id) - 28} width={right} height={56} />

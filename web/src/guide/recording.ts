@@ -96,7 +96,7 @@ async function* perform(sim: Simulation, { do: commands = [], until = 0 }: Narra
     if (typeof until === "function" ? until(moment) : frame.stopped === "event") return;
   } while (moment.t_us < end_us && moment.stopped !== "limit");
   if (typeof until !== "number")
-    throw new Error(`Its next step did not happen within ${duration(MAX_WAIT_US)} of the run.`);
+    throw new Error(`The next step did not occur within ${duration(MAX_WAIT_US)} of simulated time.`);
 }
 
 /**
@@ -113,7 +113,9 @@ function momentOf(frame: Frame, before?: Moment): Moment {
     rec: null,
     isJump: true,
     billing: frame.state.groups.find(({ id }) => id === "billing"),
-    partition: (id) => frame.state.topics[0]?.partitions[id] ?? throwMissing(`partition ${id}`),
+    group: (id) => frame.state.groups.find((group) => group.id === id) ?? throwMissing(`group ${id}`),
+    partition: (id) =>
+      frame.state.topics.find((topic) => topic.id === "orders")?.partitions[id] ?? throwMissing(`partition ${id}`),
     last: <K extends keyof Details>(kind: K) =>
       (pastEvents.findLast((event) => event.kind === kind) ?? throwMissing(`event ${kind}`)) as EventOf<K>,
   };

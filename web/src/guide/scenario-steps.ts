@@ -25,6 +25,13 @@ export const SCENARIO_STEPS = {
   lostWithAcksAll: ["isr-of-one", "acked"],
   nearestReplica: ["rack-aware", "read", "nearest"],
   uncleanElection: ["unclean-election", "elected", "elect"],
+  idempotentRetry: ["idempotent-retry", "unheard", "idempotent"],
+  transactions: ["eos", "crash", "transactions"],
+  openTransaction: ["hanging-tx", "blocked", "timeout"],
+  sideEffect: ["eos-boundary", "crash", "plain"],
+  idempotentSystem: ["eos-boundary", "crash", "idempotent"],
+  schemaBreak: ["schema-break", "change-type", "backward"],
+  poisonPill: ["poison-pill", "poison", "skip"],
 } satisfies Record<string, Place>;
 
 export const stepLink = ([scenario, step, variant]: Place) =>

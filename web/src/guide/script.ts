@@ -1,4 +1,4 @@
-// Scripts for the guide's figures. All use the same example: the producer `checkout` writes to the topic `orders`, and
+// Scripts for the guide's figures. They share one example: the producer `checkout` writes to the topic `orders`, and
 // the group `billing` consumes it.
 
 import type {
@@ -11,6 +11,7 @@ import type {
   Group,
   GroupSpec,
   Id,
+  Keys,
   Partition,
   Spec,
 } from "../contract";
@@ -40,37 +41,41 @@ export interface NarrationStep {
  */
 export interface Moment extends View {
   billing: Group | undefined;
+  group(id: string): Group;
+  /** Returns a partition of the topic `orders`. */
   partition(id: number): Partition;
   last<K extends keyof Details>(kind: K): EventOf<K>;
 }
 
-interface Shop {
+interface OrdersOptions {
   brokers?: number;
   racks?: string[];
   partitions?: number;
   /** Defaults to the number of brokers. */
   rf?: number;
   rate?: number;
+  keys?: Keys;
   cluster?: Config;
   topic?: Config;
   producer?: Config;
   group?: Omit<GroupSpec, "id" | "topic">;
 }
 
-export function shop({
+export function ordersSpec({
   brokers = 3,
   racks,
   partitions = 1,
   rf = brokers,
   rate,
+  keys = { dist: "counter", prefix: "order-", from: 1001 },
   cluster,
   topic,
   producer,
   group,
-}: Shop): Spec {
+}: OrdersOptions): Spec {
   return {
     v: 1,
-    name: "The shop",
+    name: "Orders",
     cluster: { brokers, racks, config: cluster },
     topics: [{ id: "orders", partitions, rf, config: topic }],
     producers: [
@@ -78,13 +83,16 @@ export function shop({
         id: "checkout",
         topic: "orders",
         rate,
-        keys: { dist: "counter", prefix: "order-", from: 1001 },
+        keys,
         config: producer,
       },
     ],
     groups: group && [{ id: "billing", topic: "orders", ...group }],
   };
 }
+
+/** Keys that fit below a cell. */
+export const SHORT_KEYS: Keys = { dist: "counter", prefix: "#", from: 1 };
 
 /** Makes a stalled follower leave the ISR before the producer's request times out, so that figures show no retries. */
 export const SHORT_LAG_TIME: Config = { "replica.lag.time.max.ms": "5000" };
@@ -98,9 +106,16 @@ export const send = (count: number, partition?: number): Command => ({
 export const sendKey = (key: string, count = 1): Command => ({ type: "send", prod: "checkout", key, count });
 export const fault = (fault: Fault, target: Id, from?: Id): Command => ({ type: "fault", fault, target, from });
 export const heal = (target: Id): Command => ({ type: "heal", target });
-export const members = (value: number): Command => ({ type: "set", target: "group:billing", key: "members", value });
+export const set = (target: Id, key: string, value: string | number): Command => ({ type: "set", target, key, value });
+export const members = (value: number): Command => set("group:billing", "members", value);
 
-export const allWritten = ({ state: { ledger } }: Moment) => ledger.acked === ledger.sent;
+/** Returns the steps in which a consumer with the commit mode "manual" polls and processes `count` records. */
+export const consume = (target: Id, count: number): NarrationStep[] => [
+  { do: [{ type: "poll", target, count }], until: 600_000 },
+  { do: [{ type: "process", target, count }], until: 600_000 },
+];
+
+export const allAcked = ({ state: { ledger } }: Moment) => ledger.acked === ledger.sent;
 export const newestRecord = ({ state }: Moment) => `rec:${state.ledger.sent}`;
 
 /** Returns a condition that holds when the group `billing` is stable with `count` running members. */

@@ -3,6 +3,7 @@ import { createContext, type ComponentChildren } from "preact";
 import { useContext, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Id } from "../contract";
 import type { Box } from "./geometry";
+import { HeightContext } from "./height";
 
 /** The selected entity. Without a provider, as in the guide's figures, selection is disabled. */
 export const SelectionContext = createContext<Signal<Id | null> | null>(null);
@@ -33,12 +34,16 @@ export function useWidth<E extends Element>() {
   return [ref, width] as const;
 }
 
-/** Passes the available width to its child. Drawings are laid out for that width, never scaled. */
-export function Sized({ children }: { children: (width: number) => ComponentChildren }) {
+/**
+ * Passes the available size to its child. Drawings are laid out for that size, never scaled. `height` is for the whole
+ * stage, and is `Infinity` wherever the page scrolls.
+ */
+export function Sized({ children }: { children: (width: number, height: number) => ComponentChildren }) {
   const [ref, width] = useWidth<HTMLDivElement>();
+  const height = useContext(HeightContext);
   return (
     <div class="sized" ref={ref}>
-      {width > 0 && children(width)}
+      {width > 0 && children(width, height)}
     </div>
   );
 }

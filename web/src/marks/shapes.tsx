@@ -40,13 +40,16 @@ export function MachineBox({ x, y, width, height, isDown }: Box & { isDown?: boo
   );
 }
 
+type SymbolProps = Point & { appearance?: "control-role" | "highlight-fill" | "ring-empty" };
+
 /** The symbol for a controller or a coordinator. */
-export function Diamond({
-  x,
-  y,
-  appearance = "control-role",
-}: Point & { appearance?: "control-role" | "highlight-fill" | "ring-empty" }) {
+export function Diamond({ x, y, appearance = "control-role" }: SymbolProps) {
   return <path class={appearance} d={`m${x} ${y - 6} 6 6-6 6-6-6z`} />;
+}
+
+/** The symbol for the Schema Registry: a document with a folded corner. */
+export function RegistryMark({ x, y, appearance = "control-role" }: SymbolProps) {
+  return <path class={appearance} d={`m${x - 5} ${y - 6}h6l4 4v8h-10z`} />;
 }
 
 /** An arrow for an election or assignment, curving from the controller or coordinator (`Diamond`) up to a `Ring`. */

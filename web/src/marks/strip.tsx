@@ -1,4 +1,6 @@
+import type { Cell } from "../contract";
 import { range, type Box, type Point } from "./geometry";
+import { hasTxnMark, TxnCell } from "./transaction";
 
 const GAP = 2;
 
@@ -43,12 +45,14 @@ export interface StripProps extends Point {
   start?: number;
   end: number;
   isLeader: boolean;
-  /** The high watermark. Filled cells at or above it are hatched. */
+  /** The high watermark. The leader's and highlighted cells at or above it are hatched. */
   hw?: number;
   /** The offsets to highlight. */
   highlight?: number[];
   /** Returns whether an offset has no record, as after compaction. Its cell is drawn as a dotted gap. */
   isGap?: (offset: number) => boolean;
+  /** The replica's tail, from which markers and the records of open and aborted transactions are drawn. */
+  cells?: Cell[];
 }
 
 /** Draws the tail of a log as a row of cells. `y` is the vertical center. */
@@ -64,42 +68,37 @@ export function Strip({
   hw = Infinity,
   highlight = [],
   isGap,
+  cells = [],
 }: StripProps) {
   const from = Math.max(first, start);
   const offsets = range(from, end);
-  const top = y - height / 2;
-  const left = (offset: number) => x + (offset - first) * pitch;
-  const cells = (some: number[]) =>
-    some
-      .map((offset) => cellPath({ x: left(offset), y: top, width: pitch - GAP, height }, offset === end - 1))
-      .join("");
-  const kept = offsets.filter((offset) => !isGap?.(offset));
+  const boxOf = (offset: number) => ({
+    x: x + (offset - first) * pitch,
+    y: y - height / 2,
+    width: pitch - GAP,
+    height,
+  });
+  const pathOf = (some: number[]) => some.map((offset) => cellPath(boxOf(offset), offset === end - 1)).join("");
+  const marked = cells.filter(({ offset, txn }) => offset >= from && offset < end && hasTxnMark(txn));
+  const plain = offsets.filter((offset) => !isGap?.(offset) && !marked.some((cell) => cell.offset === offset));
   const gaps = offsets
     .filter((offset) => isGap?.(offset))
-    .map((offset) => `M${left(offset) + 2} ${y}h${pitch - GAP - 4}`);
-  const highlighted = kept.filter((offset) => highlight.includes(offset));
-  // An empty log is drawn as a short stub so that it stays visible.
-  const outline = cellPath(
-    { x: left(from), y: top + 0.5, width: Math.max(4, offsets.length * pitch - GAP - 0.5), height: height - 1 },
-    true,
-  );
+    .map((offset) => `M${boxOf(offset).x + 2} ${y}h${pitch - GAP - 4}`);
+  const highlighted = plain.filter((offset) => highlight.includes(offset));
+  // An empty log is drawn as a thin bar so that it stays visible.
+  if (offsets.length === 0)
+    return <path class={isLeader ? "lead" : "copy"} d={cellPath({ ...boxOf(from), width: 2 })} />;
   return (
     <>
-      {!isLeader && (
-        <path
-          class="cut"
-          d={offsets
-            .slice(1)
-            .map((offset) => `M${left(offset) - 1} ${top + 1}v${height - 2}`)
-            .join("")}
-        />
-      )}
-      <path class={isLeader ? "lead" : "copy"} d={isLeader && offsets.length > 0 ? cells(kept) : outline} />
+      <path class={isLeader ? "lead" : "copy"} d={pathOf(plain)} />
       {gaps.length > 0 && <path class="late" d={gaps.join("")} />}
-      {highlighted.length > 0 && <path class="highlight-fill" d={cells(highlighted)} />}
+      {highlighted.length > 0 && <path class="highlight-fill" d={pathOf(highlighted)} />}
       {end > hw && (
-        <path fill="url(#hatch)" d={cells((isLeader ? kept : highlighted).filter((offset) => offset >= hw))} />
+        <path fill="url(#hatch)" d={pathOf((isLeader ? plain : highlighted).filter((offset) => offset >= hw))} />
       )}
+      {marked.map(({ offset, txn }) => (
+        <TxnCell box={boxOf(offset)} txn={txn} isHighlighted={highlight.includes(offset)} />
+      ))}
     </>
   );
 }

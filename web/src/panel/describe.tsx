@@ -1,45 +1,44 @@
 // Describes the selected entity for the panel: a one-line summary followed by its values.
 
+import type { ComponentChildren } from "preact";
 import {
   brokerProblem,
   ledBy,
   lookUp,
-  memberCaption,
+  memberStatus,
   replicaLag,
   partitionsOf,
   roleOf,
-  UNBUILT,
   type TopicPartition,
 } from "../cluster/entities";
+import { groupTitle, producerTitle } from "../cluster/titles";
 import type { Broker, Config, Group, Id, Member, Producer, State, Topic } from "../contract";
 import { capitalize, count, duration, number } from "../text/format";
-import { faultCaption, nameOf, partName } from "../text/names";
-import { wrappable, type Fact } from "./facts";
+import { faultCaption, nameOf, partName, SCHEMA_FIELDS } from "../text/names";
+import { describeRegistry, describeTransaction, pipelineFacts, StandIn, summarizeRole } from "./describe-pipeline";
+import { brokerName, wrappable, type Fact } from "./facts";
 
 export interface Description {
   title?: string;
   what: string;
   facts: (Fact | false)[];
-  more?: string;
-  /** A list of varying length. It is rendered last so that it does not shift other content. */
-  list?: { title: string; rows: Fact[] };
+  /** The entity's last error. */
+  error?: string;
+  more?: ComponentChildren;
+  /** A long list. It is rendered below the buttons, so that they stay in view. */
+  list?: { title: string; rows: (Fact | false)[] };
 }
 
 const METADATA_SHOWN = 6;
 
 /** Returns `null` if the entity does not exist in `state`. */
 export function describe(id: Id, state: State, t_us: number): Description | null {
-  const { kind, name, log, topic, broker, producer, group, member } = lookUp(state, id);
-  const unbuilt = kind === "unbuilt" && UNBUILT.get(name);
-  if (unbuilt)
-    return {
-      what: unbuilt,
-      facts: [],
-      more: "This part is not simulated yet. Nothing in the picture passes through it.",
-    };
+  const { kind, log, topic, broker, producer, group, member, registry, transaction } = lookUp(state, id);
+  if (registry) return describeRegistry(registry);
+  if (transaction) return describeTransaction(transaction, t_us);
   if (kind === "ctrl") return describeController(state);
   if (kind === "coordinator") return describeCoordinator(state);
-  if (log) return describePartition(log, broker);
+  if (log) return describePartition(log, state, broker);
   if (topic) return describeTopic(topic);
   if (broker) return describeBroker(broker, state, t_us);
   if (producer) return describeProducer(producer);
@@ -56,50 +55,59 @@ const heartbeat = (t_us: number, last_heartbeat_us: number | null, session_us: n
   },
   session_us > 0 && { name: "Session timeout", value: duration(session_us) },
 ];
-const brokerName = (id: number | null) => (id === null ? "none" : nameOf(`broker:${id}`));
 
-function describePartition({ part, topic, partition }: TopicPartition, broker?: Broker): Description {
+function describePartition({ part, topic, partition }: TopicPartition, state: State, broker?: Broker): Description {
   const name = partName(part);
   const own = partition.replicas.find(({ id }) => id === broker?.id);
   const roles = {
-    leader: `Leader in epoch ${partition.epoch}. Every write of ${name} comes here, and by default every read.`,
-    follower: "A follower in sync. It fetches the leader’s log and can take over, but refuses writes.",
-    "out of sync": "Out of sync. Writes do not wait for it until it has caught up.",
-    offline: `${name} is offline: it has no leader, so nobody can write or read it.`,
+    leader: `The leader, in epoch ${partition.epoch}. It handles all writes to ${name}, and by default all reads.`,
+    follower: "An in-sync follower. It fetches from the leader and can replace it, but rejects writes.",
+    "out of sync": "A follower outside the ISR. Writes do not wait for it until it has caught up.",
+    offline: `${name} is offline: without a leader, it can be neither written nor read.`,
   };
   const replicaFacts = partition.replicas.map((replica): Fact => {
     const role = roleOf(partition, replica);
-    const isCopying = role === "follower" && replicaLag(partition, replica) > 0;
+    const isBehind = role === "follower" && replicaLag(partition, replica) > 0;
     const note = partition.elr.includes(replica.id)
-      ? "eligible to lead"
-      : isCopying
-        ? "copying"
+      ? "in the ELR"
+      : isBehind
+        ? "in sync, behind"
         : role === "follower"
           ? "in sync"
           : role;
-    return { name: brokerName(replica.id), note, value: replica.leo, appearance: isCopying ? "now" : undefined };
+    return {
+      name: brokerName(replica.id),
+      note,
+      value: `LEO ${number(replica.leo)}`,
+      appearance: isBehind ? "now" : undefined,
+    };
   });
+  const hasTransactions =
+    partition.lso < partition.hw ||
+    state.groups.some(({ output, is_transactional }) => is_transactional && output === topic.id);
   return {
     what: own
       ? roles[roleOf(partition, own)]
       : partition.leader === null
         ? roles.offline
-        : `One of the logs of ${topic.id}. Its records keep their order.`,
+        : `A partition of ${topic.id}: an ordered, append-only log.`,
     facts: [
       ...replicaFacts,
       { name: "High watermark", value: partition.hw, appearance: "sum" },
+      hasTransactions && { name: "Last stable offset (LSO)", value: partition.lso },
+      { name: "ISR", value: partition.isr.join(", ") || "empty" },
       partition.start > 0 && { name: "Log start offset", value: partition.start },
     ],
-    more: "Each broker’s number is its log end offset. Consumers may read everything below the high watermark.",
+    more: `LEO is the log end offset. Consumers read up to the high watermark${hasTransactions ? ", or up to the LSO with read_committed" : ""}.`,
   };
 }
 
 function describeTopic({ id, partitions, rf, min_isr, config }: Topic): Description {
   return {
     title: `Topic ${id}`,
-    what: `A name for ${count(partitions.length, "partition")}. Records with the same key go to the same one.`,
+    what: `A named stream of records, stored in ${count(partitions.length, "partition")}.`,
     facts: [
-      { name: "Records kept", value: partitions.reduce((sum, { records }) => sum + records, 0) },
+      { name: "Records retained", value: partitions.reduce((sum, { records }) => sum + records, 0) },
       { name: "Replication factor", value: rf },
       ...settings(
         { ...config, "min.insync.replicas": String(min_isr) },
@@ -120,46 +128,54 @@ function describeBroker(broker: Broker, state: State, t_us: number): Description
   const led = ledBy(state, broker.id).length;
   return {
     what: problem
-      ? `${capitalize(problem)}. The controller ${broker.is_fenced ? "counts it as gone, so it may lead nothing" : "still counts on it"}.`
-      : "A server that stores partitions. It leads some, and copies others from their leaders.",
+      ? `${capitalize(problem)}. ${broker.is_fenced ? "A fenced broker cannot be elected leader" : "The controller has not fenced it"}.`
+      : `A Kafka server. ${held > 0 ? "It stores partition replicas." : "It holds no replica of the topics shown here."}`,
     facts: [
-      { name: "At the controller", value: broker.is_fenced ? "fenced" : "active" },
-      { name: "Leads", value: count(led, "partition") },
-      { name: "Has copies of", value: count(held - led, "partition") },
+      { name: "Registration", value: broker.is_fenced ? "fenced" : "unfenced" },
+      { name: "Leader of", value: count(led, "partition") },
+      { name: "Follower of", value: count(held - led, "partition") },
       broker.rack !== null && { name: "Rack", value: broker.rack },
       ...heartbeat(t_us, broker.last_heartbeat_us, broker.session_us),
     ],
   };
 }
 
-function describeProducer({
-  topic,
-  rate,
-  sent,
-  acked,
-  pid,
-  config,
-  error,
-  batches,
-  epoch,
-  sequences,
-}: Producer): Description {
+function describeProducer(producer: Producer): Description {
+  const { topic, rate, sent, acked, pid, config, error, batches, epoch, sequences, source, schema, schema_id } =
+    producer;
+  const fault = faultCaption(producer.faults);
   return {
-    what: `A program that writes to ${topic}${rate > 0 ? `, ${count(rate, "record")} a second` : " when you tell it to"}.`,
+    title: producerTitle(producer),
+    what: source
+      ? `A stand-in for a Kafka Connect source. It reads an external table (${source.table}) and writes to ${topic}. After a crash, it resends the rows after its stored source offset.`
+      : `A client that writes to ${topic}. ${rate > 0 ? `Its configured rate is ${count(rate, "record")} per second.` : "It sends only on command."}`,
     facts: [
+      fault !== null && { name: "Status", value: fault, appearance: "bad" },
+      source !== null && { name: "Rows read", value: source.read },
+      source !== null && { name: "Stored source offset", value: source.stored },
       { name: "Sent", value: sent },
-      { name: "Heard “written”", value: acked },
-      pid !== null && { name: "Producer id", value: `${pid}, epoch ${number(epoch)}` },
-      pid !== null &&
-        sequences.length > 0 && {
-          name: "Next sequence",
-          value: sequences.map((next, id) => `P${id}:\u00a0${number(next)}`).join(", "),
-        },
-      { name: "Batches in flight", value: batches.filter(({ to }) => to !== null).length },
-      { name: "Most requests in flight", value: `${config["max.in.flight.requests.per.connection"]} a broker` },
-      ...settings(config, "acks", "enable.idempotence", "linger.ms"),
+      { name: "Acknowledged", value: acked },
+      schema !== null && {
+        name: schema_id === null ? "Schema, no id" : `Schema id ${schema_id}`,
+        value: SCHEMA_FIELDS[schema],
+      },
     ],
-    more: error ? `Its last try ended with ${error}.` : undefined,
+    list: {
+      title: "Protocol state and configs",
+      rows: [
+        pid !== null && { name: "Producer id", value: `${pid}, epoch ${number(epoch)}` },
+        pid !== null &&
+          sequences.length > 0 && {
+            name: "Next sequence",
+            value: sequences.map((next, id) => `P${id}:\u00a0${number(next)}`).join(", "),
+          },
+        { name: "Batches in flight", value: batches.filter(({ to }) => to !== null).length },
+        { name: "Max in-flight requests", value: `${config["max.in.flight.requests.per.connection"]} per broker` },
+        ...settings(config, "acks", "enable.idempotence", "linger.ms"),
+      ],
+    },
+    error: error ? `Last error: ${error}` : undefined,
+    more: source && <StandIn of="real Kafka Connect" />,
   };
 }
 
@@ -169,34 +185,39 @@ function describeGroup(group: Group, state: State): Description {
   const lags = entries.flatMap(({ topic, offsets }) =>
     offsets.map(({ id, owner, lag }) => ({
       name: `${entries.length > 1 ? `${topic} ` : ""}P${id}`,
-      note: owner ?? "no reader",
-      value: lag ?? "unknown",
+      note: owner ?? "unassigned",
+      value: lag === null ? "unknown" : `lag ${number(lag)}`,
     })),
   );
   const total = entries.reduce<number | null>((sum, { lag }) => (sum === null || lag === null ? null : sum + lag), 0);
   return {
-    title: `Group ${group.id}`,
-    what: "Consumers that share the work: each partition has one reader among them.",
+    title: groupTitle(group),
+    what: summarizeRole(group) ?? "A consumer group. Each partition is assigned to at most one of its consumers.",
     facts: [
       ...lags,
-      { name: "Lag", value: total ?? "unknown", appearance: "sum" },
+      { name: "Total lag", value: total ?? "unknown", appearance: "sum" },
       { name: "State", value: group.state },
       group.gen >= 0 && { name: "Generation", value: group.gen },
-      group.duplicates > 0 && { name: "Delivered again", value: group.duplicates },
+      group.duplicates > 0 && { name: "Redelivered", value: group.duplicates },
+      ...pipelineFacts(group),
     ],
-    more: `Lag is log end minus committed offset.${group.commit === "auto" ? " This group commits on a timer, so its lag rises and falls." : ""}`,
+    more: group.role ? (
+      <StandIn of={group.role === "sink" ? "real Kafka Connect" : "real Kafka Streams"} />
+    ) : (
+      `Lag is the log end offset minus the committed offset.${group.commit === "auto" ? " Auto-commit makes it rise and fall." : ""}`
+    ),
   };
 }
 
 function describeMember(group: Group, member: Member, t_us: number): Description {
   const offsets = group.offsets.filter(({ id }) => member.assigned.includes(id));
-  const condition = memberCaption({ ...member, assigned: [] });
+  const condition = memberStatus(member);
   return {
     title: `${member.id} of ${group.id}`,
     what:
       condition === "idle"
-        ? "Idle: no partition is left for it. It takes over when another consumer goes."
-        : `A consumer${condition && `, ${condition}`}. It commits the offset at which a successor would go on.`,
+        ? "An idle consumer: no partition is assigned to it. A rebalance can give it one."
+        : `A consumer${condition && ` (${condition})`}. The committed offset is where reading resumes after a restart.`,
     facts: [
       ...offsets.map(({ id, committed, lag }) => ({
         name: `P${id}`,
@@ -212,11 +233,11 @@ function describeController(state: State): Description {
   const { active, epoch, voters, log } = state.controller;
   const logs = partitionsOf(state);
   return {
-    what: "The active controller keeps the metadata log, hears the brokers’ heartbeats, and elects leaders. No record passes through it.",
+    what: "The active KRaft controller writes the metadata log, tracks broker heartbeats and elects partition leaders. Records do not pass through it.",
     facts: [
       ...voters.map(({ id, faults }) => ({
         name: nameOf(`ctrl:${id}`),
-        value: faultCaption(faults) ?? (id === active ? `active, epoch ${epoch}` : "stands by"),
+        value: faultCaption(faults) ?? (id === active ? `active, epoch ${epoch}` : "standby"),
       })),
       ...(state.topics.length > 1
         ? [{ name: "Partitions", value: logs.length }]
@@ -246,7 +267,7 @@ function describeController(state: State): Description {
 function describeCoordinator({ groups }: State): Description {
   return {
     title: "Group coordinator",
-    what: "It hears a group’s heartbeats, runs its rebalances, and stores its commits.",
+    what: "Tracks the heartbeats of a group’s members, runs its rebalances and stores its committed offsets.",
     facts: [...new Map(groups.map((group) => [group.id, group])).values()].map(
       ({ id, offsets_partition, coordinator }) => ({
         name: id,
@@ -254,6 +275,6 @@ function describeCoordinator({ groups }: State): Description {
         value: brokerName(coordinator),
       }),
     ),
-    more: "It is a role of the broker that leads the group’s partition of __consumer_offsets.",
+    more: "A group’s coordinator is the broker that leads the group’s partition of __consumer_offsets.",
   };
 }

@@ -50,8 +50,8 @@ export function EventLog({ player, view }: { player: Player; view: View }) {
   useKeys({ w: () => (causeChain ? setRequestedChain(null) : why(events[0])), "/": find });
 
   return (
-    <section aria-label="What happened" class="happened">
-      <h2>What happened</h2>
+    <section aria-label="Events" class="happened">
+      <h2>Events</h2>
       <Scope
         player={player}
         view={view}
@@ -62,7 +62,7 @@ export function EventLog({ player, view }: { player: Player; view: View }) {
         }}
       />
       {text !== null && <SearchField text={text} onChange={setText} />}
-      {events.length === 0 && <p>{found ? "No recent event has these words." : "Nothing yet."}</p>}
+      {events.length === 0 && <p>{found ? "No recent event matches." : "No events yet."}</p>}
       <ol class="log" onPointerEnter={() => setHovered(events)} onPointerLeave={() => setHovered(null)}>
         {events.flatMap((event) => {
           const line = (event: Event, words: string, appearance: string, button?: [string, () => unknown]) => (
@@ -108,21 +108,25 @@ function clause(chain: Event[], index: number): string {
 
 /** The menu that selects which events are listed. */
 function Scope({ player, view, onFind, onChange }: { player: Player; view: View; onFind(): void; onChange(): void }) {
-  const [chosen, choose] = useState("story");
+  const [chosen, choose] = useState("default");
   const selected = player.selected.value;
   const { kind, name, voter } = lookUp(view.state, selected ?? "");
   const about = voter
     ? `ctrl:${voter.id}`
     : kind === "coordinator"
       ? `group:${name}`
-      : kind === "unbuilt" || kind === "word"
+      : kind === "word"
         ? null
         : selected;
   const scopes: { label: string; note: string; list: Filter[] | null }[] = [
-    { label: "story", note: "what this scene is about", list: player.playback.list ?? [{ level: "info" }] },
+    {
+      label: "default",
+      note: "the events that matter in this scene",
+      list: player.playback.list ?? [{ level: "info" }],
+    },
     { label: "changes", note: "faults, elections, rebalances and losses", list: [{ level: "notice" }] },
-    { label: "picked", note: "all that concerns the picked thing", list: about ? [{ about }] : null },
-    { label: "everything", note: "heartbeats too", list: [{ level: "trace" }] },
+    { label: "selected", note: "all events about the selected entity", list: about ? [{ about }] : null },
+    { label: "everything", note: "including heartbeats", list: [{ level: "trace" }] },
   ];
   const scope = scopes.find(({ label, list }) => label === chosen && list) ?? scopes[0];
   const isFirst = useRef(true);
@@ -134,7 +138,7 @@ function Scope({ player, view, onFind, onChange }: { player: Player; view: View;
     label,
     note,
     isChosen: label === scope?.label,
-    disabled: list ? undefined : "pick something first",
+    disabled: list ? undefined : "select an entity first",
     run: () => {
       choose(label);
       onChange();
@@ -144,7 +148,7 @@ function Scope({ player, view, onFind, onChange }: { player: Player; view: View;
     <Menu
       appearance="quiet"
       name={`Show: ${scope?.label}`}
-      items={[...items, { label: "find", note: "search the words of recent events", run: onFind }]}
+      items={[...items, { label: "find", note: "search the text of recent events", run: onFind }]}
     >
       {scope?.label}
     </Menu>
@@ -159,7 +163,7 @@ function SearchField({ text, onChange }: { text: string; onChange(text: string |
       ref={ref}
       class="field"
       aria-label="Find events"
-      placeholder="Find, such as: leads P1"
+      placeholder="Search, for example: Broker 2"
       value={text}
       onInput={(event) => onChange(event.currentTarget.value)}
       onKeyDown={({ key }) => key === "Escape" && onChange(null)}

@@ -11,6 +11,8 @@ export interface Fact {
   noteTestId?: string;
 }
 
+export const brokerName = (id: number | null) => (id === null ? "none" : `Broker ${id}`);
+
 /** A table of names and values. Rows that are `false` are skipped. */
 export function Facts({ rows }: { rows: (Fact | false)[] }) {
   return (

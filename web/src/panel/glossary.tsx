@@ -1,11 +1,12 @@
 // Selecting a glossary term shows its definition as the narration and highlights the matching shapes in the drawing.
 
-import { useEffect, useLayoutEffect, useState } from "preact/hooks";
-import { Menu } from "../controls/menu";
+import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { moveFocus } from "../controls/menu";
 import { revealNarration } from "../shell/narration";
-import { GLOSSARY, termId, termOf, GLOSSARY_TERMS, type GlossaryTerm } from "../text/glossary";
+import { GLOSSARY, searchGlossary, termId, termOf, type GlossaryTerm } from "../text/glossary";
 import type { Player } from "../simulation/player";
 import type { View } from "../simulation/view";
+import "./glossary.css";
 
 /**
  * The entity kinds that each term can highlight. A term highlights the elements whose `data-word` matches it. If there
@@ -20,10 +21,19 @@ const KINDS: Partial<Record<GlossaryTerm, string[]>> = {
   "Consumer group": ["group", "cons"],
   "Offset and lag": ["group"],
   Rebalance: ["cons"],
+  Consumer: ["cons"],
+  Cluster: ["broker"],
+  Log: ["rep", "part"],
+  Replica: ["rep"],
+  "KRaft controller": ["ctrl"],
+  "Group coordinator": ["coordinator"],
+  "Transaction coordinator": ["txn"],
 };
 
 function marksOf(word: GlossaryTerm): Element[] {
-  const selectors = [`[data-word="${word}"]`, ...(KINDS[word] ?? []).map((kind) => `[data-id^="${kind}:"]`)];
+  // A path without segments is in the document, but draws nothing.
+  const marked = `[data-word="${word}"]:not([d=""])`;
+  const selectors = [marked, ...(KINDS[word] ?? []).map((kind) => `[data-id^="${kind}:"]`)];
   return (
     selectors
       .map((selector) => [...document.querySelectorAll(`.stage ${selector}`)])
@@ -46,34 +56,94 @@ export function Glossary({ player, view }: { player: Player; view: View }) {
     () => () => void (termOf(player.selected.value) && (player.selected.value = null)),
     [view.t_us, view.seq],
   );
-  const pick = async (word: GlossaryTerm) => {
+  const select = async (word: GlossaryTerm) => {
     player.pause();
     // Wait for the last playback tick to render. It changes the position, which would deselect the term.
     await player.query(() => new Promise(requestAnimationFrame));
     player.selected.value = termId(word);
     revealNarration();
   };
-  const items = GLOSSARY_TERMS.map((word) => ({
-    label: word,
-    note: GLOSSARY[word].meaning,
-    isChosen: word === selected,
-    run: () => pick(word),
-  }));
+  const entry = selected && GLOSSARY[selected];
   return (
-    <div class="hint">
-      {selected ? (
+    <div class={entry ? "hint term" : "hint"}>
+      {entry ? (
         <p>
-          {isDrawn ? "It is in ink." : "It is not drawn here."}{" "}
-          <a class="link" href={`learn/${GLOSSARY[selected].chapter}`}>
+          {isDrawn ? "It is highlighted." : "Not highlighted here."}{" "}
+          <a class="link" href={`learn/${entry.chapter}`}>
             Read more
           </a>
         </p>
       ) : (
-        <p>Pick anything in the picture.</p>
+        <p>Select any component.</p>
       )}
-      <Menu appearance="quiet" items={items}>
-        Glossary
-      </Menu>
+      <TermMenu selected={selected} onSelect={select} />
+      {entry?.note && <p>{entry.note}</p>}
+      {entry?.also && <p>Related: {entry.also.join(", ")}.</p>}
     </div>
+  );
+}
+
+/** A menu of all terms. It has a search field, because the list is several screens long. */
+function TermMenu({ selected, onSelect }: { selected?: GlossaryTerm; onSelect(term: GlossaryTerm): void }) {
+  const id = useId();
+  const popover = useRef<HTMLDivElement>(null);
+  /** `null` while the menu is closed. */
+  const [query, setQuery] = useState<string | null>(null);
+  const terms = query === null ? [] : searchGlossary(query.trim());
+  const choose = (term?: GlossaryTerm) => {
+    if (!term) return;
+    popover.current?.hidePopover();
+    onSelect(term);
+  };
+  return (
+    <>
+      <button type="button" class="quiet" popovertarget={id} aria-haspopup="dialog">
+        Glossary
+      </button>
+      <div
+        ref={popover}
+        id={id}
+        class="menu glossary"
+        popover="auto"
+        role="dialog"
+        aria-label="Glossary"
+        onToggle={({ newState }) => setQuery((query) => (newState === "open" ? (query ?? "") : null))}
+        onKeyDown={moveFocus}
+      >
+        <div>
+          <input
+            class="field"
+            aria-label="Search the glossary"
+            placeholder="Search, for example: ISR"
+            autofocus
+            value={query ?? ""}
+            onInput={(event) => setQuery(event.currentTarget.value)}
+            onKeyDown={(event) => {
+              if (event.key !== "Enter") return;
+              // Otherwise the key would also press the button, which regains the focus, and reopen the menu.
+              event.preventDefault();
+              choose(terms[0]);
+            }}
+          />
+        </div>
+        {terms.length === 0 ? (
+          <p>No term matches.</p>
+        ) : (
+          <div role="menu" aria-label="Terms">
+            {terms.map((term) => (
+              <button
+                key={term}
+                type="button"
+                role="menuitemradio"
+                aria-checked={term === selected}
+                onClick={() => choose(term)}
+              >
+                <span>{term}</span> <small>{GLOSSARY[term].meaning}</small>
+              </button>
+            ))}
+          </div>
+        )}
+      </div>
+    </>
   );
 }

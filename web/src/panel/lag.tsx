@@ -43,13 +43,13 @@ export function LagOfGroups({
       <Section title="Lag over time">
         {hasThreshold && (
           <p>
-            Worth an alert above{" "}
+            Alert if the lag exceeds{" "}
             <Setting<number> name="Lag threshold" value={threshold} choices={THRESHOLDS} onChange={setThreshold} />.
           </p>
         )}
         <LagCharts series={series} length_us={length_us} threshold={hasThreshold ? threshold : undefined} />
       </Section>
-      <Section title="Records processed">
+      <Section title="Throughput">
         <Charts measure="Throughput" charts={series.map(throughput)} min={5} length_us={length_us} />
       </Section>
     </>
@@ -61,7 +61,7 @@ export function LagCharts({ series, ...scale }: { series: Series[]; length_us?: 
     const lags = new Map<number, number>();
     for (const { t_us, d } of ofKind(samples, "lag.sampled")) lags.set(t_us, (lags.get(t_us) ?? 0) + d.lag);
     const isBad = now > (scale.threshold ?? Infinity);
-    const caption = isBad ? `${number(now)}, above the line` : `at most ${number(Math.max(now, ...lags.values()))}`;
+    const caption = isBad ? `${number(now)}, above the threshold` : `peak ${number(Math.max(now, ...lags.values()))}`;
     return { name, caption, points: [...lags], isHighlighted, isBad };
   });
   return <Charts measure="Lag" charts={charts} min={10} {...scale} />;
@@ -74,5 +74,7 @@ function throughput({ name, isHighlighted, samples }: Series): Chart {
     return before <= d.processed ? [[t_us, d.processed - before]] : [];
   });
   const mean = points.slice(-MEAN_OF).reduce((sum, [, value], _, last) => sum + value / last.length, 0);
-  return { name, caption: `${number(points.length > 0 ? mean : null)} a second`, points, isHighlighted };
+  const span = Math.min(MEAN_OF, points.length);
+  const caption = span > 0 ? `last ${span} s: ${number(mean)} per second` : "no samples yet";
+  return { name, caption, points, isHighlighted };
 }

@@ -4,6 +4,8 @@ import { Facts, Section } from "./facts";
 
 const RECENT_US = 30 * SECOND;
 const MAX_SHOWN = 5;
+/** A name that is too long for one line wraps between its words. */
+const WORD_START = /(?=[A-Z_])/;
 
 /** Lists the metrics that changed recently, as monitoring would show them in a real cluster. */
 export function Metrics({ state, t_us }: { state: State; t_us: number }) {
@@ -13,13 +15,13 @@ export function Metrics({ state, t_us }: { state: State; t_us: number }) {
   if (moved.length === 0) return null;
   const newest = moved.toSorted((a, b) => (b.moved_us ?? 0) - (a.moved_us ?? 0)).slice(0, MAX_SHOWN);
   return (
-    <Section title="What would have told you">
+    <Section title="Metrics to watch">
       <Facts
         rows={moved.map(
           (metric) =>
             newest.includes(metric) && {
-              name: <code>{metric.id}</code>,
-              value: `${number(metric.from)}\u00a0to\u00a0${number(metric.value)}`,
+              name: <code>{metric.id.split(WORD_START).flatMap((word) => [word, <wbr />])}</code>,
+              value: `${number(metric.from)}\u00a0→\u00a0${number(metric.value)}`,
             },
         )}
       />

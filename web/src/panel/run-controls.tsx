@@ -4,15 +4,15 @@ import type { Run } from "../contract";
 import { useActionError } from "../controls/action";
 import { useKeys } from "../controls/keys";
 import { Menu } from "../controls/menu";
+import { REPOSITORY } from "../shell/site";
 import { readRunFile, writeLink } from "../simulation/permalink";
 import type { Player } from "../simulation/player";
 import type { View } from "../simulation/view";
 import { Section } from "./facts";
 
-/** Email and chat clients may truncate longer links. */
-const LONG_LINK = 2000;
+const TIMEOUTS = "docs/explorer-contract.md#differences-from-a-cluster-with-kafkas-defaults";
 
-/** Explains what is simulated, and offers the controls for reproducing the run: seed, digest, link and run file. */
+/** Explains what is simulated, and offers the controls for reproducing the run: seed, digest and run file. */
 export function RunControls({ player, view }: { player: Player; view: View }) {
   const [attempt, errorMessage] = useActionError();
   const chooser = useRef<HTMLInputElement>(null);
@@ -21,22 +21,32 @@ export function RunControls({ player, view }: { player: Player; view: View }) {
     if (chooser.current) chooser.current.value = "";
     return file && openRun(player, await readRunFile(file));
   };
-  useKeys({ l: () => attempt(() => copyLink(player)) });
   return (
     <Section title="What is real here">
       <p>
-        Brokers, controllers and clients run the code of ottla {player.setup?.engine}. Network, disks and clock are
-        simulated, so the same seed gives the same run. Schema registry, Connect, streams, transactions and share groups
-        are not simulated yet.
+        The brokers, KRaft controllers, group and transaction coordinators, Schema Registry, producers and consumers run
+        the real code of Ottla {player.setup?.engine}, a Kafka-compatible platform.
+      </p>
+      <p>
+        The source connector, sink connector and stream processor are stand-ins: small applications on Ottla’s client
+        library. For real Kafka Connect and Kafka Streams, see{" "}
+        <a class="link" href={`${REPOSITORY}/tree/main/examples/pipeline`}>
+          examples/pipeline
+        </a>
+        .
+      </p>
+      <p>
+        The network, disks and clock are simulated, so the same seed gives the same run. Some timeouts are{" "}
+        <a class="link" href={`${REPOSITORY}/blob/main/${TIMEOUTS}`}>
+          shorter than Kafka’s defaults
+        </a>
+        .
       </p>
       <Seed player={player} t_us={view.t_us} />
       <p>
         Digest of all events so far: <code data-testid="digest">{view.digest}</code>
       </p>
       <div class="row">
-        <button class="button" onClick={() => attempt(() => copyLink(player))}>
-          Copy link
-        </button>
         <Menu appearance="button" items={async () => (await import("../export/menu")).exportMenu(player)}>
           Export
         </Menu>
@@ -101,40 +111,19 @@ function Seed({ player, t_us }: { player: Player; t_us: number }) {
         />
       </label>
       <button type="button" class="button" onClick={() => reseed(String(Math.floor(Math.random() * 100_000)))}>
-        Roll another
+        Random seed
       </button>
       {errorMessage}
     </form>
   );
 }
 
-async function copyLink(player: Player) {
-  await player.pauseAndDrain();
-  const run = player.saved();
-  if (!run) return;
-  const short = run.spec === player.sceneSpec ? { ...run, spec: undefined } : run;
-  const link = await writeLink(
-    location.pathname,
-    short,
-    player.selected.value,
-    player.view.value?.comparison?.otherVariant.id,
-  );
-  history.replaceState(null, "", link);
-  // The clipboard API is unavailable without HTTPS, and the browser may deny access.
-  const isCopied = await navigator.clipboard?.writeText(link).then(
-    () => true,
-    () => false,
-  );
-  const warning = link.length > LONG_LINK ? " It is long, and may get cut: a run file from “Export” is safer." : "";
-  player.notice.value = `The link to this moment is ${isCopied ? "copied, and " : ""}in the address bar.${warning}`;
-}
-
 /** Opens a run in the current scene if it belongs there. Otherwise opens its scenario page or the sandbox. */
 async function openRun(player: Player, run: Run) {
   const path = run.scenario ? `explore/run/${encodeURIComponent(run.scenario)}` : "explore/sandbox";
-  if (!run.scenario && !run.spec) return "This file names neither a scenario nor a spec.";
+  if (!run.scenario && !run.spec) return "This run file contains neither a scenario nor a spec.";
   player.pause();
-  if (location.pathname.replace(/\/$/, "").endsWith(path) || (run.spec && run.spec.name === player.sceneSpec?.name))
-    return player.open(run);
+  const isSceneRun = run.spec?.name !== undefined && run.spec.name === player.sceneSpec?.name;
+  if (isSceneRun || location.pathname.replace(/\/$/, "").endsWith(path)) return player.open(run);
   return location.assign(await writeLink(path, run));
 }

@@ -3,10 +3,11 @@ import { useEffect, useRef } from "preact/hooks";
 import type { Id, State } from "../contract";
 import { Buttons } from "../controls/action";
 import { IconButton } from "../controls/icon";
+import { Menu } from "../controls/menu";
 import { clearSelection } from "../marks/drawing";
 import { nameOf } from "../text/names";
 import type { Player } from "../simulation/player";
-import { actionsFor } from "./actions";
+import { actionsFor, compatibilityMenu } from "./actions";
 import { describe } from "./describe";
 import { Facts } from "./facts";
 
@@ -30,22 +31,31 @@ export function SelectionDetails({
   useEffect(() => {
     if (document.activeElement?.closest(".pick")) header.current?.parentElement?.scrollIntoView({ block: "nearest" });
   }, [id]);
-  if (id === null) return <p class="hint">Pick anything in the picture.</p>;
+  if (id === null) return <p class="hint">Select any component.</p>;
   const description = describe(id, state, t_us);
   const actions = description && player ? actionsFor(id, state, player) : [];
   return (
     <section aria-label="Selection">
       <header ref={header}>
-        <h2>{description ? (description.title ?? nameOf(id)) : "Not here"}</h2>
+        <h2>{description ? (description.title ?? nameOf(id)) : "Not found"}</h2>
         <IconButton name="Close" onClick={() => clearSelection(selected)} />
       </header>
-      <p>{description?.what ?? "What was picked is not in the cluster at this moment."}</p>
+      <p>{description?.what ?? "The selected entity does not exist at this point in the run."}</p>
       {description && <Facts rows={description.facts} />}
-      {description?.more && <p>{description.more}</p>}
       {actions.length > 0 && (
         <div class="row">
           <Buttons key={id} actions={actions} />
+          {id === "registry" && state.registry && player && (
+            <Menu appearance="button" items={compatibilityMenu(state.registry, player)}>
+              Change compatibility
+            </Menu>
+          )}
         </div>
+      )}
+      {description?.error && (
+        <p>
+          <span class="bad">{description.error}</span>
+        </p>
       )}
       {description?.list && description.list.rows.length > 0 && (
         <>
@@ -53,6 +63,7 @@ export function SelectionDetails({
           <Facts rows={description.list.rows} />
         </>
       )}
+      {description?.more && <p>{description.more}</p>}
     </section>
   );
 }

@@ -1,47 +1,69 @@
+import type { ComponentChildren } from "preact";
 import { Menu } from "../controls/menu";
 import { isDark } from "./preferences";
 import { route } from "./route";
-import { scenarioMenu } from "./scenarios";
+import { IS_SITE } from "./site";
 
-const SCENES = {
+/** The simulator's pages, by their directory in `pages/`. */
+const PAGES = Object.entries({
+  walkthrough: "Walkthrough",
   cluster: "Cluster",
   produce: "Producing",
   groups: "Groups",
   offsets: "Offsets",
   replication: "Replication",
+  pipeline: "Transactions",
   lifecycle: "One record",
   sandbox: "Sandbox",
-};
+  legend: "Legend",
+});
 
-export function Bar() {
-  const link = (page: string, href: string, name: string, appearance?: string) => (
-    <a href={href} class={appearance} aria-current={route.page === page ? "page" : undefined}>
-      {name}
-    </a>
-  );
-  const others = (appearance: string) => [
-    link("key", "explore/key", "Key", appearance),
-    link("live", "./", "Live cluster", appearance),
-  ];
-  const scenes = Object.entries(SCENES);
+/** The navigation bar. `children` are page-specific controls. */
+export function Bar({ children }: { children?: ComponentChildren }) {
+  const isInSimulator = route.page === "run" || PAGES.some(([page]) => page === route.page);
   return (
     <header class="bar">
       <a class="brand" href="./">
         ottla
       </a>
-      <button class="scenes-open" popovertarget="scenes">
-        {scenes.find(([page]) => page === route.page)?.[1] ?? "Explore"}
-      </button>
-      <nav id="scenes" popover="auto" aria-label="Scenes">
-        {scenes.map(([page, name]) => link(page, `explore/${page}`, name))}
-        <Menu appearance="scenarios" items={scenarioMenu}>
-          <span aria-current={route.page === "run" || route.page === "walkthrough" || undefined}>Scenarios</span>
-        </Menu>
-        {others("narrow")}
+      <nav class="sections" aria-label="Sections">
+        {!IS_SITE && <PageLink page="live" href="./" name="Live cluster" />}
+        <a href="explore" aria-current={isInSimulator || undefined}>
+          Simulator
+        </a>
+        <PageLink page="learn" href="learn" name="Guide" />
       </nav>
-      {link("learn", "learn", "Guide", "push")}
-      {others("wide")}
+      {children}
       <button onClick={isDark.toggle}>{isDark.value ? "Light" : "Dark"}</button>
+      {isInSimulator && <SimulatorPages />}
     </header>
+  );
+}
+
+function SimulatorPages() {
+  return (
+    <nav class="simulator" aria-label="Simulator">
+      <Menu appearance="dropdown scenarios" items={async () => (await import("./scenarios")).scenarioMenu()}>
+        <span aria-current={route.page === "run" || undefined}>Scenarios</span>
+      </Menu>
+      <button class="dropdown scenes-open" popovertarget="scenes">
+        <span aria-current={route.page !== "run" || undefined}>
+          {PAGES.find(([page]) => page === route.page)?.[1] ?? "Scenes"}
+        </span>
+      </button>
+      <div id="scenes" popover="auto">
+        {PAGES.map(([page, name]) => (
+          <PageLink page={page} href={`explore/${page}`} name={name} />
+        ))}
+      </div>
+    </nav>
+  );
+}
+
+function PageLink({ page, href, name }: { page: string; href: string; name: string }) {
+  return (
+    <a href={href} aria-current={route.page === page ? "page" : undefined}>
+      {name}
+    </a>
   );
 }

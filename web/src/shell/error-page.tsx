@@ -27,7 +27,7 @@ export function ErrorPage({ text, error }: { text: NarrationText; error?: unknow
 export function ErrorBoundary({ children }: { children: ComponentChildren }) {
   const [error] = useErrorBoundary((error) => reportError(error));
   return error ? (
-    <ErrorPage text={["This page could not draw the run.", "The cluster itself is not affected."]} error={error} />
+    <ErrorPage text={["This page failed to render.", "The live cluster is not affected."]} error={error} />
   ) : (
     <>{children}</>
   );

@@ -19,5 +19,5 @@ function parse(path: string): PageProps & { page: string | null } {
 }
 
 export function useTitle(title: string) {
-  useEffect(() => void (document.title = `${title} · ottla explorer`), [title]);
+  useEffect(() => void (document.title = `${title} · Ottla explorer`), [title]);
 }

@@ -1,33 +1,35 @@
+// Names and summaries are read from the scenario files at build time, so listing scenarios needs no simulation. The
+// named imports keep the rest of each file out of the bundle.
+
 import type { Scenario } from "../contract";
 import type { MenuItem } from "../controls/menu";
 import { route } from "./route";
+import { THEMES } from "./themes";
 
-let catalogue: Scenario[] | undefined;
+const NAMES = import.meta.glob<string>("../../../crates/explorer/scenarios/*.json", { eager: true, import: "name" });
+const SUMMARIES = import.meta.glob<string>("../../../crates/explorer/scenarios/*.json", {
+  eager: true,
+  import: "summary",
+});
 
-/**
- * Returns the scenarios in menu order. The simulation code is imported lazily, because the live page does not need it.
- */
-export async function scenarios(): Promise<Scenario[]> {
-  if (catalogue) return catalogue;
-  const connection = (await import("../simulation/connect")).connect();
-  try {
-    return (catalogue = (await connection.sendRequest("catalogue", {})).scenarios);
-  } finally {
-    connection.close();
-  }
+export interface ListedScenario extends Omit<Scenario, "variants"> {
+  theme: string;
 }
 
-export async function scenarioMenu(): Promise<MenuItem[]> {
-  const item = (label: string, note: string, path: string, isChosen: boolean) => ({
-    label,
-    note,
-    isChosen,
-    run: () => location.assign(new URL(path, document.baseURI)),
-  });
-  return [
-    ...(await scenarios()).map(({ slug, name, summary }) =>
-      item(name, summary, `explore/run/${slug}`, route.page === "run" && route.slug === slug),
-    ),
-    item("Walkthrough", "Eight components, one after the other.", "explore/walkthrough", route.page === "walkthrough"),
-  ];
-}
+/** Returns the scenarios in menu order. */
+export const scenarios = (): ListedScenario[] =>
+  THEMES.flatMap(({ name: theme, slugs }) =>
+    slugs.map((slug) => {
+      const file = `../../../crates/explorer/scenarios/${slug}.json`;
+      return { slug, theme, name: NAMES[file] ?? slug, summary: SUMMARIES[file] ?? "" };
+    }),
+  );
+
+export const scenarioMenu = (): MenuItem[] =>
+  scenarios().map(({ slug, theme, name, summary }) => ({
+    label: name,
+    note: summary,
+    group: theme,
+    isChosen: route.page === "run" && route.slug === slug,
+    run: () => location.assign(new URL(`explore/run/${slug}`, document.baseURI)),
+  }));

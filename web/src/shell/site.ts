@@ -3,3 +3,5 @@
  * Vite.
  */
 export const IS_SITE = import.meta.env?.MODE === "site";
+
+export const REPOSITORY = "https://github.com/ottla/ottla";

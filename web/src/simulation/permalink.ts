@@ -7,7 +7,7 @@ import { SECOND } from "../text/format";
 
 /** The maximum size of a run file or of a decompressed link fragment. */
 const MAX_RUN_BYTES = 256 * 1024;
-const TOO_LARGE = `This run is larger than ${MAX_RUN_BYTES / 1024} KB, which is the most that the explorer opens.`;
+const TOO_LARGE = `This run is larger than the limit of ${MAX_RUN_BYTES / 1024} KB.`;
 
 export interface Link {
   run: Partial<Run>;
@@ -47,7 +47,7 @@ export async function readLink({ searchParams: query, hash }: URL): Promise<Link
     if (!query.has(name)) return undefined;
     const value = Math.round(Number(query.get(name) || NaN) * unit);
     if (!Number.isSafeInteger(value) || value < 0)
-      throw new Error(`This link is damaged: its “${name}” must be a number, 0 or more.`);
+      throw new Error(`This link is invalid: “${name}” must be a non-negative number.`);
     return value;
   };
   const { spec, commands }: Partial<Run> = hash.startsWith("#run=")
@@ -81,9 +81,9 @@ function parseRun(text: string): Run {
   try {
     run = JSON.parse(text);
   } catch {
-    throw new Error("This run is cut or damaged: it is not JSON.");
+    throw new Error("This run is truncated or corrupt: it is not valid JSON.");
   }
-  if (run?.v !== 1) throw new Error("This is not a run of version 1, the only one that this explorer reads.");
+  if (run?.v !== 1) throw new Error("This is not a run file, or its format version is not 1.");
   return run;
 }
 
@@ -109,7 +109,7 @@ async function inflate(base64url: string): Promise<string> {
     ).text();
   } catch {
     throw new Error(
-      size > MAX_RUN_BYTES ? TOO_LARGE : "This link is cut or damaged. Ask for the whole of it, or for the run file.",
+      size > MAX_RUN_BYTES ? TOO_LARGE : "This link is truncated or corrupt. Ask for the full link or a run file.",
     );
   }
 }

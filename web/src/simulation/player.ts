@@ -65,7 +65,7 @@ export class Player {
   constructor(readonly playback: PlaybackConfig = {}) {
     this.sim = new Simulation(
       playback,
-      (t_us) => (this.notice.value = `This run was resting. Here it is again, at ${clock(t_us)}.`),
+      (t_us) => (this.notice.value = `The idle simulation was closed, and has been restored at ${clock(t_us)}.`),
     );
   }
 
@@ -83,11 +83,11 @@ export class Player {
       try {
         const frame = await this.startAt(run, { t_us, seq, stop: until });
         if (digest && digest !== frame.digest) {
-          const maker =
+          const cause =
             engine && engine !== this.setup?.engine
-              ? `ottla ${engine} made it`
-              : "it was changed, or another version made it";
-          throw new RejectedError(`This run does not replay to the digest that it names: ${maker}.`);
+              ? `it was recorded with Ottla ${engine}`
+              : "it was modified, or recorded with another version of Ottla";
+          throw new RejectedError(`The replay does not match this run’s digest: ${cause}.`);
         }
         await this.show(frame, true);
       } catch (error) {
@@ -215,7 +215,7 @@ export class Player {
     return this.runAction(async () => {
       this.otherVariantId = otherVariantId;
       if (otherVariantId && !comparisonVariantsOf(this.setup).some(({ id }) => id === otherVariantId))
-        this.notice.value = "There is no such run to compare this one with.";
+        this.notice.value = "The run to compare with does not exist.";
       if (this.view.value) await this.publish({ ...this.view.value, isJump: true });
     });
   }
@@ -262,7 +262,7 @@ export class Player {
     const [past] = (await this.sim.sendRequest("events", { list: stop, limit: 1 })).events;
     if (past) return goTo(this.sim.sendRequest, { t_us: past.t_us, seq: past.seq });
     const frame = await goTo(this.sim.sendRequest, { t_us: this.length_us.value, stop });
-    if (frame.stopped !== "event") throw new RejectedError("This run has no such moment.");
+    if (frame.stopped !== "event") throw new RejectedError("This run does not reach the linked step.");
     return frame;
   }
 
@@ -275,7 +275,7 @@ export class Player {
         t_us <= from.t_us,
       );
       if (view.stopped === "time" && t_us > from.t_us) {
-        this.notice.value = "There is nothing to step to in the next minute.";
+        this.notice.value = "There is no further step in the next 60 s of simulated time.";
         return this.show(await goTo(this.sim.sendRequest, { t_us: from.t_us, seq: from.seq }), true);
       }
       if (stop || view.stopped !== "event" || view.seq === seq || this.hold(view) > 0) return this.publish(view);
@@ -353,7 +353,7 @@ export class Player {
     this.stepOrigins = [];
     if (view.stopped === "limit") {
       this.isPlaying.value = false;
-      this.notice.value = "This run is as long as a run may be. Go back in it, or start over.";
+      this.notice.value = "This run has reached the simulator’s limit. Rewind it or start over.";
     }
   }
 

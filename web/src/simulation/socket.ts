@@ -9,7 +9,7 @@ export const openSocket: OpenTransport = (on) => {
   socket.onopen = () => early.splice(0).forEach((text) => socket.send(text));
   socket.onmessage = ({ data }) => on.message(data);
   socket.onclose = ({ code, reason }) =>
-    on.closed(new ConnectionClosedError(reason || "The node does not answer.", code === EVICTED));
+    on.closed(new ConnectionClosedError(reason || "The node is not responding.", code === EVICTED));
   return {
     send: (text) => (socket.readyState === WebSocket.CONNECTING ? early.push(text) : socket.send(text)),
     close: () => socket.close(),

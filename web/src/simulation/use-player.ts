@@ -1,15 +1,14 @@
 import { useEffect, useLayoutEffect, useMemo } from "preact/hooks";
 import type { Run } from "../contract";
 import { messageOf } from "../text/format";
+import { keepInAddress, restoredState } from "./address";
 import { readLink } from "./permalink";
 import { Player } from "./player";
 import type { PlaybackConfig } from "./view";
 import type { Snapshot } from "./simulation";
 
-/**
- * Creates a player for the lifetime of the component. Its simulation starts on `open`. A page may have several players.
- */
-export function usePlayer(playback?: PlaybackConfig): Player {
+/** Creates a player for the lifetime of the component. Its simulation starts on `open`. */
+function usePlayer(playback?: PlaybackConfig): Player {
   const player = useMemo(() => new Player(playback), []);
   useEffect(() => {
     // The back/forward cache preserves the page but not its connections.
@@ -26,7 +25,7 @@ export function usePlayer(playback?: PlaybackConfig): Player {
 /**
  * Creates a scene's player and opens `run` (at `run.t_us`, if set) with the URL's overrides applied. If the URL
  * specifies no time, it then calls `begin`. By default, `begin` starts playback. If the URL has no overrides,
- * `snapshot` is shown instead of `run`.
+ * `snapshot` is shown instead of `run`. From then on, the URL follows the run.
  */
 export function useScenePlayer(
   run: Run,
@@ -39,16 +38,24 @@ export function useScenePlayer(
   useLayoutEffect(() => {
     player.sceneSpec = run.spec;
     const open = async () => {
-      if (snapshot && !location.search && !location.hash) {
+      const { pace, playing_us } = restoredState() ?? {};
+      if (snapshot && !location.search && !location.hash && playing_us === undefined) {
         player.resume(snapshot);
-        return void begin(player);
+        begin(player);
+        return keepInAddress(player);
       }
       const link = await readLink(new URL(location.href));
       const stopAt = link.step ? [{ kinds: ["scenario.step"], d: { id: link.step } }] : undefined;
-      if (await player.open({ ...run, ...link.run }, stopAt)) return;
+      const position = playing_us === undefined ? {} : { t_us: playing_us, seq: undefined, digest: undefined };
+      if (await player.open({ ...run, ...link.run, ...position }, stopAt)) return;
       player.selected.value = link.selected;
       if (link.otherVariant) await player.compare(link.otherVariant);
-      if (link.run.t_us === undefined) begin(player);
+      if (pace) player.pace.value = pace;
+      const isPaused = link.run.t_us !== undefined;
+      // `begin` may execute a command, which would discard the link's later commands.
+      if (playing_us !== undefined || (!isPaused && link.run.commands)) player.play();
+      else if (!isPaused) begin(player);
+      keepInAddress(player);
     };
     open().catch((error: unknown) => (player.failure.value = messageOf(error)));
     // The browser does not reload the page when only the fragment changes.

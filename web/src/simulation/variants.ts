@@ -50,7 +50,7 @@ export function comparisonVariantsOf(setup: Setup | null): ComparisonVariant[] {
       commands.toSpliced(index, 1),
     );
   }
-  if (commands.length > (setting ? 1 : 0)) without("untouched", "what you did", []);
+  if (commands.length > (setting ? 1 : 0)) without("untouched", "your changes", []);
   return otherVariants;
 }
 

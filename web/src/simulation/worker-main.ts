@@ -15,7 +15,7 @@ engine.catch(() => {});
  */
 async function load() {
   const response = await fetch(new URL(import.meta.env.ENGINE_FILE, location.href));
-  if (!response.ok || !response.body) throw new Error(`${response.url} answers ${response.status}.`);
+  if (!response.ok || !response.body) throw new Error(`${response.url} returned HTTP status ${response.status}.`);
   const unpacked = new XzReadableStream(response.body);
   return WebAssembly.compileStreaming(new Response(unpacked, { headers: { "Content-Type": "application/wasm" } }));
 }
@@ -28,7 +28,7 @@ function serve(port: MessagePort) {
     try {
       if (request !== null) return send({ reply: (await (sim ??= engine.then(instantiate)))(request) });
     } catch (error) {
-      send({ failure: `The world has failed: ${(error as Error).message}` });
+      send({ failure: `The simulation failed: ${(error as Error).message}` });
     }
     port.onmessage = null;
     port.close();

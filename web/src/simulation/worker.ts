@@ -20,7 +20,7 @@ export const openWorker: OpenTransport = (on) => {
     shared = undefined;
     on.closed(new ConnectionClosedError(why));
   };
-  const onError = () => fail("The engine did not load.");
+  const onError = () => fail("The simulation engine failed to load.");
   const { port1: ours, port2: theirs } = new MessageChannel();
   worker.addEventListener("error", onError);
   worker.postMessage(theirs, [theirs]);

@@ -34,6 +34,33 @@ export async function expectPresentable(page: Page) {
   await expectAccessible(page);
 }
 
+/**
+ * Returns the reasons why a scene does not fit its window. In a wide window nothing may scroll. In a narrow one the
+ * page may scroll vertically, and each control is scrolled into view before it is checked.
+ */
+export const findViewportProblems = (page: Page) =>
+  page.evaluate(async () => {
+    // The stage's height reaches a drawing one frame after the resize, and can change the drawing's width.
+    for (let frame = 0; frame < 6; frame++) await new Promise(requestAnimationFrame);
+    const found: string[] = [];
+    const [root, stage] = [document.documentElement, document.querySelector(".stage")!];
+    const isWide = innerWidth >= 1260;
+    if (root.scrollWidth > innerWidth) found.push("The page scrolls sideways");
+    if (isWide && root.scrollHeight > innerHeight) found.push("The page scrolls");
+    const excess = stage.scrollHeight - stage.clientHeight;
+    if (isWide && excess > 0) found.push(`The stage is ${excess} px too tall`);
+    for (const control of document.querySelectorAll(":is(.bar, main) :is(a, button, input, select, [role=slider])")) {
+      if (!control.checkVisibility()) continue;
+      if (!isWide) control.scrollIntoView({ block: "nearest" });
+      // A link that wraps has one box per line.
+      const { x, y, width, height } = control.getClientRects()[0]!;
+      const points = [y + 2, y + height - 2].map((y) => document.elementFromPoint(x + width / 2, y));
+      if (!points.every((top) => control.contains(top)))
+        found.push(`"${control.ariaLabel ?? control.textContent}" is covered or off screen`);
+    }
+    return found;
+  });
+
 /** Runs in the browser. */
 async function findLayoutProblems(): Promise<string[]> {
   // A drawing resizes one frame after its container.
@@ -65,7 +92,7 @@ async function findLayoutProblems(): Promise<string[]> {
   }
   for (const block of document.querySelectorAll("h1, h2, p, th, td, .panel, .bar")) {
     if (isShown(block) && block.scrollWidth > block.clientWidth + 1)
-      found.push(`"${block.textContent?.slice(0, 40)}" is cut`);
+      found.push(`"${block.textContent?.slice(0, 40)}" is clipped`);
   }
   return found;
 }

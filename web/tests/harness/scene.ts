@@ -64,13 +64,18 @@ export async function advance(page: Page, seconds: number) {
 export const fragment = (run: Partial<Run>) =>
   `#run=${deflateSync(JSON.stringify({ v: 1, ...run })).toString("base64url")}`;
 
+/** Waits until the address describes the paused run. The page updates it a few times per second. */
+export async function waitForAddress(page: Page) {
+  await expect(page).toHaveURL(new RegExp(`digest=${await page.getByTestId("digest").innerText()}`));
+}
+
 /** Captures the visible state of the scene, for comparisons. */
 export async function moment(page: Page) {
   return {
     clock: await clock(page).innerText(),
     narration: await narration(page).innerText(),
     stage: await page.locator(".stage .drawing").textContent(),
-    events: await section(page, "What happened").innerText(),
+    events: await section(page, "Events").innerText(),
     digest: await page.getByTestId("digest").innerText(),
   };
 }

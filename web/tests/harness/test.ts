@@ -20,7 +20,7 @@ export const test = base.extend<object, { node: Node }>({
   page: async ({ page }, use) => {
     const problems: string[] = [];
     let host = "";
-    const checkOrigin = (url: string) => new URL(url).host === host || problems.push(`The page asked for ${url}`);
+    const checkOrigin = (url: string) => new URL(url).host === host || problems.push(`The page requested ${url}`);
     page.on("pageerror", (error) => problems.push(error.stack ?? error.message));
     page.on(
       "console",

@@ -1,7 +1,7 @@
 // The scene opens with records already in the logs, at the moment when the producer sends the tracked record.
 
 import { clusterPlayback, ROUND_US } from "../../cluster/narrator";
-import { CLUSTER_SPEC } from "../../cluster/spec";
+import { PLATFORM_SPEC } from "../../cluster/spec";
 import type { Filter, Run } from "../../contract";
 import type { Connection } from "../../simulation/transport";
 import { goTo } from "../../simulation/connect";
@@ -9,7 +9,7 @@ import { Simulation, type Snapshot } from "../../simulation/simulation";
 
 const TRACKED_PRODUCER = "Orders";
 export const PLAYBACK = clusterPlayback(TRACKED_PRODUCER);
-export const RUN: Run = { v: 1, spec: CLUSTER_SPEC };
+export const RUN: Run = { v: 1, spec: PLATFORM_SPEC };
 export const DEPARTURE: Filter[] = [{ kinds: ["producer.request"], d: { prod: TRACKED_PRODUCER } }];
 
 /** Records the opening snapshot at build time. The static site shows it while the engine loads. */

@@ -6,7 +6,7 @@ import { useScenePlayer } from "../../simulation/use-player";
 import type { View } from "../../simulation/view";
 import { DEPARTURE, PLAYBACK, RUN } from "./opening";
 
-const narrate = (view: View) => narrateCluster(view, "Pick anything to see what it does, or break something.");
+const narrate = (view: View) => narrateCluster(view, "Select a component to inspect it, or break something.");
 
 function playFromDeparture(player: Player) {
   if (player.view.value?.t_us === ROUND_US) void player.advance(ROUND_US, DEPARTURE);

@@ -3,13 +3,6 @@ import type { StageProps } from "../../frame/scene";
 
 export default function Stage({ view, highlight }: StageProps) {
   return (
-    <ClusterStage
-      state={view.state}
-      t_us={view.t_us}
-      highlight={highlight}
-      tracked={view.tracked}
-      passed={view}
-      hide={["unbuilt"]}
-    />
+    <ClusterStage state={view.state} t_us={view.t_us} highlight={highlight} tracked={view.tracked} passed={view} />
   );
 }

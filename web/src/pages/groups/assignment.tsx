@@ -1,4 +1,4 @@
-import { recentMoves } from "../../closeups/member-status";
+import { generationName, recentMoves } from "../../closeups/member-status";
 import { memberId } from "../../cluster/entities";
 import type { Event, Group, Spec } from "../../contract";
 import { Buttons } from "../../controls/action";
@@ -17,7 +17,7 @@ export function Owners({ group, t_us, player }: { group: Group; t_us: number; pl
     const move = group.rebalance?.moved.find(({ partition }) => partition === id);
     return {
       name: `P${id}`,
-      note: owner === null ? "nobody" : move?.from ? `${owner}, was ${move.from}` : owner,
+      note: owner === null ? "unassigned" : move?.from ? `${owner}, was ${move.from}` : owner,
       noteTestId: `owner-${group.topic}-${id}`,
       value: lag,
       appearance: move && recentMoves(group, t_us).includes(move) ? "now" : undefined,
@@ -28,19 +28,20 @@ export function Owners({ group, t_us, player }: { group: Group; t_us: number; pl
     run: () => change(player, { type: "remove", target: memberId(group, member) }),
   }));
   return (
-    <Section title={`Who reads for ${group.id}?`}>
+    <Section title={`Assignment of ${group.id}`}>
       <p>
-        Generation <span data-testid="generation">{group.gen}</span>.{" "}
+        {capitalize(generationName(group))} <span data-testid="generation">{group.gen}</span>.{" "}
         {unowned > 0
-          ? `${capitalize(spelledCount(unowned, "partition has", "partitions have"))} no owner.`
-          : "Every partition has one owner."}
+          ? `${capitalize(spelledCount(unowned, "partition has", "partitions have"))} no consumer.`
+          : "Each partition is assigned to exactly one consumer."}{" "}
+        The numbers show the lag.
       </p>
       <Facts
         rows={[
           ...rows,
-          { name: "Records behind", value: group.lag, appearance: "sum", testId: "group-lag" },
+          { name: "Total lag", value: group.lag, appearance: "sum", testId: "group-lag" },
           { name: "Idle consumers", value: group.idle, testId: "idle" },
-          { name: "Records read again", value: group.duplicates, testId: "duplicates" },
+          { name: "Redelivered records", value: group.duplicates, testId: "duplicates" },
         ]}
       />
       <div class="row">
@@ -73,11 +74,11 @@ export function RebalanceCosts({ group, past, spec }: { group: Group; past: Even
       };
     });
   return (
-    <Section title="What rebalances cost">
+    <Section title="Recent rebalances">
       <p>
         {rows.length > 0
-          ? "Newest first. The pauses of all partitions are added up."
-          : "None so far. Add or remove a consumer."}
+          ? "Newest first. The pause is the sum over all partitions."
+          : "None yet. Add or remove a consumer."}
       </p>
       {rows.length > 0 && <Facts rows={rows} />}
     </Section>

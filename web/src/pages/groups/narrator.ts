@@ -1,15 +1,15 @@
-// Narration for the Groups scene. In order of priority: a rebalance, a recent event, growing lag, idle consumers, the
-// steady state.
+// Narration for the Groups scene. In order of priority: an outage, a rebalance, a recent event, lag, idle consumers,
+// the steady state.
 
 import { isSilentOwner, isRebalancing, MOVES_SHOWN_US } from "../../closeups/member-status";
 import { narrateIncident, makeNarration, type Narration } from "../../cluster/incidents";
 import { memberId } from "../../cluster/entities";
-import type { EventOf, Group, State } from "../../contract";
+import type { EventOf, Group, Member, State } from "../../contract";
 import { capitalize, count, duration, list, number, SECOND, spelledCount } from "../../text/format";
-import { nameOf } from "../../text/names";
+import { faultCaption, nameOf } from "../../text/names";
 import { lastOf, ofKind, type PlaybackConfig, type View } from "../../simulation/view";
-import { routingOf } from "./order";
 import { isRestart, protocolOf, PROTOCOLS } from "./protocols";
+import { historyQueries } from "./stage";
 
 const NOTABLE_EVENTS = ["fault.injected", "command.rejected", "consumer.stalled", "rebalance.finished"] as const;
 const MEMBERSHIP = ["member.joined", "member.left", "member.expired"] as const;
@@ -25,7 +25,7 @@ export const PLAYBACK: PlaybackConfig = {
     { list: [{ kinds: [...NOTABLE_EVENTS, "command.given"] }], limit: 40 },
     { list: [{ kinds: ["group.configured"] }], limit: 200 },
     { list: [{ kinds: [...MEMBERSHIP, "part.created"] }], limit: 24 },
-    { list: [{ kinds: ["consumer.polled"] }], limit: 64 },
+    ...historyQueries,
     { list: [{ kinds: ["lag.sampled"] }], limit: 600 },
   ],
   list: [{ level: "notice" }, { kinds: ["consumer.positioned", "commit.stored"] }],
@@ -43,9 +43,10 @@ export function narrate(view: View): Narration {
   const first = (narrator: (group: Group) => Narration | null) =>
     state.groups.flatMap((group) => narrator(group) ?? [])[0];
   return (
+    narrateOutage(state) ??
     first((group) => narrateRebalancing(group, view)) ??
     narrateRecentEvent(view) ??
-    first((group) => narrateLag(group, state)) ??
+    first((group) => narrateLag(group)) ??
     first(narrateIdle) ??
     narrateSteadyState(state)
   );
@@ -57,44 +58,62 @@ const isFullyPaused = ({ members, offsets }: Group) =>
 const partitions = (ids: number[]) =>
   ids.length > 3 ? spelledCount(ids.length, "partition") : list(ids.map((id) => `P${id}`));
 
+function narrateOutage({ groups, topics }: State): Narration | null {
+  const group = groups.find(({ coordinator, gen }) => coordinator === null && gen > 0);
+  if (group)
+    return makeNarration(
+      `coordinator:${group.id}`,
+      `The group coordinator of ${group.id} is unavailable.`,
+      "The group cannot commit offsets or rebalance until it has one again.",
+    );
+  const offline = topics.flatMap((topic) => topic.partitions).filter(({ leader }) => leader === null);
+  if (offline.length === 0) return null;
+  return makeNarration(
+    null,
+    `${capitalize(partitions(offline.map(({ id }) => id)))} ${offline.length > 1 ? "are" : "is"} offline.`,
+    "Consumers cannot fetch from a partition that has no leader.",
+  );
+}
+
 function narrateRebalancing(group: Group, { pastEvents }: View): Narration | null {
   if (!isRebalancing(group)) return null;
   const highlight = `coordinator:${group.id}`;
   if (isRestart(pastEvents))
     return makeNarration(
       highlight,
-      `The consumers of ${group.id} restart.`,
-      "A client reads its settings only when it starts.",
+      `The consumers of ${group.id} are restarting.`,
+      "A client reads its configuration only at startup.",
     );
   if (isFullyPaused(group))
     return makeNarration(
       highlight,
-      `Nobody in ${group.id} reads anything now.`,
-      "All have given up their partitions, and wait for the new assignment.",
+      `No consumer in ${group.id} is reading.`,
+      "They have revoked their partitions and wait for a new assignment.",
     );
   const silent = group.members.find(isSilentOwner);
   if (silent && group.members.some(({ state }) => state === "paused"))
     return makeNarration(
       highlight,
-      `The others pause, and wait for the silent ${silent.id}.`,
-      "An eager rebalance ends only when all have joined again, or timed out.",
+      `The rebalance is waiting for ${silent.id}, which sends no heartbeats.`,
+      "An eager rebalance ends when every member has rejoined or timed out.",
     );
   if (group.delivered === 0)
     return makeNarration(
       highlight,
-      `The group ${group.id} is forming.`,
-      "Its coordinator gathers the consumers, and each gets its partitions.",
+      `Consumer group ${group.id} is starting.`,
+      "Its consumers join through the group coordinator to get partitions.",
     );
   const cause = ofKind(pastEvents, ...MEMBERSHIP, "part.created").findLast(
     ({ d, t_us }) => t_us <= (group.rebalance?.began_us ?? 0) && ("part" in d || d.group === group.id),
   );
-  const verbs = { "member.joined": "joins", "member.left": "has left", "member.expired": "timed out" };
-  const why = !cause
-    ? "Something changed"
-    : cause.kind === "part.created"
-      ? "The topic has grown"
-      : `${cause.d.member} ${verbs[cause.kind]}`;
-  return makeNarration(highlight, `${why}, so ${group.id} rebalances.`, PROTOCOLS[protocolOf(group.config)].rule);
+  const verbs = { "member.joined": "joined", "member.left": "left", "member.expired": "timed out" };
+  const why =
+    cause?.kind === "part.created" ? "the topic has new partitions" : cause && `${cause.d.member} ${verbs[cause.kind]}`;
+  return makeNarration(
+    highlight,
+    `Group ${group.id} is rebalancing${why ? ` because ${why}` : ""}.`,
+    PROTOCOLS[protocolOf(group.config)].rule,
+  );
 }
 
 /** Narrates the latest notable event or seek if it is recent and no other command has been issued since. */
@@ -104,17 +123,13 @@ function narrateRecentEvent(view: View): Narration | null {
   const age_us = view.t_us - notable.t_us;
   if (notable.kind === "command.given" && notable.d.cmd.type === "seek" && age_us < MOVES_SHOWN_US) {
     const { target, to } = notable.d.cmd;
-    return typeof to === "object" && "t_us" in to
-      ? makeNarration(
-          target,
-          `The group ${nameOf(target)} seeks to the time ${duration(to.t_us)}.`,
-          "It reads all that was sent since then, and passes over older records.",
-        )
-      : makeNarration(
-          target,
-          `The group ${nameOf(target)} goes back in the log.`,
-          "Reading removed nothing, so it can read those records again.",
-        );
+    return makeNarration(
+      target,
+      typeof to === "object" && "t_us" in to
+        ? `You moved the position of ${nameOf(target)} to the time ${duration(to.t_us)}.`
+        : `You moved the position of ${nameOf(target)}.`,
+      "Reading does not delete records, so a consumer can read them again.",
+    );
   }
   if (notable.kind !== "rebalance.finished") return age_us < 2 * SECOND ? narrateIncident(notable, view.state) : null;
   const group = view.state.groups.find(({ id }) => id === notable.d.group);
@@ -122,12 +137,12 @@ function narrateRecentEvent(view: View): Narration | null {
   if (isRestart(view.pastEvents, notable.seq))
     return makeNarration(
       `group:${group.id}`,
-      "The consumers are back, with the new setting.",
-      "Add or remove one, and compare what moves and who pauses.",
+      "The consumers have restarted with the new setting.",
+      "Add or remove one to see which partitions move and which pause.",
     );
   return (
     narrateNewGroup(group, notable) ??
-    narrateTakeover(group, notable, view) ??
+    narrateTakeover(group, notable) ??
     narrateIdle(group) ??
     narrateRebalanceCost(group, notable)
   );
@@ -135,97 +150,84 @@ function narrateRecentEvent(view: View): Narration | null {
 
 type Finished = EventOf<"rebalance.finished">;
 
-function narrateNewGroup({ id, config, offsets }: Group, { d }: Finished): Narration | null {
-  if (d.moved.filter(({ from }) => from === null).length < offsets.length) return null;
+function narrateNewGroup({ id, config, offsets, rebalances }: Group, { d }: Finished): Narration | null {
+  if (rebalances > 1 || d.moved.filter(({ from }) => from === null).length < offsets.length) return null;
   return config["auto.offset.reset"] === "latest"
     ? makeNarration(
         `group:${id}`,
-        `The new group ${id} starts at the log end.`,
-        "Without a commit, “latest” passes over all that was written before.",
+        `The new group ${id} started at the log end offset.`,
+        "With auto.offset.reset=latest, it skips all existing records.",
       )
     : makeNarration(
         `group:${id}`,
-        `The new group ${id} starts at the first record.`,
-        "Reading removes nothing, so “earliest” gets all that the log keeps.",
+        `The new group ${id} started at the earliest offset.`,
+        "With auto.offset.reset=earliest, it replays all retained records.",
       );
 }
 
-function narrateTakeover(group: Group, { d }: Finished, { pastEvents }: View): Narration | null {
+function narrateTakeover(group: Group, { d }: Finished): Narration | null {
   const move = d.moved.find(({ from }) =>
     group.members.some(({ id, state }) => id === from && (state === "dead" || state === "out")),
   );
   const offsets = move && group.offsets[move.partition];
-  if (!offsets) return null;
-  const repeated = ofKind(pastEvents, "consumer.polled")
-    .filter(
-      ({ d, t_us }) =>
-        d.group === group.id && d.part === `${group.topic}/${offsets.id}` && t_us >= (group.rebalance?.began_us ?? 0),
-    )
-    .reduce((sum, { d }) => sum + d.again, 0);
-  const due = Math.max(0, offsets.delivered_to - (offsets.position ?? offsets.committed ?? 0));
+  if (!offsets || offsets.owner !== move.to) return null;
   return makeNarration(
     `part:${group.topic}/${offsets.id}`,
-    `${move.from} is gone, so ${move.to} takes over P${offsets.id}.`,
-    `It starts at the last commit and repeats ${spelledCount(repeated + due, "record")}.`,
+    `${move.from} is no longer a member, so ${move.to} took over P${offsets.id}.`,
+    "It resumes at the committed offset and repeats any uncommitted work.",
   );
 }
 
 function narrateRebalanceCost({ id }: Group, { d: { moved, paused_us } }: Finished): Narration {
-  const fact =
-    moved.length > 0
-      ? `${capitalize(partitions(moved.map(({ partition }) => partition).sort((a, b) => a - b)))} changed hands.`
-      : "No partition changed hands.";
+  const ids = moved.map(({ partition }) => partition).sort((a, b) => a - b);
   return makeNarration(
     `group:${id}`,
-    fact,
+    `The rebalance moved ${ids.length > 0 ? partitions(ids) : "no partitions"}.`,
     paused_us > 0
-      ? `The price: partitions had no reader for ${duration(paused_us)} in all.`
-      : "Nobody had to stop reading.",
+      ? `In total, partitions were without a consumer for ${duration(paused_us)}.`
+      : "No consumer had to pause.",
   );
 }
 
-function narrateLag(group: Group, state: State): Narration | null {
-  if (group.members.length === 0)
+function narrateLag(group: Group): Narration | null {
+  const faulty = group.members.find(({ assigned, faults }) => assigned.length > 0 && faults.length > 0);
+  if (faulty) return narrateFaultyConsumer(group, faulty);
+  if (group.members.every(({ state }) => state === "dead"))
     return makeNarration(
-      null,
-      `No consumers, so the lag of ${group.id} grows.`,
-      "The records wait in the log. Add a consumer.",
+      `group:${group.id}`,
+      `Group ${group.id} has no running consumers, and its lag is ${number(group.lag)}.`,
+      "The records stay in the log until a consumer reads them.",
     );
-  const ratePerPartition = state.producers.reduce((sum, { rate }) => sum + rate, 0) / group.offsets.length;
-  for (const member of group.members.filter(({ assigned }) => assigned.length > 0)) {
-    const lagGrows = (why: string, next: string) =>
-      makeNarration(memberId(group, member), `Lag grows on ${partitions(member.assigned)}: ${member.id} ${why}.`, next);
-    const fault = member.faults.at(-1)?.fault;
-    if (fault === "slow")
-      return makeNarration(
-        memberId(group, member),
-        `${member.id} is slow, and nobody can help it.`,
-        "Lag grows whenever records arrive faster than their one reader works.",
-      );
-    if (fault === "freeze")
-      return lagGrows("no longer polls", "Its heartbeats go on, so it stays until max.poll.interval.ms is over.");
-    if (fault)
-      return lagGrows(
-        "is silent",
-        `The coordinator gives it ${duration(group.session_us)} before another may take over.`,
-      );
-    const [arriving, handled] = [ratePerPartition * member.assigned.length, SECOND / (group.process_us || 1)];
-    if (state.producers.some((producer) => routingOf(producer) === "hashed")) {
-      if (member.assigned.some((id) => (group.offsets[id]?.lag ?? 0) > BACKLOG))
-        return makeNarration(
-          memberId(group, member),
-          `${member.id} is far behind, and ${member.assigned.length > 1 ? "more consumers could" : "nobody can"} help it.`,
-          "The keys decide which partition gets the work.",
-        );
-    } else if (arriving > handled)
-      return lagGrows(
-        "cannot keep up",
-        `It gets ${count(arriving, "record")} a second and does ${number(handled)}. Add ${member.assigned.length > 1 ? "" : "partitions and "}consumers.`,
-      );
-  }
-  return group.members.every(({ state }) => state === "dead")
-    ? makeNarration(null, `Every consumer of ${group.id} has stopped.`, "The records wait in the log, and lag grows.")
-    : null;
+  const [worst] = group.offsets.toSorted((a, b) => (b.lag ?? 0) - (a.lag ?? 0));
+  const owner = group.members.find(({ id }) => id === worst?.owner);
+  if (!worst || !owner || (worst.lag ?? 0) <= BACKLOG) return null;
+  return makeNarration(
+    `part:${group.topic}/${worst.id}`,
+    `${owner.id} has a lag of ${count(worst.lag ?? 0, "record")} on P${worst.id}.`,
+    owner.assigned.length > 1
+      ? `It reads ${spelledCount(owner.assigned.length, "partition")}, so more consumers could share its load.`
+      : "More consumers cannot help: a partition has one consumer per group.",
+  );
+}
+
+function narrateFaultyConsumer(group: Group, member: Member): Narration {
+  const lag = member.assigned.reduce((sum, id) => sum + (group.offsets[id]?.lag ?? 0), 0);
+  const has = (kind: string) => member.faults.some(({ fault }) => fault === kind);
+  const [condition, consequence] = isSilentOwner(member)
+    ? [
+        "sends no heartbeats",
+        `It keeps its assignment until the ${duration(group.session_us)} session timeout expires.`,
+      ]
+    : has("cut") || has("deaf")
+      ? ["has a network fault", "If its heartbeats stop, its session times out and the group rebalances."]
+      : has("freeze")
+        ? ["has stopped polling", "It still sends heartbeats, so it stays until max.poll.interval.ms expires."]
+        : [`is ${faultCaption(member.faults)}`, "Lag grows whenever records arrive faster than they are processed."];
+  return makeNarration(
+    memberId(group, member),
+    `${member.id} ${condition}. The lag on ${partitions(member.assigned)} is ${number(lag)}.`,
+    consequence,
+  );
 }
 
 function narrateIdle(group: Group): Narration | null {
@@ -234,42 +236,36 @@ function narrateIdle(group: Group): Narration | null {
   const who = more.length > 0 ? `${capitalize(spelledCount(more.length + 1, "consumer"))} are` : `${idle.id} is`;
   return makeNarration(
     memberId(group, idle),
-    `${who} idle: no partition is left.`,
-    "A partition has one reader in a group, so its records stay in order.",
+    `${who} idle: the topic has only ${spelledCount(group.offsets.length, "partition")}.`,
+    "Each partition is assigned to exactly one consumer in the group.",
   );
 }
 
 function narrateSteadyState({ groups }: State): Narration {
   const [group] = groups;
-  if (!group) return makeNarration(null, "This run has no group.", "Its records wait in the log.");
-  const unread = group.offsets.filter(({ owner }) => owner === null).map(({ id }) => id);
-  if (unread.length > 0)
+  if (!group) return makeNarration(null, "There is no consumer group.", "The records stay in the log.");
+  const unassigned = group.offsets.filter(({ owner }) => owner === null).map(({ id }) => id);
+  if (unassigned.length > 0)
     return makeNarration(
       null,
-      `Nobody reads ${partitions(unread)} yet.`,
-      "The group rebalances as soon as its consumers notice.",
-    );
-  const newcomer = groups.slice(1).find(({ delivered }) => delivered === 0);
-  if (newcomer)
-    return makeNarration(
-      `group:${newcomer.id}`,
-      `${capitalize(newcomer.id)} has read nothing yet.`,
-      "It gets the partitions too, and takes none from another group.",
+      `No consumer is assigned to ${partitions(unassigned)}.`,
+      "The next rebalance assigns every partition to a member.",
     );
   if (groups.length > 1)
     return makeNarration(
       null,
-      `${capitalize(spelledCount(groups.length, "group"))} read the same records.`,
-      "Each keeps its own offsets, and none waits for another.",
+      `${capitalize(spelledCount(groups.length, "consumer group"))} read the same topic independently.`,
+      "Each has its own group.id and its own committed offsets.",
     );
   const readers = group.members.filter(({ assigned }) => assigned.length > 0);
-  const fact = `${capitalize(spelledCount(readers.length, "consumer reads", "consumers share"))} ${spelledCount(group.offsets.length, "partition")}.`;
+  const subject = capitalize(spelledCount(readers.length, "consumer reads", "consumers share"));
+  const fact = `${subject} ${spelledCount(group.offsets.length, "partition")}.`;
   const busy = readers.find(({ assigned }) => assigned.length > 1);
   if (busy)
     return makeNarration(
       memberId(group, busy),
       fact,
-      `Every partition needs a reader, so ${busy.id} holds ${partitions(busy.assigned)}.`,
+      `Every partition needs a consumer, so ${busy.id} reads ${partitions(busy.assigned)}.`,
     );
-  return makeNarration(`part:${group.topic}/0`, fact, "Each partition has one reader. Add a consumer, or stop one.");
+  return makeNarration(`group:${group.id}`, fact, "Add or remove a consumer to trigger a rebalance.");
 }

@@ -8,14 +8,14 @@ import type { Player } from "../../simulation/player";
 const KEYS: Keys = { dist: "uniform", prefix: "user-", n: 8 };
 
 const ROUTINGS = [
-  { value: "keyless", label: "in turn, without keys", note: "every partition gets as many" },
-  { value: "hashed", label: "by their keys", note: "one key, one partition: its order is kept" },
-  { value: "scattered", label: "in turn, despite their keys", note: "a slow consumer breaks the order of a key" },
+  { value: "keyless", label: "round-robin, without keys", note: "all partitions get the same number" },
+  { value: "hashed", label: "by key", note: "records with the same key stay in order" },
+  { value: "scattered", label: "round-robin, ignoring keys", note: "records with the same key can be reordered" },
 ] as const;
 
 type Routing = (typeof ROUTINGS)[number]["value"];
 
-export const routingOf = ({ keys, config }: Producer): Routing =>
+const routingOf = ({ keys, config }: Producer): Routing =>
   keys.dist === "none" ? "keyless" : config.partitioner === "round_robin" ? "scattered" : "hashed";
 
 /** Shows how many records the group processed out of send order. */
@@ -28,16 +28,16 @@ export function Order({ group, producer, player }: { group: Group; producer: Pro
       { type: "set", target, key: "keys", value: next === "keyless" ? { dist: "none" } : KEYS },
     );
   return (
-    <Section title="Is the order kept?">
+    <Section title="Ordering">
       <p>
-        Only within a partition. Records go to partitions{" "}
+        Order is guaranteed only within a partition. Records are partitioned{" "}
         <Setting<Routing> name="Routing" value={routing} choices={ROUTINGS} onChange={route} />.
       </p>
       <Facts
         rows={[
-          { name: "Overtaken from another partition", value: group.overtaken, testId: "overtaken" },
+          { name: "Reordered across partitions", value: group.overtaken, testId: "overtaken" },
           {
-            name: "Overtaken by the same key",
+            name: "Reordered within a key",
             value: routing === "keyless" && group.out_of_order === 0 ? "no keys" : group.out_of_order,
             appearance: group.out_of_order > 0 ? "bad" : undefined,
             testId: "out-of-order",

@@ -11,7 +11,7 @@ import { RebalanceCosts, Owners } from "./assignment";
 import { PLAYBACK, narrate } from "./narrator";
 import { Order } from "./order";
 import { Additions, SettingsSentence } from "./settings";
-import Stage from "./stage";
+import { Assignment } from "./stage";
 
 const SPEC: Spec = {
   v: 1,
@@ -45,11 +45,7 @@ export default function Page() {
       player={player}
       title="Groups"
       narration={(view) => narrate(view).text}
-      stage={(view) => (
-        <div class="grows-down">
-          <Stage view={view} highlight={narrate(view).highlight} />
-        </div>
-      )}
+      stage={(view) => <Assignment view={view} highlight={narrate(view).highlight} />}
       settings={() => group && <SettingsSentence group={group} player={player} />}
       controls={({ state }) => group && <Additions state={state} group={group} player={player} />}
       faults={({ state }) => faults(state, player)}
@@ -85,8 +81,8 @@ function faults(state: State, player: Player) {
   // Healthy consumers rebalance within milliseconds. To show a long rebalance, crash one consumer and add another, so
   // that the group has to wait for the dead member.
   const replacement = {
-    label: `Stop ${healthy.id}, and start another`,
-    note: "an eager group stands still until the old session ends",
+    label: `Crash ${healthy.id} and add a consumer`,
+    note: "an eager rebalance then waits for the session timeout",
     run: () =>
       player.command({ type: "fault", fault: "crash", target }, { type: "add", what: "member", group: group.id }),
   };

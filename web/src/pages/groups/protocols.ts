@@ -4,37 +4,37 @@ import type { Config, Event } from "../../contract";
 import { ofKind } from "../../simulation/view";
 
 const STRATEGY = "partition.assignment.strategy";
-const RANGE = { value: "range", note: "neighbouring partitions stay together" };
-const FEW_MOVES = "even, and moves as few as it can";
+const RANGE = { value: "range", note: "each consumer gets a contiguous block of partitions" };
+const FEW_MOVES = "balanced, and moves as few partitions as possible";
 
 export const PROTOCOLS = {
   eager: {
     label: "eager",
-    note: "every consumer gives up all its partitions first",
+    note: "group.protocol=classic: every consumer revokes all its partitions",
     config: { "group.protocol": "classic", [STRATEGY]: "range" },
     assignorKey: STRATEGY,
     assignors: [
       RANGE,
-      { value: "roundrobin", label: "round-robin", note: "dealt out like cards" },
+      { value: "roundrobin", label: "round-robin", note: "partitions are assigned to the consumers in turn" },
       { value: "sticky", note: FEW_MOVES },
     ],
-    rule: "The rebalance is eager: every consumer gives up all its partitions.",
+    rule: "In an eager rebalance, every consumer revokes all its partitions.",
   },
   cooperative: {
     label: "cooperative",
-    note: "two rounds; only partitions that move are given up",
+    note: "group.protocol=classic: only partitions that move are revoked",
     config: { "group.protocol": "classic", [STRATEGY]: "cooperative-sticky" },
     assignorKey: STRATEGY,
     assignors: [{ value: "cooperative-sticky", note: FEW_MOVES }],
-    rule: "The rebalance is cooperative: only partitions that move are given up.",
+    rule: "In a cooperative rebalance, only partitions that move are revoked.",
   },
   consumer: {
-    label: "run by the broker",
-    note: "KIP-848: nobody waits for the whole group",
+    label: "KIP-848",
+    note: "group.protocol=consumer: the coordinator assigns incrementally",
     config: { "group.protocol": "consumer" },
     assignorKey: "group.remote.assignor",
     assignors: [{ value: "uniform", note: FEW_MOVES }, RANGE],
-    rule: "The coordinator tells each consumer its part. The others keep reading.",
+    rule: "With KIP-848, only partitions that move are paused.",
   },
 };
 

@@ -1,3 +1,4 @@
+import { assignorOf } from "../../closeups/member-status";
 import type { Command, Group, State } from "../../contract";
 import { Buttons } from "../../controls/action";
 import { amounts, milliseconds, partitionCounts, PROCESSING_TIMES } from "../../controls/choices";
@@ -25,7 +26,7 @@ export function SettingsSentence({ group, player }: { group: Group; player: Play
   return (
     <>
       <p>
-        {group.id} has{" "}
+        Group {group.id} has{" "}
         <Setting
           name="Consumers"
           value={group.members.length}
@@ -39,25 +40,19 @@ export function SettingsSentence({ group, player }: { group: Group; player: Play
           choices={partitionCounts(offsets.length)}
           onChange={setter(player, `topic:${group.topic}`, "partitions")}
         />
-        , shared out by{" "}
-        <Setting
-          name="Assignor"
-          value={config[assignorKey] || "uniform"}
-          choices={assignors}
-          onChange={set(assignorKey)}
-        />
-        . Rebalances are <Setting name="Protocol" value={protocol} choices={protocols} onChange={switchTo} /> (
-        <code>group.protocol={config["group.protocol"]}</code>).
+        , the{" "}
+        <Setting name="Assignor" value={assignorOf(group) ?? ""} choices={assignors} onChange={set(assignorKey)} />{" "}
+        assignor and <Setting name="Protocol" value={protocol} choices={protocols} onChange={switchTo} /> rebalances.
       </p>
       <p>
-        A consumer needs{" "}
+        Processing takes{" "}
         <Setting
           name="Processing time"
           value={group.process_us ?? 0}
           choices={PROCESSING_TIMES}
           onChange={set("process_us")}
         />{" "}
-        for a record, and may be silent for{" "}
+        per record. The session timeout is{" "}
         {protocol === "consumer" ? (
           duration(group.session_us)
         ) : (
@@ -68,15 +63,15 @@ export function SettingsSentence({ group, player }: { group: Group; player: Play
             onChange={set("session.timeout.ms")}
           />
         )}{" "}
-        (<code>{protocol === "consumer" && "group.consumer."}session.timeout.ms</code>).
+        (<code>{protocol === "consumer" && "group.consumer."}session.timeout.ms</code>, 45 s by default in Kafka).
       </p>
     </>
   );
 }
 
 const NEWCOMERS = [
-  { id: "audit", reset: "earliest", from: "the beginning" },
-  { id: "shipping", reset: "latest", from: "now on" },
+  { id: "audit", reset: "earliest", from: "the earliest offset" },
+  { id: "shipping", reset: "latest", from: "the latest offset" },
 ];
 
 export function Additions({ state, group, player }: { state: State; group: Group; player: Player }) {
@@ -91,11 +86,11 @@ export function Additions({ state, group, player }: { state: State; group: Group
     return state.groups.some((other) => other.id === id)
       ? {
           label: `Remove ${id}`,
-          note: "no other group notices",
+          note: "other groups are not affected",
           run: () => change(player, { type: "remove", target: `group:${id}` }),
         }
       : {
-          label: `${id}, which reads from ${from}`,
+          label: `${id}, starting at ${from}`,
           note: `auto.offset.reset=${reset}`,
           run: () => change(player, { type: "add", what: "group", spec }),
         };

@@ -1,6 +1,54 @@
+import { GroupPositions } from "../../closeups/group-positions";
 import { Members } from "../../closeups/members";
+import { PartitionLoad } from "../../closeups/partition-load";
+import { lookUp } from "../../cluster/entities";
+import type { Id } from "../../contract";
 import type { StageProps } from "../../frame/scene";
+import { ofKind, type PlaybackConfig, type View } from "../../simulation/view";
 
-export default function Stage({ view, highlight }: StageProps) {
-  return <Members state={view.state} t_us={view.t_us} highlight={highlight} passed={view} />;
+export const historyQueries = [
+  { list: [{ kinds: ["consumer.positioned"], d: { why: "latest" } }], limit: 48 },
+  { list: [{ kinds: ["fault.injected", "rebalance.finished"] }], limit: 40 },
+] satisfies PlaybackConfig["historyQueries"];
+
+const propsOf = ({ view, highlight }: StageProps) => ({
+  state: view.state,
+  t_us: view.t_us,
+  highlight,
+  passed: view,
+  past: view.pastEvents,
+});
+
+/** Chooses the drawing that suits a scenario: key skew, independent groups, or one group's assignment. */
+export default function Stage(props: StageProps) {
+  const { producers, groups } = props.view.state;
+  const producer = producers.find(({ keys }) => keys.dist === "hot");
+  const group = groups.find(({ topic }) => topic === producer?.topic);
+  if (producer && group) return <PartitionLoad {...propsOf(props)} producer={producer} group={group} />;
+  return groups.length > 1 ? <GroupPositions {...propsOf(props)} /> : <Assignment {...props} />;
+}
+
+export function Assignment(props: StageProps) {
+  return (
+    <div class="grows-down">
+      <Members {...propsOf(props)} watched={affectedPartition(props.view)} />
+    </div>
+  );
+}
+
+/**
+ * Returns a partition of the consumer that had the most recent fault. The close-up stays on it while it passes from one
+ * consumer to another.
+ */
+function affectedPartition({ state, pastEvents }: View): Id | undefined {
+  const fault = ofKind(pastEvents, "fault.injected").findLast(({ d }) => d.target.startsWith("cons:"));
+  const { group, member } = lookUp(state, fault?.d.target ?? "");
+  if (!fault || !group || !member) return undefined;
+  const move = ofKind(pastEvents, "rebalance.finished")
+    .flatMap(({ seq, d }) => (seq > fault.seq && d.group === group.id ? d.moved : []))
+    .find(({ from }) => from === member.id);
+  // During the rebalance, no partition records its former consumer. The one that stalled has the largest lag.
+  const [stalled] = group.offsets.filter(({ owner }) => owner === null).sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0));
+  const partition = move?.partition ?? member.assigned[0] ?? stalled?.id;
+  return partition === undefined ? undefined : `part:${group.topic}/${partition}`;
 }

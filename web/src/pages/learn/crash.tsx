@@ -1,12 +1,12 @@
 import { failoverOf } from "../../guide/drawings";
 import { failover } from "../../guide/failover";
 import { Figure } from "../../guide/figure";
-import { allWritten, type Script, send, shop } from "../../guide/script";
-import { CommonBelief, Watch } from "../../guide/prose";
+import { allAcked, type Script, send, ordersSpec } from "../../guide/script";
+import { CommonBelief, InOttla, Term, Watch } from "../../guide/prose";
 
 const script: Script = {
-  spec: shop({}),
-  narrationSteps: [{ do: [send(7)], until: allWritten }, ...failover({ partition: 0, leader: 1 })],
+  spec: ordersSpec({}),
+  narrationSteps: [{ do: [send(7)], until: allAcked }, ...failover({ partition: 0, leader: 1 })],
 };
 
 const drawing = failoverOf(0);
@@ -14,39 +14,52 @@ const drawing = failoverOf(0);
 export function Crash() {
   return (
     <>
-      <p>
-        A machine that loses power says no goodbye. So every broker sends a heartbeat to the controller, which keeps the
-        list of who leads what. After nine seconds of silence (<code>broker.session.timeout.ms</code>) the controller
-        counts the broker as gone: it fences it.
-      </p>
-      <p>
-        Then it holds one election for each partition that the broker led. Nobody votes. The controller takes the first
-        replica in the partition’s list that is alive and in sync, and raises the leader epoch by one.
-      </p>
-      <Figure name="A leader stops and a follower takes over" script={script} drawing={drawing} />
       <CommonBelief>
-        that one of the brokers is the controller. Controllers are a small quorum with a log of its own. One is active.
-        They may share a process with a broker.
+        that one of the brokers is the controller. That was true with ZooKeeper, which Kafka 4.0 removed. A KRaft
+        controller is a separate role, although it can share a process with a broker.
       </CommonBelief>
       <p>
-        Nobody calls the clients. Their requests fail or time out, they ask any broker who leads now, and they try again
-        there. If only the process dies, Ottla sees its connection close and does not wait the nine seconds.
+        If a broker fails, every partition that it led needs a new leader. The{" "}
+        <Term highlight="ctrl:active">KRaft controller</Term> makes that decision. It manages the cluster’s metadata:
+        brokers, topics, leaders and ISRs. A quorum of controllers, usually three, replicates this metadata with the
+        Raft protocol, and one of them is active.
       </p>
-      <Watch at="election">Watch the controller choose a leader</Watch>
-      <h2>What is lost?</h2>
+      <p>
+        Every broker sends heartbeats to the active controller. If none arrives for{" "}
+        <code>broker.session.timeout.ms</code> (9 seconds), the controller <i>fences</i> the broker, which means that it
+        can no longer lead. For each affected partition, the controller elects the first available replica that is in
+        the ISR, and increments the <i>leader epoch</i>.
+      </p>
+      <Figure name="A leader crashes and a follower takes over" script={script} drawing={drawing} />
+      <p>
+        Clients are not notified of the election. Their requests fail or time out, so they request new metadata from any
+        broker and retry at the new leader.
+      </p>
+      <InOttla>
+        If only the broker’s process dies, its connection to the controller closes, and Ottla fences it immediately.
+        Apache Kafka waits for the session timeout in this case too. The figure shows a machine crash, for which both
+        wait.
+      </InOttla>
+      <Watch at="election">Watch a leader election</Watch>
+      <h2>Which records survive?</h2>
       <CommonBelief>
-        that an in-sync leader means no loss. That holds for <code>acks=all</code> alone.
+        that electing an in-sync replica never loses acknowledged data. That holds only for <code>acks=all</code>.
       </CommonBelief>
       <p>
-        The new leader has everything below the high watermark, and so every record that was acknowledged under{" "}
-        <code>acks=all</code>. What the old leader alone had is gone: it cuts that off when it returns. Under{" "}
-        <code>acks=1</code>, a producer may already have heard “written” for it.
+        A new leader from the ISR has every record below the high watermark, and therefore every record that was
+        acknowledged under <code>acks=all</code>. Records that only the old leader had are lost, and it truncates them
+        when it returns. Under <code>acks=1</code>, they may already have been acknowledged.
       </p>
-      <Watch at="lostWithAcks1">Watch acks=1 lose a record</Watch>
-      <h2>And if no copy is left?</h2>
       <p>
-        Then that partition is offline until a replica returns that is known to be complete. Other partitions work on.
-        Producers hold their records and retry, and give up after <code>delivery.timeout.ms</code>.
+        This guarantee requires a surviving in-sync replica. Set <code>min.insync.replicas=2</code>, so that every
+        record acknowledged under <code>acks=all</code> is on at least two brokers.
+      </p>
+      <Watch at="lostWithAcks1">Watch acks=1 lose acknowledged records</Watch>
+      <h2>Offline partitions</h2>
+      <p>
+        If no in-sync replica is running, the partition is <i>offline</i> until a replica that has every committed
+        record returns. Other partitions remain available. Producers buffer their records and retry, and report an error
+        after <code>delivery.timeout.ms</code> (2 minutes).
       </p>
       <Watch at="offline">Watch a partition go offline</Watch>
     </>

@@ -1,7 +1,7 @@
 import { Members } from "../../guide/drawings";
 import { FigureWithSetting } from "../../guide/figure";
-import { type NarrationStep, members, type Script, stableWith, shop } from "../../guide/script";
-import { CommonBelief, Watch } from "../../guide/prose";
+import { type NarrationStep, members, type Script, stableWith, ordersSpec } from "../../guide/script";
+import { CommonBelief, Definition, Definitions, InOttla, Watch } from "../../guide/prose";
 
 const grow = (count: number, text: NarrationStep["text"]): NarrationStep => ({
   do: [members(count)],
@@ -11,7 +11,7 @@ const grow = (count: number, text: NarrationStep["text"]): NarrationStep => ({
 });
 
 const script = (strategy: string): Script => ({
-  spec: shop({
+  spec: ordersSpec({
     partitions: 3,
     rf: 1,
     rate: 2,
@@ -21,14 +21,14 @@ const script = (strategy: string): Script => ({
     {
       until: 2_000_000,
       highlight: "cons:billing/C1",
-      text: "C1 is alone in the group, so it reads all three partitions.",
+      text: "C1 is the only consumer in the group, so it is assigned all three partitions.",
     },
     grow(
       2,
-      ({ billing }) => `C2 joins and is given P${billing?.members[1]?.assigned.join(" and P")}. C1 keeps the rest.`,
+      ({ billing }) => `C2 joins and is assigned P${billing?.members[1]?.assigned.join(" and P")}. C1 keeps the rest.`,
     ),
-    grow(3, "Three consumers hold one partition each. The work cannot be spread any further."),
-    grow(4, "A fourth finds no partition left. It stands by until another one fails."),
+    grow(3, "Three consumers own one partition each. This is the group’s maximum parallelism."),
+    grow(4, "With four consumers and three partitions, one consumer is idle. It can take over if another one fails."),
   ],
 });
 
@@ -36,38 +36,49 @@ export function Groups() {
   return (
     <>
       <p>
-        When one consumer cannot keep up, start another with the same <code>group.id</code>. They are a consumer group
-        now, and divide the partitions among themselves. A member may hold several. A partition is never held by two,
-        because that would undo its order.
+        Consumers that share a <code>group.id</code> form a <i>consumer group</i> and cooperate to read a topic. Three
+        rules apply:
       </p>
+      <ul>
+        <li>Each partition is assigned to exactly one consumer in the group, which preserves its order.</li>
+        <li>If there are fewer consumers than partitions, some consumers own several partitions.</li>
+        <li>
+          If there are more consumers than partitions, the extra consumers are idle. The number of partitions is the
+          group’s maximum parallelism.
+        </li>
+      </ul>
       <FigureWithSetting
-        name="A group shares out three partitions"
+        name="A consumer group divides three partitions"
         script={script}
         drawing={Members}
         setting="Assignment strategy"
         values={["range", "roundrobin"]}
         rule={(choice) => (
           <>
-            Partitions are shared out by {choice}. <code>partition.assignment.strategy</code>
+            The assignment strategy is {choice}. <code>partition.assignment.strategy</code>
           </>
         )}
       />
+      <p>
+        An <i>assignment strategy</i>, or assignor, determines which consumer owns which partitions.
+      </p>
+      <Definitions>
+        <Definition term="Range">Assigns a contiguous block of partitions to each consumer.</Definition>
+        <Definition term="Round-robin">Assigns the partitions one by one to each consumer in turn.</Definition>
+        <Definition term="Sticky">Balances the partitions while moving as few as possible.</Definition>
+      </Definitions>
+      <Watch at="idleConsumer">Watch extra consumers stay idle</Watch>
+      <h2>Multiple groups</h2>
       <CommonBelief>
-        that Kafka never lets consumers share a partition. That is the rule of consumer groups. Share groups (KIP-932)
-        drop it, and the order with it.
+        that consumers can never share a partition. That rule applies to consumer groups. In a share group (KIP-932),
+        several consumers read one partition, without an ordering guarantee.
       </CommonBelief>
       <p>
-        An assignor decides who gets what. Range gives each member a run of neighbouring partitions. Round robin deals
-        them like cards. The sticky ones move as few as they can. None of them finds work for more members than there
-        are partitions.
+        Different groups are independent. A billing group and a shipping group each receive every record of the topic,
+        and each maintains its own offsets. Kafka therefore acts as a queue within a group, and as a publish-subscribe
+        (pub/sub) system across groups.
       </p>
-      <Watch at="idleConsumer">Add consumers until one is idle</Watch>
-      <h2>Many groups, one log</h2>
-      <p>
-        Billing and shipping both need every order, so they use two group ids. Each group gets all records and keeps its
-        own place in them. Use one id to share work, as with a queue. Use several to tell everybody, as with publish and
-        subscribe.
-      </p>
+      <InOttla>Share groups are not implemented.</InOttla>
       <Watch at="twoGroups">Watch two groups read the same records</Watch>
     </>
   );

@@ -1,28 +1,32 @@
 import { Figure } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
-import { type Script, send, shop } from "../../guide/script";
-import { CommonBelief, Term, Watch } from "../../guide/prose";
+import { type Script, send, ordersSpec } from "../../guide/script";
+import { CommonBelief, Definition, Definitions, Link, Term, Watch } from "../../guide/prose";
 import { capitalize, spelledCount } from "../../text/format";
 
 const script: Script = {
-  spec: shop({ brokers: 1, group: { members: 1, process_us: 200_000 } }),
+  spec: ordersSpec({ brokers: 1, group: { members: 1, process_us: 200_000 } }),
   narrationSteps: [
     {
       do: [send(5)],
       until: ({ billing }) => billing?.offsets[0]?.committed === 5,
-      text: "The log holds five orders. The billing service has read them all.",
+      text: "The log contains five records, and billing has read all of them.",
     },
     {
       do: [send(1)],
       until: { kinds: ["producer.request"] },
       highlight: "rec:6",
-      text: "Checkout sends one more. It does not know who will read it.",
+      text: "The producer checkout sends another record. It does not know which consumers will read it.",
     },
-    { until: { kinds: ["hw.advanced"] }, highlight: "rec:6", text: "The broker adds it to the end of the log." },
+    {
+      until: { kinds: ["hw.advanced"] },
+      highlight: "rec:6",
+      text: "The broker appends the record to the end of the log.",
+    },
     {
       until: { kinds: ["commit.stored"] },
       highlight: "group:billing",
-      text: "Billing reads it and moves its mark. The record stays where it is.",
+      text: "The consumer in billing reads the record and commits its progress. The record stays in the log.",
     },
     { do: [{ type: "skip", days: 3 }], until: 2_000_000 },
     {
@@ -36,12 +40,12 @@ const script: Script = {
       until: { kinds: ["consumer.positioned"], d: { group: "audit" } },
       highlight: "group:audit",
       text: ({ state, last }) =>
-        `${capitalize(spelledCount(state.skipped_days, "day"))} later, another team wants the orders too. Its service begins at offset ${last("consumer.positioned").d.offset}.`,
+        `${capitalize(spelledCount(state.skipped_days, "day"))} later, a new application, audit, starts to read at offset ${last("consumer.positioned").d.offset}.`,
     },
     {
       until: { kinds: ["commit.stored"], d: { group: "audit", offset: 6 } },
       highlight: "group:audit",
-      text: "Audit has read the same six records. Checkout and billing never noticed.",
+      text: "Now audit has read the same six records. Neither checkout nor billing had to change.",
     },
   ],
 };
@@ -50,48 +54,49 @@ export function TheLog() {
   return (
     <>
       <p>
-        A shop takes an order. Billing must charge for it, the warehouse must pack it, and next year somebody will want
-        to count it. The shop could call each of them and wait. With Kafka it writes the order down once, and they come
-        and read it.
+        Apache Kafka is a distributed, durable <Term highlight="part:orders/0">log</Term> of events. Applications append
+        events to it, and Kafka stores them in order on a cluster of servers. Any number of other applications can read
+        them, immediately or days later. Kafka calls an event a <i>record</i>, or a message.
       </p>
-      <p>
-        What it writes is a record, and it goes to the end of a <Term highlight="part:orders/0">log</Term>. A program
-        that writes is a <Term highlight="prod:checkout">producer</Term>. One that reads is a{" "}
-        <Term highlight="group:billing">consumer</Term>. Between them stand the brokers: servers that keep the log on
-        disk, and together form a cluster.
-      </p>
-      <Figure name="One log, one writer and its readers" script={script} drawing={Logs} />
+      <p>There are three roles:</p>
+      <Definitions>
+        <Definition term={<Term highlight="prod:checkout">Producers</Term>}>
+          Applications that write records. Here, checkout publishes one record per order.
+        </Definition>
+        <Definition term={<Term highlight="part:orders/0">Brokers</Term>}>
+          The Kafka servers, which store the records. A group of brokers is a <i>cluster</i>.
+        </Definition>
+        <Definition term={<Term highlight="group:billing">Consumers</Term>}>
+          Applications that read and process records. Here, billing charges for each order.
+        </Definition>
+      </Definitions>
+      <Figure name="A log with one producer and two consumer groups" script={script} drawing={Logs} />
       <CommonBelief>
-        that Kafka is a message queue. A queue forgets what it has delivered. A log keeps it, and each reader remembers
-        its own place.
+        that Kafka is a message queue. A queue deletes a message once it is consumed. A log retains it, and each
+        application tracks its own progress.
       </CommonBelief>
       <p>
-        Reading takes nothing out of the log. So a consumer may be a millisecond behind or three days, and a slow one
-        holds nobody up. Writers and readers know the brokers, and nothing of each other.
+        Producers and consumers never communicate directly; they connect only to brokers. This decoupling means that a
+        slow consumer does not delay the producer or other applications. You can add a consumer next month, and it can
+        read the retained history without any change to the producer.
       </p>
       <p>
-        That is why one finds Kafka wherever many systems need the same facts:{" "}
-        <a class="link" href="explore/sandbox?variant=payments">
-          payments
-        </a>{" "}
-        to settle,{" "}
-        <a class="link" href="explore/sandbox?variant=analytics">
-          clicks
-        </a>{" "}
-        to analyse,{" "}
-        <a class="link" href="explore/sandbox?variant=orders">
-          services
-        </a>{" "}
-        that must hear of each other’s changes.
+        An append-only log that many readers share is the reason why Kafka is at the center of{" "}
+        <Link to="explore/sandbox?variant=payments">payment systems</Link>,{" "}
+        <Link to="explore/sandbox?variant=analytics">analytics pipelines</Link> and{" "}
+        <Link to="explore/sandbox?variant=orders">microservice architectures</Link>.
       </p>
-      <Watch at="firstOrder">Follow one order from the shop to billing</Watch>
-      <h2>What is real here?</h2>
+      <Watch at="firstOrder">Follow one record from producer to consumer</Watch>
+      <h2>How to use this guide</h2>
       <p>
-        Ottla speaks Kafka’s protocol and follows its rules. When a figure comes into view, it starts a small cluster of
-        Ottla’s own broker code and draws what that cluster did. Clock, network and disks are simulated. Hashing,
-        copying, elections, rebalances and retention are not.
+        This guide describes Apache Kafka 4.x. Its figures run on Ottla, a Kafka-compatible platform, and the text notes
+        where the two differ. Each figure starts a small cluster and shows what that cluster did. The broker and client
+        code is real; only the clock, the network and the disks are simulated.
       </p>
-      <p>Press Space to pause a figure. The dots below it lead to each of its steps.</p>
+      <p>
+        Press Space to pause a figure, and select a dot below it to go to a step. Each section links to a scenario that
+        you can run and change in the simulator.
+      </p>
     </>
   );
 }

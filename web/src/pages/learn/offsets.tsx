@@ -1,46 +1,47 @@
 import type { Command } from "../../contract";
 import { offsetsOf } from "../../guide/drawings";
 import { Figure } from "../../guide/figure";
-import { allWritten, fault, heal, type Script, send, shop } from "../../guide/script";
-import { CommonBelief, Watch } from "../../guide/prose";
+import { allAcked, consume, fault, heal, type Script, send, ordersSpec } from "../../guide/script";
+import { CommonBelief, Definition, Definitions, Link, Watch } from "../../guide/prose";
 
 const target = "cons:billing/C1";
 const commit: Command = { type: "commit", target };
 
-const read = (count: number) => [
-  { do: [{ type: "poll", target, count } as const], until: 600_000 },
-  { do: [{ type: "process", target, count } as const], until: 100_000 },
-];
-
 const script: Script = {
-  spec: shop({ brokers: 1, group: { members: 1, commit: "manual" } }),
+  spec: ordersSpec({ brokers: 1, group: { members: 1, commit: "manual" } }),
   narrationSteps: [
-    { do: [send(8)], until: allWritten },
-    ...read(3),
-    { text: "The consumer has processed offsets 0 to 2. Only its own memory knows that." },
+    { do: [send(7)], until: allAcked },
+    ...consume(target, 3),
+    { text: "C1 has processed offsets 0 to 2. Its position is 3, but it has not committed anything yet." },
     {
       do: [commit],
       until: { kinds: ["commit.stored"] },
-      text: ({ billing }) => `It commits 3, the next offset to read. The lag falls to ${billing?.lag}.`,
+      text: ({ billing }) => `C1 commits offset 3, the next offset to read. The lag falls to ${billing?.lag}.`,
     },
-    ...read(2),
-    { text: ({ billing }) => `It processes two more. Its position moves, but the lag is still ${billing?.lag}.` },
+    ...consume(target, 2),
+    {
+      text: ({ billing }) =>
+        `C1 processes two more records. Its position advances, but the lag is still ${billing?.lag}.`,
+    },
     {
       do: [fault("crash", target)],
       until: 100_000,
-      text: "It crashes before it can commit. Its position dies with it.",
+      text: "C1 crashes before it commits. Its position was only in memory, so it is lost.",
     },
     {
       do: [heal(target)],
       until: { kinds: ["consumer.positioned"] },
-      text: ({ last }) => `It starts again at the committed offset, ${last("consumer.positioned").d.offset}.`,
+      text: ({ last }) => `C1 restarts and resumes at the committed offset, ${last("consumer.positioned").d.offset}.`,
     },
-    ...read(5),
-    { text: ({ billing }) => `It reads to the end. ${billing?.duplicates} records have now been processed twice.` },
+    ...consume(target, 4),
+    {
+      text: ({ billing }) =>
+        `C1 reads to the end of the log, and has now processed ${billing?.duplicates} records twice.`,
+    },
     {
       do: [commit],
       until: { kinds: ["commit.stored"] },
-      text: ({ billing }) => `It commits. The lag is ${billing?.lag}, and nothing was skipped.`,
+      text: ({ billing }) => `C1 commits offset 7. The lag is ${billing?.lag}, and no record was skipped.`,
     },
   ],
 };
@@ -51,38 +52,69 @@ export function Offsets() {
   return (
     <>
       <p>
-        A broker does not tick off records as they are read. The consumer knows its position, the next offset that it
-        will get. Now and then it commits: it has that number stored in the topic <code>__consumer_offsets</code>, for
-        its group and this partition.
+        Kafka does not delete a record when it is read. Instead, each consumer group tracks its own progress in each
+        partition. Three offsets describe that progress, and the lag is derived from them.
       </p>
-      <p>The distance from the committed offset to the end of the log is the group’s lag.</p>
+      <Definitions>
+        <Definition term="Position">The next offset that the consumer will read. It exists only in memory.</Definition>
+        <Definition term="Committed offset">
+          The offset at which the group resumes after a restart or a change of owner.
+        </Definition>
+        <Definition term="Log end offset (LEO)">The offset that the next appended record will receive.</Definition>
+        <Definition term="Lag">
+          The log end offset minus the committed offset. Kafka’s tools use the high watermark as the log end.
+        </Definition>
+      </Definitions>
       <Figure name="Position, committed offset and lag" script={script} drawing={drawing} />
       <CommonBelief>
-        that a consumer resumes at the committed offset plus one. The one is already in it: who has processed 16 commits
-        17, and resumes at 17.
+        that a consumer resumes at the committed offset plus one. The committed offset is already the next offset to
+        read. After processing offset 16, a consumer commits 17 and resumes at 17.
       </CommonBelief>
       <p>
-        If you alert on one number, take lag, and look at its direction. A steady lag is a delay. A growing one means
-        that the consumers are slower than the producers, or stuck, or gone.
-      </p>
-      <Watch at="firstCommit">Watch a group commit</Watch>
-      <h2>Twice, or not at all</h2>
-      <p>
-        Working and committing are two steps, and a crash can come between them. Commit after the work, and some records
-        are processed again: at least once. Commit before it, and some are never processed: at most once.
+        To <i>commit</i>, the consumer sends its group, topic, partition and offset to the <i>group coordinator</i>, the
+        broker that manages the group. The coordinator appends them as a small record to the internal topic{" "}
+        <code>__consumer_offsets</code>. That topic is compacted, so it retains the latest commit for each partition.
       </p>
       <p>
-        Most choose the first, and make the work idempotent. “Mark order 1003 as paid” may safely happen twice. “Add ten
-        euros” may not.
+        Lag shows how far behind a group is, and it is the most useful metric to alert on. A constant lag is a delay. A
+        growing lag means that the consumers are too slow, stalled or not running.
       </p>
-      <Watch at="readTwice">Watch records being read twice</Watch>
-      <h2>Where does a new group begin?</h2>
+      <Watch at="firstCommit">Watch a group commit an offset</Watch>
+      <h2>Delivery guarantees</h2>
       <p>
-        It has no commit, so <code>auto.offset.reset</code> decides. With <code>earliest</code> it begins at the oldest
-        record that is still kept. With <code>latest</code>, the default of most clients, it sees only what comes from
-        now on. A valid commit always wins over this setting.
+        Processing a record and committing its offset are separate steps, and a consumer can crash between them. The
+        order of the two steps determines the guarantee.
       </p>
-      <Watch at="replay">Watch a new group read everything</Watch>
+      <Definitions>
+        <Definition term="At-least-once">
+          Call <code>commitSync()</code> after processing. After a crash, the partition’s next owner starts from the
+          last commit and processes some records again.
+        </Definition>
+        <Definition term="At-most-once">
+          Commit before processing. After a crash, some records are never processed.
+        </Definition>
+        <Definition term="Auto-commit">
+          With <code>enable.auto.commit=true</code>, the default, the consumer commits every 5 seconds. A crash can
+          cause duplicates. It can also lose records if they are processed on another thread.
+        </Definition>
+        <Definition term="Exactly-once">
+          Write the output and commit the offsets in one <Link to="learn/exactly-once">transaction</Link>. This applies
+          only to output within Kafka.
+        </Definition>
+      </Definitions>
+      <p>
+        Most applications use at-least-once delivery, so their processing should be <i>idempotent</i>: repeating it has
+        no further effect. “Mark order 1003 as paid” is idempotent, but “add 10 euros to the balance” is not.
+      </p>
+      <Watch at="readTwice">Watch records being redelivered after a crash</Watch>
+      <h2>Where a new group starts</h2>
+      <p>
+        A new group has no committed offset, so <code>auto.offset.reset</code> applies. With <code>earliest</code>, the
+        group replays the whole retained history. With <code>latest</code>, Kafka’s default, it reads only new records.
+        The figures in this guide use <code>earliest</code>. The setting has no effect while the group has a valid
+        committed offset.
+      </p>
+      <Watch at="replay">Watch a new group replay the log</Watch>
     </>
   );
 }

@@ -3,7 +3,10 @@ import { Article } from "../../guide/prose";
 import { ErrorPage } from "../../shell/error-page";
 import type { PageProps } from "../../shell/route";
 import { CHAPTERS } from "./chapters";
+import { Concepts } from "./concepts";
+import { ConnectAndStreams } from "./connect-and-streams";
 import { Crash } from "./crash";
+import { ExactlyOnce } from "./exactly-once";
 import { Glossary } from "./glossary";
 import { Groups } from "./groups";
 import { Keys } from "./keys";
@@ -12,6 +15,7 @@ import { Offsets } from "./offsets";
 import { Rebalancing } from "./rebalancing";
 import { Replication } from "./replication";
 import { Retention } from "./retention";
+import { Schemas } from "./schemas";
 import { Topics } from "./topics";
 
 const TEXTS = {
@@ -24,17 +28,25 @@ const TEXTS = {
   offsets: Offsets,
   rebalancing: Rebalancing,
   retention: Retention,
+  "exactly-once": ExactlyOnce,
+  schemas: Schemas,
+  "connect-and-streams": ConnectAndStreams,
   misconceptions: Misconceptions,
+  concepts: Concepts,
   glossary: Glossary,
 };
 
-const WALKTHROUGH = { href: "explore/walkthrough", title: "Walkthrough: all parts in one run" };
+const WALKTHROUGH = { href: "explore/walkthrough", title: "Walkthrough: Kafka in production" };
 
 export default function Page({ slug = CHAPTERS[0].slug }: PageProps) {
   const index = CHAPTERS.findIndex((chapter) => chapter.slug === slug);
   const chapter = CHAPTERS[index];
   if (!chapter)
-    return <ErrorPage text={["The guide has no such chapter.", "“Guide” in the bar above leads to its contents."]} />;
+    return (
+      <ErrorPage
+        text={["The guide has no such chapter.", "Select “Guide” in the navigation bar to see its contents."]}
+      />
+    );
   const contents = CHAPTERS.map(({ slug, title }, at) => ({ href: `learn/${slug}`, title, isCurrent: at === index }));
   const next = contents[index + 1] ?? WALKTHROUGH;
   const Text = TEXTS[chapter.slug];

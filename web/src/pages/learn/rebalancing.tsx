@@ -1,31 +1,35 @@
 import { Members } from "../../guide/drawings";
 import { Figure } from "../../guide/figure";
-import { fault, type Script, stableWith, shop } from "../../guide/script";
-import { CommonBelief, Watch } from "../../guide/prose";
+import { fault, type Script, stableWith, ordersSpec } from "../../guide/script";
+import { CommonBelief, Definition, Definitions, Watch } from "../../guide/prose";
 
 const script: Script = {
-  spec: shop({ partitions: 3, rf: 1, rate: 3, group: { members: 3 } }),
+  spec: ordersSpec({ partitions: 3, rf: 1, rate: 3, group: { members: 3 } }),
   narrationSteps: [
-    { until: 3_000_000, text: "Each ring fills when the coordinator hears that consumer’s heartbeat." },
+    {
+      until: 3_000_000,
+      text: "Each ring shows the time left in a consumer’s session. A heartbeat to the group coordinator refills it.",
+    },
     {
       do: [fault("crash", "cons:billing/C3")],
       until: 100_000,
-      text: "C3 dies. Nobody knows yet, so it keeps its partition.",
+      text: "C3 crashes. The coordinator has not detected the failure yet, so P2 stays assigned to C3.",
     },
     {
       until: { kinds: ["member.expired"] },
       text: ({ billing }) =>
-        `Its session runs out, and the coordinator gives it up. ${billing?.lag} records are waiting.`,
+        `The session of C3 expires, and the coordinator removes it from the group. The lag has grown to ${billing?.lag}.`,
     },
     {
       until: { kinds: ["consumer.revoked"] },
-      text: "The others learn of it at their next heartbeat, and put down all that they hold.",
+      text: ({ last }) =>
+        `${last("consumer.revoked").d.member} learns of the rebalance from a heartbeat response and revokes its partition. Every member must do so.`,
     },
     {
       until: stableWith(2),
       highlight: "part:orders/2",
       text: ({ billing }) =>
-        `Everything is shared out anew. ${billing?.offsets[2]?.owner} reads P2, from C3’s last commit on.`,
+        `The rebalance is complete. ${billing?.offsets[2]?.owner} now owns P2, and has resumed at the last offset that C3 committed.`,
     },
   ],
 };
@@ -34,34 +38,42 @@ export function Rebalancing() {
   return (
     <>
       <p>
-        One broker looks after each group: its coordinator. Every member sends it a heartbeat every few seconds. A
-        member that stays silent for <code>session.timeout.ms</code> is out. That is 45 seconds by default, and 10 in
-        this figure.
+        Each consumer sends a <i>heartbeat</i> to the group coordinator every few seconds. If the heartbeats stop for
+        longer than the <i>session timeout</i>, the coordinator considers the consumer dead and removes it from the
+        group. <code>session.timeout.ms</code> is 45 seconds by default, and 10 seconds in the simulator.
       </p>
       <p>
-        Its partitions need new readers, so the group shares them out again. This is a rebalance. One also follows when
-        a member joins or leaves, or the topic grows.
+        The coordinator then triggers a <i>rebalance</i>, which redistributes the group’s partitions among the remaining
+        members. A rebalance also occurs when a consumer joins or leaves, and when partitions are added to the topic.
       </p>
-      <Figure name="A consumer dies and its group rebalances" script={script} drawing={Members} />
-      <Watch at="takeOver">Watch a dead consumer’s partition change hands</Watch>
-      <h2>What does it cost?</h2>
-      <p>
-        In an eager rebalance, like this one, all members stop until the last has joined again. In a cooperative one,
-        only the partitions that move are paused. With <code>group.protocol=consumer</code> (KIP-848) the coordinator
-        moves them one member at a time, and there is no round for all to wait on.
-      </p>
-      <Watch at="storm">Watch rebalances pile up</Watch>
-      <h2>Alive, but stuck</h2>
+      <Figure name="A consumer crashes and its group rebalances" script={script} drawing={Members} />
+      <Watch at="takeOver">Watch a crashed consumer’s partition being reassigned</Watch>
+      <h2>Rebalance protocols</h2>
+      <Definitions>
+        <Definition term="Eager">
+          Every consumer revokes all its partitions and stops processing until the whole group has rejoined, so frequent
+          rebalances reduce throughput. This is the classic protocol’s default, and the figure shows it.
+        </Definition>
+        <Definition term="Cooperative">
+          With the <code>cooperative-sticky</code> assignor, consumers revoke only the partitions that move.
+        </Definition>
+        <Definition term="Consumer protocol (KIP-848)">
+          With <code>group.protocol=consumer</code>, available since Kafka 4.0, the coordinator computes the assignment
+          and updates each member separately. There is no group-wide pause.
+        </Definition>
+      </Definitions>
+      <Watch at="storm">Watch frequent rebalances increase the lag</Watch>
+      <h2>Stalled consumers</h2>
       <CommonBelief>
-        that heartbeats prove that a consumer works. They come from the background, and prove only that its process
-        lives.
+        that heartbeats prove that a consumer is making progress. A background thread sends them, so they prove only
+        that its process is running.
       </CommonBelief>
       <p>
-        A consumer can hang in your code while its heartbeats go on. So there is a second clock. If the program does not
-        call <code>poll()</code> for <code>max.poll.interval.ms</code>, five minutes by default, the consumer leaves the
-        group by itself.
+        A consumer can hang in application code while its heartbeats continue, so there is a second timeout. If the
+        application does not call <code>poll()</code> within <code>max.poll.interval.ms</code> (5 minutes by default),
+        the consumer leaves the group, and its partitions are reassigned.
       </p>
-      <Watch at="stuck">Watch a stuck consumer lose its partitions</Watch>
+      <Watch at="stuck">Watch a stalled consumer lose its partitions</Watch>
     </>
   );
 }

@@ -1,32 +1,36 @@
 import { replicasOf } from "../../guide/drawings";
 import { Figure } from "../../guide/figure";
-import { allWritten, type Script, send, shop } from "../../guide/script";
-import { CommonBelief, Term, Watch } from "../../guide/prose";
+import { allAcked, type Script, send, ordersSpec } from "../../guide/script";
+import { CommonBelief, Definition, Definitions, Term, Watch } from "../../guide/prose";
 
 const script: Script = {
-  spec: shop({}),
+  spec: ordersSpec({}),
   narrationSteps: [
-    { do: [send(8)], until: allWritten, text: "Every record is on all three brokers." },
+    {
+      do: [send(8)],
+      until: allAcked,
+      text: "All three replicas have the same eight records, so the high watermark equals the log end offset.",
+    },
     {
       do: [send(1)],
       until: { kinds: ["log.appended"] },
       highlight: "rec:9",
-      text: "The new record is on the leader alone. If the leader stopped now, it would be gone.",
+      text: "The leader appends a record. It is above the high watermark, and could be lost if the leader failed now.",
     },
     {
       until: { kinds: ["log.copied"] },
       highlight: "rec:9",
-      text: "One follower has it. The watermark stays where it is.",
+      text: "One follower has replicated the record. The high watermark does not advance yet.",
     },
     {
       until: { kinds: ["log.copied"] },
       highlight: "rec:9",
-      text: "Both followers have it. The leader learns that from their next fetch.",
+      text: "Both followers have replicated it. The leader learns this from the offset in their next fetch requests.",
     },
     {
       until: { kinds: ["producer.acked"] },
       highlight: "rec:9",
-      text: "The watermark moves, and the producer hears “written”.",
+      text: "The high watermark advances. Consumers can read the record, and the producer receives its ack.",
     },
   ],
 };
@@ -37,47 +41,68 @@ export function Replication() {
   return (
     <>
       <p>
-        A broker can stop at any moment, so each partition lives on several. Their number is the replication factor,
-        usually three. One copy is the <Term highlight="rep:orders/0@1">leader</Term> and takes every write. Each other
-        one is a <Term highlight="rep:orders/0@2">follower</Term> and copies what the leader has.
+        A broker can fail at any time, so each partition is stored on several brokers. Each copy is a <i>replica</i>,
+        and the number of replicas is the <i>replication factor</i>, commonly 3.
       </p>
       <p>
-        Copying takes a few milliseconds. To tell old from new, Kafka keeps a line in the log, the{" "}
-        <Term highlight="part:orders/0">high watermark</Term>. Left of it, every in-sync copy has every record.
-      </p>
-      <Figure name="Three copies of one partition" script={script} drawing={drawing} />
-      <p>
-        Consumers may read up to the line and no further. So nobody acts on an order that the next leader might not
-        have.
+        One replica is the <Term highlight="rep:orders/0@1">leader</Term>. It handles all writes to the partition and,
+        by default, all reads. The others are <Term highlight="rep:orders/0@2">followers</Term>, which continuously
+        fetch the leader’s log. The leader and the followers that are caught up form the <i>in-sync replica set</i>{" "}
+        (ISR).
       </p>
       <CommonBelief>
-        that followers confirm each record. They only ask for the next one, and that question tells the leader how far
-        they are.
+        that the high watermark is the last replicated offset. It is one higher: the first offset that is not yet known
+        to be on every in-sync replica.
       </CommonBelief>
       <p>
-        The producer can wait for the same line. With <code>acks=all</code> it hears “written” when every in-sync copy
-        has the record. With <code>acks=1</code> it hears it from the leader alone, a little sooner, and takes the risk
-        that you just saw. With <code>acks=0</code> it hears nothing.
+        Every in-sync replica has all records below the <Term highlight="part:orders/0">high watermark</Term>. These
+        records are called <i>committed</i>. Consumers can read only up to the high watermark, so they never see a
+        record that could disappear when another in-sync replica becomes the leader.
       </p>
-      <Watch at="lostWithAcks1">Stop the leader and watch what survives</Watch>
-      <h2>Who is in sync?</h2>
+      <Figure name="Three replicas of one partition" script={script} drawing={drawing} />
+      <h2>Acknowledgments</h2>
       <CommonBelief>
-        that a follower may be so many records behind. The limit is a time, so that a burst of writes does not throw
-        healthy followers out.
+        that followers send acks to the leader. They send only fetch requests. A fetch for offset 9 tells the leader
+        that the follower has everything below 9.
       </CommonBelief>
       <p>
-        One stuck follower must not hold the line for ever. A follower that has not caught up with the leader for 30
-        seconds (<code>replica.lag.time.max.ms</code>) no longer counts. The copies that do count, with the leader, are
-        the in-sync replicas, or ISR. Catching up brings a follower back.
+        The producer’s <code>acks</code> setting determines when the leader acknowledges a write. It trades latency for
+        durability.
       </p>
-      <Watch at="isrShrinks">Watch two followers fall out of sync</Watch>
-      <h2>How many copies are enough?</h2>
+      <Definitions>
+        <Definition term="acks=0">
+          The producer does not wait for an ack (fire and forget). This is the fastest setting, and records can be lost
+          without an error.
+        </Definition>
+        <Definition term="acks=1">
+          The leader acknowledges after appending to its own log. The record is lost if the leader fails before a
+          follower has replicated it.
+        </Definition>
+        <Definition term="acks=all">
+          The leader acknowledges once every in-sync replica has the record. This is the most durable setting, and the
+          Java client’s default.
+        </Definition>
+      </Definitions>
+      <Watch at="lostWithAcks1">Watch acks=1 lose acknowledged records</Watch>
+      <h2>Leaving and rejoining the ISR</h2>
+      <CommonBelief>
+        that a follower leaves the ISR when it is too many records behind. The limit is a time, so that a burst of
+        writes does not remove healthy followers.
+      </CommonBelief>
       <p>
-        “Every in-sync copy” can mean just one. If both followers fall behind, the leader is the only copy in sync, and{" "}
-        <code>acks=all</code> promises no more than <code>acks=1</code>. Set <code>min.insync.replicas</code> to 2, and
-        Kafka refuses the write instead of making a promise that it cannot keep.
+        One stalled follower must not block writes indefinitely. If a follower has not caught up with the leader’s log
+        end offset for <code>replica.lag.time.max.ms</code> (30 seconds by default), the leader has it removed from the
+        ISR. The follower rejoins when it has caught up.
       </p>
-      <Watch at="writeRejected">Watch a write being refused</Watch>
+      <Watch at="isrShrinks">Watch two followers leave the ISR</Watch>
+      <h2>The minimum ISR size</h2>
+      <p>
+        If both followers fall behind, the ISR contains only the leader, and <code>acks=all</code> is no safer than{" "}
+        <code>acks=1</code>. With <code>min.insync.replicas=2</code>, the leader rejects such writes instead. The usual
+        production configuration is a replication factor of 3, <code>acks=all</code> and{" "}
+        <code>min.insync.replicas=2</code>, which stays writable when one broker fails.
+      </p>
+      <Watch at="writeRejected">Watch the leader reject a write</Watch>
     </>
   );
 }

@@ -1,12 +1,12 @@
 import { Figure } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
-import { allWritten, fault, heal, type Script, send, shop } from "../../guide/script";
+import { allAcked, fault, heal, type Script, send, ordersSpec } from "../../guide/script";
 import { CommonBelief, Watch } from "../../guide/prose";
 
 const reader = "cons:billing/C1";
 
 const script: Script = {
-  spec: shop({
+  spec: ordersSpec({
     brokers: 1,
     cluster: { "log.retention.check.interval.ms": "1000" },
     topic: { "retention.ms": "20000", "segment.ms": "5000" },
@@ -18,21 +18,21 @@ const script: Script = {
     { do: [send(3)], until: 10_000_000 },
     {
       do: [send(3)],
-      until: allWritten,
-      text: "Nine records lie in three segments, kept for 20 seconds. Billing read three and stopped.",
+      until: allAcked,
+      text: "Nine records are in three segments, with a retention of 20 s. The consumer in billing read three and shut down.",
     },
     {
       until: { kinds: ["log.expired"] },
       text: ({ partition }) =>
-        `The oldest segment is deleted whole. The log now starts at offset ${partition(0).start}.`,
+        `The oldest segment expires and is deleted as a whole. The log now starts at offset ${partition(0).start}.`,
     },
-    { until: { kinds: ["log.expired"] }, text: "The second goes too, although billing has never read it." },
+    { until: { kinds: ["log.expired"] }, text: "The second segment is deleted too, although billing has not read it." },
     {
       do: [heal(reader)],
       until: { kinds: ["consumer.positioned"], d: { why: "out_of_range" } },
       highlight: "group:billing",
       text: ({ last }) =>
-        `Billing returns, and its offset is gone. It goes on at ${last("consumer.positioned").d.offset}, the earliest that is left.`,
+        `The consumer restarts, but its committed offset is out of range. It resets its position to ${last("consumer.positioned").d.offset}, the earliest offset.`,
     },
   ],
 };
@@ -41,32 +41,42 @@ export function Retention() {
   return (
     <>
       <p>
-        If reading removes nothing, something else must. A topic keeps its records for a time (<code>retention.ms</code>
-        , seven days by default) or up to a size for each partition (<code>retention.bytes</code>). It does not ask who
-        has read them.
+        Kafka keeps records for a configured <i>retention</i> period (<code>retention.ms</code>, 7 days by default) or
+        up to a size per partition (<code>retention.bytes</code>), whether or not any consumer has read them.
       </p>
       <p>
-        On disk, a log is a row of files called segments, and Kafka deletes only whole ones. A segment goes when its
-        newest record is too old. So a record often lives longer than the setting says.
+        On disk, a log is a sequence of files called <i>segments</i>, and retention deletes only whole segments. A
+        segment expires when its newest record is older than the retention period, so a record often remains for longer
+        than that period.
       </p>
-      <Figure name="Old segments are deleted" script={script} drawing={(props) => <Logs {...props} showsSegments />} />
-      <CommonBelief>
-        that only retention removes records. So does compaction, which keeps the newest record of each key. An operator
-        can also delete a log’s beginning, or the topic.
-      </CommonBelief>
+      <Figure
+        name="Retention deletes old segments"
+        script={script}
+        drawing={(props) => <Logs {...props} showsSegments />}
+      />
       <p>
-        The records that remain keep their offsets. A consumer that asks for a deleted one hears “out of range”, and{" "}
-        <code>auto.offset.reset</code> says where it goes on. What it missed is gone for good. Keep records for longer
-        than your longest outage.
+        The remaining records keep their offsets. A consumer that fetches a deleted offset receives{" "}
+        <code>OFFSET_OUT_OF_RANGE</code>, and <code>auto.offset.reset</code> determines where it continues. It never
+        receives the deleted records, so set the retention period longer than your longest consumer outage.
       </p>
       <Watch at="expired">Watch unread records expire</Watch>
-      <Watch at="compaction">Watch compaction keep the newest of each key</Watch>
-      <h2>Reading it all again</h2>
+      <h2>Replay</h2>
       <p>
-        Whatever is kept can be read once more. Did a bug spoil Tuesday’s invoices? Fix it, set the group’s offsets back
-        to Tuesday, and let it run. A new service fills its database in the same way.
+        Retention makes <i>replay</i> possible. After fixing a bug, reset the group’s offsets to an earlier time, and it
+        processes those records again. A new service or a backfill reads the history in the same way.
       </p>
       <Watch at="replay">Watch a group replay the log</Watch>
+      <h2>Log compaction</h2>
+      <CommonBelief>
+        that records are removed only when retention expires. Compaction removes them too, and an operator can delete
+        the start of a log (DeleteRecords) or a whole topic.
+      </CommonBelief>
+      <p>
+        With <code>cleanup.policy=compact</code>, Kafka retains at least the latest record for each key, regardless of
+        its age, and removes older ones in the background. A record with a null value, called a <i>tombstone</i>,
+        deletes its key. Compaction suits topics that store current state, such as <code>__consumer_offsets</code>.
+      </p>
+      <Watch at="compaction">Watch compaction keep the latest record for each key</Watch>
     </>
   );
 }

@@ -1,14 +1,17 @@
 import { signal } from "@preact/signals";
+import { useContext } from "preact/hooks";
 import { INCIDENTS, narrateIncident } from "../../cluster/incidents";
 import { ClusterStage } from "../../cluster/stage";
 import { Buttons } from "../../controls/action";
 import { useKeys } from "../../controls/keys";
-import { Scene } from "../../frame/scene";
+import { Scene, type StageProps } from "../../frame/scene";
+import { HeightContext } from "../../marks/height";
 import { Section } from "../../panel/facts";
 import { duration, type NarrationText } from "../../text/format";
 import type { Player } from "../../simulation/player";
 import { useScenePlayer } from "../../simulation/use-player";
 import type { PlaybackConfig, View } from "../../simulation/view";
+import { ClientInset, INSET_HEIGHT } from "./client-inset";
 import { CODE, type Language } from "./code";
 import { currentStep, eventsOf, filterOf, isOver, KEY, REC, SENT_US, SPEC, STEPS } from "./steps";
 import "./lifecycle.css";
@@ -37,16 +40,7 @@ export default function Page() {
       player={player}
       title="One record"
       narration={(view) => narrate(view).text}
-      stage={(view) => (
-        <ClusterStage
-          state={view.state}
-          t_us={view.t_us}
-          highlight={narrate(view).highlight}
-          tracked={view.tracked}
-          passed={view}
-          hide={["unbuilt"]}
-        />
-      )}
+      stage={(view) => <Stage view={view} highlight={narrate(view).highlight} />}
       time={(view) => <StepTimeline view={view} player={player} />}
       controls={(view) => <BackAndNext view={view} player={player} />}
       faults={() => []}
@@ -56,17 +50,28 @@ export default function Page() {
   );
 }
 
+function Stage({ view, highlight }: StageProps) {
+  return (
+    <>
+      <ClientInset view={view} />
+      <HeightContext.Provider value={useContext(HeightContext) - INSET_HEIGHT}>
+        <ClusterStage state={view.state} t_us={view.t_us} highlight={highlight} tracked={view.tracked} passed={view} />
+      </HeightContext.Provider>
+    </>
+  );
+}
+
 function narrate(view: View): { text: NarrationText; highlight: string | null } {
   const index = currentStep(view);
   const [step, event, detour] = [STEPS[index], eventsOf(view)[index], view.pastEvents.at(-1)];
   if (!step || !event)
     return {
-      text: [`The shop is about to send ${KEY}.`, "Nine steps lead from its send() to the consumer’s commit."],
+      text: [`Producer Orders is about to send ${KEY}.`, "Nine steps lead from producer.send() to commitSync()."],
       highlight: null,
     };
   return (
     (detour && detour.seq > event.seq && narrateIncident(detour, view.state)) || {
-      text: step.text(event.d, view),
+      text: step.text(event, view),
       highlight: `rec:${REC}`,
     }
   );
@@ -137,11 +142,11 @@ function AboutStep({ view, player }: Props) {
         <code>{lines[index]}</code>
       </pre>
       <dl class="about">
-        <dt>The setting that matters</dt>
+        <dt>Configuration</dt>
         <dd>
           <code>{setting[0]}</code> {setting[1]}
         </dd>
-        <dt>The metric that shows it</dt>
+        <dt>Metric</dt>
         <dd>
           <code>{metric[0]}</code> {metric[1]}
         </dd>

@@ -1,37 +1,51 @@
 import type { Command, Details, Event, EventOf, Filter, Spec } from "../../contract";
 import { stepLink, SCENARIO_STEPS } from "../../guide/scenario-steps";
 import { count, duration, number, type NarrationText, SECOND } from "../../text/format";
-import { partitionOf, partName } from "../../text/names";
+import { brokerNames, partitionOf, partName } from "../../text/names";
 import type { View } from "../../simulation/view";
 
-export const KEY = "order-1003";
-/** The partition that `KEY` hashes to. */
-const PARTITION = 1;
+export const KEY = "order-1014";
+/** The partition that `KEY` hashes to. So do the two keys before it, which therefore share its batch. */
+export const PARTITION = 1;
+const SAME_BATCH = 2;
 const EARLIER_RECORDS = 24;
-export const REC = EARLIER_RECORDS + 1;
+export const REC = EARLIER_RECORDS + SAME_BATCH + 1;
 export const SENT_US = 2 * SECOND;
 
 export const SPEC: Spec = {
   v: 1,
   name: "One record",
-  // The produce response races the consumer's fetch. With this seed, they arrive in the order of `STEPS`.
   seed: 1,
   cluster: { brokers: 3 },
+  registry: {},
   topics: [{ id: "orders", partitions: 3, rf: 3, config: { "min.insync.replicas": "2" } }],
   producers: [
     {
       id: "Orders",
       topic: "orders",
       note: "acks=all, idempotent",
-      keys: { dist: "counter", prefix: "order-", from: 1003 - EARLIER_RECORDS },
+      schema: "base",
+      keys: { dist: "counter", prefix: "order-", from: 1014 - SAME_BATCH - EARLIER_RECORDS },
+      config: { "linger.ms": "5" },
     },
   ],
-  groups: [{ id: "billing", topic: "orders", members: 3, commit: "sync", process_us: 20_000 }],
+  // Processing takes long enough that the producer receives its ack first, which is the order of `STEPS`.
+  groups: [{ id: "billing", topic: "orders", members: 3, commit: "sync", process_us: 10_000, schema: "base" }],
   script: [
     { at_us: SECOND / 10, cmd: { type: "send", prod: "Orders", count: EARLIER_RECORDS } },
-    { at_us: SENT_US, cmd: { type: "send", prod: "Orders", key: KEY, value: '{"item":"tea","cents":450}' } },
+    { at_us: SENT_US - 2000, cmd: { type: "send", prod: "Orders", count: SAME_BATCH } },
+    { at_us: SENT_US, cmd: { type: "send", prod: "Orders", key: KEY, value: '{"id":"1014","amount":450}' } },
   ],
 };
+
+export const batchOf = ({ state }: View) => state.producers[0]?.batches.find(({ recs }) => recs.includes(REC));
+export const offsetsOf = ({ state }: View) => state.groups[0]?.offsets[PARTITION];
+
+/** Returns the brokers that have the record in their log. */
+function holdersOf({ state }: View): number[] {
+  const replicas = state.topics[0]?.partitions[PARTITION]?.replicas ?? [];
+  return replicas.filter(({ tail }) => tail.some(({ rec }) => rec === REC)).map(({ id }) => id);
+}
 
 export interface Step<K extends keyof Details = keyof Details> {
   /** The label on the timeline. */
@@ -39,7 +53,7 @@ export interface Step<K extends keyof Details = keyof Details> {
   title: string;
   /** The event that completes the step. */
   kind: K;
-  text(d: EventOf<K>["d"], view: View): NarrationText;
+  text(event: EventOf<K>, view: View): NarrationText;
   setting: [name: string, meaning: string];
   /** The related metric, with Kafka's name. */
   metric: [name: string, meaning: string];
@@ -50,7 +64,7 @@ export interface Step<K extends keyof Details = keyof Details> {
 
 const step = <K extends keyof Details>(step: Step<K>) => step as unknown as Step;
 const crash = (label: string, target: string) => ({ label, cmd: { type: "fault", fault: "crash", target } as const });
-const stopLeader = crash("Stop the leader now", `leader:orders/${PARTITION}`);
+const crashLeader = crash("Crash the leader now", `leader:orders/${PARTITION}`);
 
 export const STEPS = [
   step({
@@ -58,120 +72,131 @@ export const STEPS = [
     title: "producer.send()",
     kind: "producer.send",
     text: () => [
-      `The program hands ${KEY} to its producer.`,
-      "send() returns at once, and nothing has left the machine.",
+      `The application passes the record ${KEY} to producer.send().`,
+      "The call is asynchronous: it returns before any broker has the record.",
     ],
-    setting: ["max.block.ms", "How long send() may wait for the topic’s metadata, or for memory."],
+    setting: ["max.block.ms", "How long send() may wait for the topic’s metadata, or for buffer memory."],
     metric: ["buffer-available-bytes", "At 0, send() blocks."],
-    failure: "Most errors come later, in the callback. A program that ignores it loses records without knowing.",
+    failure: "Most errors are reported later, in the callback. An application that ignores it loses records silently.",
     demo: { label: "Watch a write being rejected", href: stepLink(SCENARIO_STEPS.writeRejected) },
   }),
   step({
     name: "Serialize",
-    title: "Serialize",
+    title: "Serializer",
     kind: "producer.serialized",
-    text: (d) => [
-      `The key becomes ${number(d.key_bytes)} bytes, the value ${d.value_bytes}.`,
-      "Brokers store bytes, and never ask what they mean.",
+    text: ({ d }) => [
+      `The serializer turns the key into ${number(d.key_bytes)} bytes and the value into ${d.value_bytes}.`,
+      `The value starts with schema id ${number(d.schema_id)}, from the Schema Registry.`,
     ],
     setting: [
       "value.serializer",
-      "Turns your object into bytes. With a schema registry, it puts the schema’s id in front.",
+      "Validates and encodes the value. It requests the schema id once, and caches it. The Schema Registry is a separate service for Kafka, and built into Ottla’s brokers.",
     ],
-    metric: ["record-size-max", "The largest record lately."],
-    failure: "The serializer throws, or the record exceeds max.request.size. No retry can help.",
+    metric: ["record-size-max", "The size of the largest recent record."],
+    failure: "The value does not match the schema, or the registry rejects the schema. send() then fails.",
   }),
   step({
     name: "Partition",
-    title: "Choose the partition",
+    title: "Partitioner",
     kind: "producer.partitioned",
-    text: (d) => [
-      `Its key belongs to ${partName(d.part)}.`,
-      `The hash is ${number(d.masked)}, and ${number(d.masked)} % ${d.n} = ${partitionOf(d.part)}.`,
+    text: ({ d }) => [
+      `The partitioner hashes the key and chooses partition ${partName(d.part)}.`,
+      `murmur2(key) % ${d.n} = ${partitionOf(d.part)}, so this key always goes to the same partition.`,
     ],
-    setting: ["partitioner.class", "Unset, Java hashes the key with murmur2. Other clients may use another hash."],
+    setting: [
+      "partitioner.class",
+      "By default, the Java client hashes the key with murmur2. Other clients may use another hash.",
+    ],
     metric: ["LogEndOffset", "Compare how fast it grows in each partition."],
-    failure: "One busy key overloads its partition. Adding partitions sends keys elsewhere.",
+    failure: "One frequent key overloads its partition. Adding partitions changes where keys go.",
     demo: { label: "Watch a hot partition", href: stepLink(SCENARIO_STEPS.hotKey) },
   }),
   step({
     name: "Batch",
-    title: "Wait in a batch",
+    title: "Accumulator",
     kind: "producer.batched",
-    text: (d) => [
-      `It waits in ${partName(d.part)}’s batch, now ${d.bytes} bytes.`,
-      "The batch leaves when it is full, or has lingered long enough.",
+    text: ({ d }) => [
+      `The accumulator adds it to the batch for ${partName(d.part)}, now ${count(d.count, "record")}.`,
+      "The batch is sent when it reaches batch.size, or after linger.ms.",
     ],
     setting: ["linger.ms=5", "How long a batch waits for more records, unless it reaches batch.size first."],
     metric: ["record-queue-time-avg", "How long batches wait."],
     failure:
-      "The batch is only in memory, and dies with the program. If the leader dies instead, the producer retries.",
-    demo: stopLeader,
+      "The batch is only in memory, and is lost if the application crashes. If the leader crashes, the producer retries.",
+    demo: crashLeader,
   }),
   step({
     name: "Request",
-    title: "Send to the leader",
+    title: "Sender",
     kind: "producer.request",
-    text: (d) => [
-      d.attempt > 1 ? `The batch is sent again, now to Broker ${d.to}.` : `The batch is in flight to Broker ${d.to}.`,
-      `It carries producer id ${d.pid} and sequence ${d.base_seq}, so a retry is recognised.`,
+    text: ({ d }) => [
+      d.attempt > 1
+        ? `The sender retries the batch, now with Broker ${d.to}.`
+        : `The sender sends the batch to Broker ${d.to} in a produce request.`,
+      `Its producer id and sequence number ${number(d.base_seq)} let the leader detect retries.`,
     ],
-    setting: ["enable.idempotence=true", "The leader stores a batch once, however often it is sent."],
+    setting: ["enable.idempotence=true", "The leader appends a batch once, however often it is sent."],
     metric: ["record-retry-rate", "Above 0, requests are failing."],
     failure: "No response arrives. The producer waits for request.timeout.ms, refreshes metadata, and sends again.",
-    demo: stopLeader,
+    demo: crashLeader,
   }),
   step({
     name: "Append",
     title: "The leader appends",
     kind: "log.appended",
-    text: (d) => [
-      `Broker ${d.broker} stores it at offset ${d.base}.`,
-      "Only the leader has it, and no consumer may read it yet.",
+    text: ({ d, recs }, view) => [
+      `Broker ${d.broker} appends the batch, and ${KEY} gets offset ${d.base + recs.indexOf(REC)}.`,
+      holdersOf(view).length > 1
+        ? `The followers fetch it. It is now on ${brokerNames(holdersOf(view))}.`
+        : "It is above the high watermark, so consumers cannot read it yet.",
     ],
     setting: ["min.insync.replicas=2", "With fewer in-sync replicas, the leader rejects the batch."],
     metric: ["MessagesInPerSec", "Records that a broker appends as a leader."],
-    failure: "The leader dies before it responds. With acks=all nothing was acknowledged, so the producer retries.",
-    demo: stopLeader,
+    failure: "The leader crashes before it responds. With acks=all nothing was acknowledged, so the producer retries.",
+    demo: crashLeader,
   }),
   step({
     name: "Replicate",
     title: "Followers replicate",
     kind: "producer.acked",
-    text: (d) => [
-      "Every in-sync follower has fetched it.",
-      `The high watermark moved, and Orders received the ack after ${duration(d.latency_us)}.`,
+    text: ({ d, t_us }) => [
+      "The whole ISR has fetched the record, so the high watermark passed it.",
+      `Producer ${d.prod} received the ack ${duration(t_us - SENT_US)} after send().`,
     ],
     setting: ["acks=all", "The response waits for the high watermark. With acks=1 it is sent after the append."],
     metric: ["UnderReplicatedPartitions", "Above 0, a follower is out of sync."],
     failure: "A slow follower delays every ack. From here on, the record survives a crash of the leader or consumer.",
-    demo: crash("Stop its consumer now", `owner:billing/${PARTITION}`),
+    demo: crash("Crash the consumer now", `owner:billing/${PARTITION}`),
   }),
   step({
     name: "Poll",
     title: "consumer.poll()",
     kind: "consumer.processed",
-    text: (d, { state }) => [
-      `${d.member} got it from poll(), and has processed it.`,
-      `Nothing is committed yet, so billing is still ${count(state.groups[0]?.lag ?? 0, "record")} behind.`,
+    text: ({ d }, view) => [
+      `Consumer ${d.member} has polled, deserialized and processed the record.`,
+      `Lag counts from the committed offset, so it is still ${number(offsetsOf(view)?.lag)}.`,
     ],
-    setting: ["max.poll.interval.ms", "How long the work between two polls may take."],
+    setting: ["max.poll.interval.ms", "The maximum processing time between two polls."],
     metric: ["time-between-poll-max", "Keep it well below that limit."],
-    failure: "The work hangs. The consumer leaves its group, and another one gets the same record.",
+    failure: "Processing hangs. The consumer leaves its group, and another consumer receives the same record.",
     demo: { label: "Watch a stuck consumer", href: stepLink(SCENARIO_STEPS.stuck) },
   }),
   step({
     name: "Commit",
     title: "commitSync()",
     kind: "commit.stored",
-    text: (d, { state }) => [
-      `commitSync() stores ${d.offset}, the next offset to read.`,
-      `The lag is ${state.groups[0]?.lag}. The record stays in the log for other readers.`,
+    text: ({ d }, view) => [
+      `commitSync() sent ${d.offset}, the next offset to read, to the group coordinator.`,
+      `It is stored in __consumer_offsets, and the lag is ${number(offsetsOf(view)?.lag)}.`,
     ],
-    setting: ["enable.auto.commit=false", "The program commits after its work, into __consumer_offsets."],
+    setting: [
+      "enable.auto.commit=false",
+      "The application commits after processing, which gives at-least-once delivery.",
+    ],
     metric: ["commit-latency-avg", "How long the coordinator takes to store and replicate a commit."],
-    failure: "The consumer dies between work and commit. Its successor processes the record again.",
-    demo: { label: "Watch records being read twice", href: stepLink(SCENARIO_STEPS.readTwice) },
+    failure:
+      "The consumer crashes between processing and committing. The next owner of the partition processes the record again.",
+    demo: { label: "Watch a redelivery", href: stepLink(SCENARIO_STEPS.readTwice) },
   }),
 ] as const;
 

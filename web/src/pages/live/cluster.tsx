@@ -35,7 +35,7 @@ export function LiveCluster({ live, health, loss }: { live: Live; health: Health
     <div class={loss ? "live stale" : "live"}>
       <Layout
         title="Live cluster"
-        text={loss ? ["Your cluster is out of sight.", "This is how it was when it was last seen."] : health.text}
+        text={loss ? ["Your cluster is unreachable.", "This is its last known state."] : health.text}
         selected={selected}
         notice={loss && <FeedLost loss={loss} />}
         stage={
@@ -46,14 +46,14 @@ export function LiveCluster({ live, health, loss }: { live: Live; health: Health
               state={shown.state}
               t_us={t_us}
               highlight={loss ? null : health.highlight}
-              hide={["producers", "unbuilt"]}
+              hide={["producers"]}
             />
           )
         }
         settings={
           excerpts.length > 1 && (
             <>
-              The picture shows{" "}
+              Showing{" "}
               <Setting<string>
                 name="Topics"
                 value={shown.name}
@@ -67,13 +67,13 @@ export function LiveCluster({ live, health, loss }: { live: Live; health: Health
         time={
           <div class="keys">
             <span class="clock" data-testid="clock">
-              {loss ? `seen ${duration(loss.age_us)} ago` : "live"}
+              {loss ? `updated ${duration(loss.age_us)} ago` : "live"}
             </span>
             <button class="aside" onClick={isTextMode.toggle}>
-              {isTextMode.value ? "Show the picture" : "Show as text"}
+              {isTextMode.value ? "Show the drawing" : "Show as text"}
             </button>
             <a class="aside push" href="#invitations">
-              Scenarios and guide
+              Walkthrough and scenarios
             </a>
             <ExploreCopy live={live} />
           </div>
@@ -117,8 +117,8 @@ function ProblemList({ state, reveal }: { state: State; reveal(id: Id, place?: I
     }));
   return (
     <>
-      <WorstFirst title="Partitions in trouble" rows={partitions} />
-      <WorstFirst title="Groups" rows={groups} />
+      <WorstFirst title="Unhealthy partitions" rows={partitions} />
+      <WorstFirst title="Consumer groups" rows={groups} />
     </>
   );
 }
@@ -128,7 +128,7 @@ function WorstFirst({ title, rows }: { title: string; rows: Fact[] }) {
   return (
     <Section title={title}>
       <Facts rows={rows.slice(0, MAX_LISTED)} />
-      {rows.length > MAX_LISTED && <p>And {number(rows.length - MAX_LISTED)} more, none of them worse.</p>}
+      {rows.length > MAX_LISTED && <p>And {number(rows.length - MAX_LISTED)} more.</p>}
     </Section>
   );
 }
@@ -143,15 +143,15 @@ function Summary({ cluster, state, omitted }: Live) {
     <Section title="This cluster">
       <Facts
         rows={[
-          { name: "Clients connect to", value: cluster.bootstrap },
-          { name: "Records a second", value: rates.length > 0 ? rates.reduce((sum, rate) => sum + rate) : null },
+          { name: "Bootstrap servers", value: cluster.bootstrap },
+          { name: "Records per second", value: rates.length > 0 ? rates.reduce((sum, rate) => sum + rate) : null },
           { name: "Topics", value: state.topics.length + omitted.topics },
           { name: "Partitions", value: partitions.length + omitted.partitions },
-          { name: "Id", value: cluster.id },
-          { name: "Seen from", value: `node ${cluster.node}, ottla ${cluster.version}` },
+          { name: "Cluster ID", value: cluster.id },
+          { name: "Reported by", value: `node ${cluster.node}, Ottla ${cluster.version}` },
         ]}
       />
-      {omittedCounts.length > 0 && <p>Picture, rate and lag leave out {list(omittedCounts)}.</p>}
+      {omittedCounts.length > 0 && <p>The drawing, rate and lag omit {list(omittedCounts)}.</p>}
       <p>
         <NodeLinks />
       </p>

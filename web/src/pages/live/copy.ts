@@ -17,14 +17,16 @@ export function copyOf({ state, omitted }: Live, limits: Limits): Copy {
   const ids = brokers.map(({ id }) => id);
   if (ids.some((id, index) => id !== index + 1))
     copier.differences.add("Its brokers are numbered from 1, in the same order.");
-  if (brokers.some(({ is_fenced }) => is_fenced)) copier.differences.add("Brokers that are down here run there.");
+  if (brokers.some(({ is_fenced }) => is_fenced))
+    copier.differences.add("Brokers that are down are running in the copy.");
 
   const topics = state.topics.slice(0, copier.atMost(limits.topics, state.topics.length + omitted.topics, "topics"));
-  const readers = state.groups.filter((group) => topics.some(({ id }) => id === group.topic));
-  const groups = readers.filter((group) => readers.find(({ id }) => id === group.id) === group);
-  if (groups.length < readers.length) copier.differences.add("A group that reads several topics reads only the first.");
+  const subscribed = state.groups.filter((group) => topics.some(({ id }) => id === group.topic));
+  const groups = subscribed.filter((group) => subscribed.find(({ id }) => id === group.id) === group);
+  if (groups.length < subscribed.length)
+    copier.differences.add("Each consumer group subscribes to only its first topic.");
   const allGroups = new Set(state.groups.map(({ id }) => id)).size + omitted.groups;
-  groups.length = copier.atMost(Math.min(limits.groups, groups.length), allGroups, "groups");
+  groups.length = copier.atMost(Math.min(limits.groups, groups.length), allGroups, "consumer groups");
 
   const racks = brokers.flatMap(({ rack }) => (rack ? copier.name(rack) : []));
   const spec: Spec = {
@@ -37,9 +39,9 @@ export function copyOf({ state, omitted }: Live, limits: Limits): Copy {
     },
     topics: topics.map((topic) => copier.topic(topic, ids)),
     producers: topics.map(({ id }, index) => ({
-      id: `writer-${index + 1}`,
+      id: `producer-${index + 1}`,
       topic: copier.name(id),
-      note: "made-up traffic",
+      note: "generated traffic",
       rate: 2,
       keys: { dist: "uniform", prefix: "key-", n: 50 },
     })),
@@ -66,13 +68,13 @@ class Copier {
     const name =
       this.renamed.get(real) ?? `${real.replace(/^_+|[^\w.-]+/g, "-").slice(0, 40)}-${this.renamed.size + 1}`;
     this.renamed.set(real, name);
-    this.differences.add(`“${real}” is called ${name}.`);
+    this.differences.add(`“${real}” is renamed to ${name}.`);
     return name;
   }
 
   /** `brokers` holds the live ids of the copied brokers. Replicas on any other broker are moved to a copied broker. */
   topic({ id, partitions, rf: realRf, min_isr }: Topic, brokers: number[]): TopicSpec {
-    const rf = this.atMost(Math.min(this.limits.rf, brokers.length), realRf, `copies of ${id}`);
+    const rf = this.atMost(Math.min(this.limits.rf, brokers.length), realRf, `replicas of ${id}`);
     const kept = partitions.slice(0, this.atMost(this.limits.partitions, partitions.length, `partitions of ${id}`));
     const replicas = kept.map(({ leader, replicas }, index) => {
       const requested = new Set(

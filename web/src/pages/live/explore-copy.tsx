@@ -17,10 +17,10 @@ export function ExploreCopy({ live }: { live: Live }) {
   };
   return (
     <>
-      <Buttons actions={[{ label: "Explore a copy of it", run }]} />
+      <Buttons actions={[{ label: "Simulate a copy", run }]} />
       {offer && (
         <p class="differences" role="alert">
-          The copy differs from your cluster. {offer.differences.join(" ")}{" "}
+          The simulated copy differs from your cluster. {offer.differences.join(" ")}{" "}
           <a class="link" href={offer.href}>
             Open it anyway
           </a>

@@ -33,7 +33,7 @@ export class Feed {
 
   private async poll() {
     const result = await fetchState(TIMEOUT_MS[this.loss.value ? "lost" : "live"]).catch(
-      () => "The node does not answer.",
+      () => "The node is not responding.",
     );
     if (typeof result === "string") {
       this.loss.value = { why: result, age_us: (Date.now() - this.seen_ms) * 1000 };
@@ -51,7 +51,7 @@ async function fetchState(timeout_ms: number): Promise<Live | string> {
     cache: "no-store",
     signal: AbortSignal.timeout(timeout_ms),
   });
-  if (!response.ok) return `The node answers with HTTP status ${response.status}.`;
+  if (!response.ok) return `The node returned HTTP status ${response.status}.`;
   const live = (await response.json()) as Live;
-  return live.v === 1 ? live : "The node has another version than this page: load it anew.";
+  return live.v === 1 ? live : "The node runs a different version than this page. Reload the page.";
 }

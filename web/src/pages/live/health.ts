@@ -1,5 +1,5 @@
 import type { BlockingTransaction, Id, Live, Partition, State, Topic } from "../../contract";
-import { capitalize, count, list, type NarrationText, spellOut } from "../../text/format";
+import { count, list, type NarrationText } from "../../text/format";
 
 export interface HealthSummary {
   text: NarrationText;
@@ -13,19 +13,19 @@ const CONDITIONS = [
   {
     word: "offline",
     metric: "OfflinePartitionsCount",
-    impact: "Nobody can read or write there.",
+    impact: "Produce and fetch requests fail.",
     fits: ({ leader }: Partition) => leader === null,
   },
   {
     word: "below min.insync.replicas",
     metric: "UnderMinIsrPartitionCount",
-    impact: "Writes with acks=all are refused.",
+    impact: "Writes with acks=all are rejected.",
     fits: ({ isr }: Partition, topic: Topic) => isr.length < Math.min(topic.min_isr, topic.rf),
   },
   {
     word: "under-replicated",
     metric: "UnderReplicatedPartitions",
-    impact: "Reads and writes go on.",
+    impact: "Reads and writes still succeed.",
     fits: ({ isr, replicas }: Partition) => isr.length < replicas.length,
   },
 ];
@@ -44,7 +44,12 @@ export function unhealthyPartitions({ topics }: State) {
 /** Summarizes the cluster's most severe problem and its impact on clients. */
 export function assessHealth({ state, omitted }: Live): HealthSummary {
   if (state.controller.active === null)
-    return { text: ["This node hears no controller.", "No leader can be replaced, and this picture may be old."] };
+    return {
+      text: [
+        "This node cannot reach an active KRaft controller.",
+        "Leader elections may be blocked, and this view may be stale.",
+      ],
+    };
   const down = state.brokers.filter(({ is_fenced }) => is_fenced).map(({ id }) => String(id));
   const who =
     down.length === 1
@@ -52,20 +57,20 @@ export function assessHealth({ state, omitted }: Live): HealthSummary {
       : down.length <= 3
         ? `Brokers ${list(down)} are down.`
         : `${down.length} brokers are down.`;
-  const harm = summarizePartitions(state, omitted.partitions === 0);
-  if (down.length > 0) return { text: [who, harm?.join(" ") ?? "No partition is affected."] };
-  if (harm) return { text: harm };
+  const problem = summarizePartitions(state, omitted.partitions === 0);
+  if (down.length > 0) return { text: [who, problem?.join(" ") ?? "No partition is affected."] };
+  if (problem) return { text: problem };
   const silent = state.brokers.find(({ is_running }) => !is_running);
   if (silent)
     return {
       text: [
-        `Broker ${silent.id} does not answer this node.`,
-        "The controller still counts on it, so its partitions may be waiting.",
+        `Broker ${silent.id} is not responding to this node.`,
+        "It is not fenced yet, so requests for its partitions may stall.",
       ],
     };
   if (state.topics.length === 0) {
-    const brokers = state.brokers.length === 1 ? "one broker waits" : `${spellOut(state.brokers.length)} brokers wait`;
-    return { text: ["Your cluster is running.", `${capitalize(brokers)} for a first record.`], isHealthy: true };
+    const brokers = count(state.brokers.length, "broker");
+    return { text: ["Your cluster is running.", `It has ${brokers} and no topics yet.`], isHealthy: true };
   }
   const { text, highlight } = summarizeGroups(state);
   return { text: ["Your cluster is healthy.", text], highlight, isHealthy: true };
@@ -89,7 +94,7 @@ function summarizeGroups({ groups }: State): { text: string; highlight?: Id } {
   const unknown = groups.find(({ state }) => state === "Unknown");
   if (unknown)
     return {
-      text: `The lag of ${unknown.id} is unknown: its coordinator does not respond.`,
+      text: `The lag of ${unknown.id} is unknown: its group coordinator is not responding.`,
       highlight: `group:${unknown.id}`,
     };
   for (const { id, topic, offsets } of groups) {
@@ -106,12 +111,11 @@ function summarizeGroups({ groups }: State): { text: string; highlight?: Id } {
       text: `The lag of ${unmeasured.id} on ${unmeasured.topic} is unknown.`,
       highlight: `group:${unmeasured.id}`,
     };
-  if (!worst)
-    return { text: groups.length > 0 ? "No group’s commits are behind." : "No consumer group reads from it yet." };
-  const who = behind.length === 1 && !unmeasured ? `Only ${worst.id} is behind` : `Furthest behind is ${worst.id}`;
+  if (!worst) return { text: groups.length > 0 ? "No consumer group has any lag." : "It has no consumer groups yet." };
+  const who = behind.length === 1 && !unmeasured ? `Only ${worst.id} has lag` : `Group ${worst.id} has the most lag`;
   const blocking = worst.offsets.find(({ blocked_by }) => blocked_by)?.blocked_by;
   const why = blocking ? ` ${describeTransaction(blocking)} blocks it.` : "";
-  return { text: `${who}, by ${count(worst.lag, "record")} on ${worst.topic}.${why}`, highlight: `group:${worst.id}` };
+  return { text: `${who}: ${count(worst.lag, "record")} on ${worst.topic}.${why}`, highlight: `group:${worst.id}` };
 }
 
 function describeTransaction({ producer_id, transactional_id, is_hanging }: BlockingTransaction): string {

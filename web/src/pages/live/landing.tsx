@@ -5,9 +5,9 @@ import { Buttons } from "../../controls/action";
 import { Setting } from "../../controls/setting";
 import { range } from "../../marks/geometry";
 import { writeLink } from "../../simulation/permalink";
-import { CARDS } from "./cards";
+import { ScenarioCards, ScenarioList, WalkthroughCard } from "./cards";
 
-/** Links to the explorer, guide, sandbox and scenarios. `children` shows the live cluster's status. */
+/** Links to the simulator, guide, walkthrough and scenarios. `children` shows the live cluster's status. */
 export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; children?: ComponentChildren }) {
   return (
     <div class="home">
@@ -15,11 +15,12 @@ export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; 
         <div class="welcome">
           <Heading>Watch a Kafka cluster work. Then&nbsp;break&nbsp;it.</Heading>
           <p>
-            Ottla’s own broker code runs here, in a simulated cluster with its own clock. What you see is what it did.
+            Ottla is a Kafka-compatible streaming platform. The simulator runs its real broker and client code on a
+            simulated network, which you can pause, rewind and break.
           </p>
           <div class="row">
             <a class="button first" href="explore">
-              Open the explorer
+              Open the simulator
             </a>
             <a class="button" href="learn">
               Read the guide
@@ -29,19 +30,11 @@ export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; 
         {children && <section aria-label="Your cluster">{children}</section>}
         <Builder />
       </div>
-      <div class="cards">
-        {CARDS.map(({ slug, name, teaser, picture }) => (
-          <a class="card" href={`explore/run/${slug}`}>
-            <div>
-              <svg width={244} height={160} viewBox="22 40 244 160" aria-hidden="true">
-                {picture}
-              </svg>
-            </div>
-            <h2>{name}</h2>
-            <p>{teaser}</p>
-          </a>
-        ))}
+      <div class="featured">
+        <WalkthroughCard />
+        <ScenarioCards />
       </div>
+      <ScenarioList />
     </div>
   );
 }
@@ -49,8 +42,8 @@ export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; 
 function Builder() {
   const [brokers, setBrokers] = useState(3);
   const [partitions, setPartitions] = useState(3);
-  const [copies, setCopies] = useState(3);
-  const rf = Math.min(copies, brokers);
+  const [requestedRf, setRf] = useState(3);
+  const rf = Math.min(requestedRf, brokers);
   const run = async () => {
     const config = { "min.insync.replicas": rf > 2 ? "2" : "1" };
     const topics = CLUSTER_SPEC.topics.map((topic) => ({ ...topic, partitions, rf, config }));
@@ -58,27 +51,26 @@ function Builder() {
       await writeLink("explore/sandbox", { spec: { ...CLUSTER_SPEC, name: "Sandbox", cluster: { brokers }, topics } }),
     );
   };
-  const copyChoices = range(1, 6).map((value) => ({
+  const rfChoices = range(1, 6).map((value) => ({
     value,
-    disabled: value > brokers ? "Each copy needs a broker of its own." : undefined,
+    disabled: value > brokers ? "Each replica needs its own broker." : undefined,
   }));
   return (
     <section>
-      Or simulate a cluster with{" "}
-      <span class="amount">
+      Simulate a cluster with{" "}
+      <span class="unbroken">
         <Setting<number> name="Brokers" value={brokers} choices={range(1, 6)} onChange={setBrokers} />{" "}
         {brokers === 1 ? "broker" : "brokers"},
       </span>{" "}
-      <span class="amount">
+      <span class="unbroken">
         <Setting<number> name="Partitions" value={partitions} choices={range(1, 7)} onChange={setPartitions} />{" "}
         {partitions === 1 ? "partition" : "partitions"}
       </span>{" "}
       and{" "}
-      <span class="amount">
-        <Setting<number> name="Copies" value={rf} choices={copyChoices} onChange={setCopies} />{" "}
-        {rf === 1 ? "copy" : "copies"}
-      </span>{" "}
-      of each.
+      <span class="unbroken">
+        replication factor <Setting<number> name="Replication factor" value={rf} choices={rfChoices} onChange={setRf} />
+        .
+      </span>
       <div class="row">
         <Buttons actions={[{ label: "Open the sandbox", run }]} />
       </div>

@@ -9,7 +9,7 @@ import type { FeedError } from "./feed";
 export function FeedLost({ loss }: { loss: FeedError }) {
   return (
     <p class="notice bad" role="alert">
-      Live feed lost. {loss.why} The page keeps trying.
+      Connection lost. {loss.why} Retrying automatically.
     </p>
   );
 }
@@ -27,8 +27,7 @@ export function FirstRecord({ live: { cluster }, text }: { live: Live; text: Nar
   const [isCopied, setCopied] = useState(false);
   const command = `ottla produce orders hi --create -b ${cluster.bootstrap}`;
   const run = async () => {
-    if (!isSecureContext)
-      throw new Error("Browsers copy only over HTTPS and on localhost. A click on the command selects it.");
+    if (!isSecureContext) throw new Error("Copying requires HTTPS or localhost. Click the command to select it.");
     await navigator.clipboard.writeText(command);
     setCopied(true);
   };
@@ -37,7 +36,7 @@ export function FirstRecord({ live: { cluster }, text }: { live: Live; text: Nar
       <p>
         {text[0]} <small>{text[1]}</small>
       </p>
-      <p class="aside">Send one with any Kafka client, and it appears here.</p>
+      <p class="aside">Produce a record with any Kafka client to see the cluster here.</p>
       <code class="command">{command}</code>
       <div class="row">
         <Buttons actions={[{ label: isCopied ? "Copied" : "Copy the command", run }]} />

@@ -23,7 +23,7 @@ export default function Page() {
     return (
       <>
         <LiveCluster live={live} health={health} loss={loss} />
-        <aside id="invitations" aria-label="Scenarios and guide">
+        <aside id="invitations" aria-label="Walkthrough and scenarios">
           <Landing heading="h2" />
         </aside>
       </>

@@ -1,68 +1,138 @@
 // The Offsets scene's actions. In manual commit mode, each advances the clock until it has taken effect.
 
-import type { Command, CommitMode, Details, Group, Partition } from "../../contract";
+import { consumerOf, memberId, transactionOf } from "../../cluster/entities";
+import type { Command, CommitMode, Filter, Group, Id, State } from "../../contract";
 import type { Action } from "../../controls/action";
 import { SECOND } from "../../text/format";
 import type { ActionResult, Player } from "../../simulation/player";
-import { CONSUMER, PRODUCER, specWith } from "./spec";
+import { mayMatch } from "../../simulation/view";
+import { ABORTED, HOLD_MS, RECORD_AVAILABLE } from "./narrator";
+import { CONSUMER, GROUP, PRODUCER, specWith } from "./spec";
 
 /** Long enough for the slowest action, which is joining the group. */
 const TIMEOUT_US = 15 * SECOND;
 /** A gap between actions separates them on the timeline and lets in-flight responses arrive. */
 const ACTION_GAP_US = SECOND / 4;
+const FETCH_MAX_WAIT_US = SECOND / 2;
 const CRASH: Command = { type: "fault", fault: "crash", target: CONSUMER };
 const RESTART: Command = { type: "heal", target: CONSUMER };
+/** Events after which an action's effect will not occur. */
+const FAILURES: Filter = { kinds: ["command.rejected", "commit.failed", "txn.failed"] };
+const POSITIONED: Filter = { kinds: ["consumer.positioned"] };
 
-export async function performAction(player: Player, cmd: Command, effect: keyof Details): ActionResult {
+async function performAction(player: Player, effect: Filter, ...commands: Command[]): ActionResult {
   player.pause();
   void player.advance(ACTION_GAP_US);
-  const errorMessage = await player.command(cmd);
+  const errorMessage = await player.command(...commands);
   const view = player.view.value;
   if (errorMessage || !view) return errorMessage;
-  if (view.state.groups[0]?.commit !== "manual") player.play();
-  else if (!view.events.some(({ kind }) => kind === effect))
-    return player.advance(TIMEOUT_US, [{ kinds: [effect, "command.rejected", "commit.failed"] }]);
-  return null;
+  if (view.state.groups[0]?.commit !== "manual") {
+    player.play();
+    return null;
+  }
+  const isDone = view.events.some((event) => mayMatch(event, effect) || mayMatch(event, FAILURES));
+  const result = isDone ? null : await player.advance(TIMEOUT_US, [effect, FAILURES]);
+  // After a failed transaction, the consumer needs time to recover.
+  if (player.view.value?.event.kind === "txn.failed") player.play(HOLD_MS);
+  return result;
 }
 
-export function consumerActions(
-  player: Player,
-  { commit, members, offsets: [offsets] }: Group,
-  { hw }: Partition,
-): Action[] {
-  const key = (label: string, cmd: Command, effect: keyof Details, disabled?: string): Action => ({
+export const seek = (player: Player, to: Extract<Command, { type: "seek" }>["to"]) =>
+  performAction(player, POSITIONED, { type: "seek", target: GROUP, to });
+
+/** A commit mode of the simulation, or "transaction" for the manual mode with transactions. */
+export type Mode = CommitMode | "transaction";
+
+export const modeOf = ({ commit, is_transactional }: Group): Mode =>
+  is_transactional ? "transaction" : (commit ?? "manual");
+
+export function setMode(player: Player, group: Group, mode: Mode): ActionResult {
+  const set = (key: string, value: string | boolean): Command => ({ type: "set", target: GROUP, key, value });
+  const commit = mode === "transaction" ? "manual" : mode;
+  // Most commit modes do not support transactions, so the order of the commands matters.
+  return performAction(
+    player,
+    POSITIONED,
+    ...(group.is_transactional ? [set("is_transactional", false)] : []),
+    ...(group.commit === commit ? [] : [set("commit", commit)]),
+    ...(mode === "transaction" ? [set("is_transactional", true)] : []),
+  );
+}
+
+/** Stops while the offset is pending, which lasts only milliseconds, and then plays until the transaction ends. */
+async function commitTransaction(player: Player, target: Id): ActionResult {
+  const errorMessage = await performAction(player, { kinds: ["commit.requested"] }, { type: "commit", target });
+  if (player.view.value?.state.groups[0]?.offsets[0]?.pending != null) player.play(HOLD_MS);
+  return errorMessage;
+}
+
+/** Waits for both the abort marker and the consumer's rewind, which can happen in either order. */
+async function abortTransaction(player: Player, target: Id): ActionResult {
+  const errorMessage = await performAction(player, ABORTED, { type: "abort", target });
+  const offsets = player.view.value?.state.groups[0]?.offsets[0];
+  if (errorMessage || !offsets || offsets.position === (offsets.committed ?? 0)) return errorMessage;
+  return player.advance(TIMEOUT_US, [POSITIONED, FAILURES]);
+}
+
+export function consumerActions(player: Player, state: State): Action[] {
+  const [group, partition] = [state.groups[0], state.topics[0]?.partitions[0]];
+  const offsets = group?.offsets[0];
+  if (!group || !partition || !offsets) return [];
+  const member = consumerOf(group, offsets);
+  const action = (label: string, cmd: Command, effect: Filter, disabled?: string): Action => ({
     label,
     disabled,
-    run: () => performAction(player, cmd, effect),
+    run: () => performAction(player, effect, cmd),
   });
+  const count = group.commit === "manual" ? 1 : 5;
+  const send = action(count > 1 ? `Send ${count}` : "Send", { type: "send", prod: PRODUCER, count }, RECORD_AVAILABLE);
+  if (!member) return [send];
+  const target = memberId(group, member);
   const crashOrRestart =
-    members[0]?.state === "dead"
-      ? key("Restart", RESTART, "consumer.positioned")
-      : key("Crash", CRASH, "consumer.stopped");
-  if (commit !== "manual")
-    return [key("Send 5", { type: "send", prod: PRODUCER, count: 5 }, "hw.advanced"), crashOrRestart];
-  const unless = (isSo: boolean, why: string) =>
-    offsets?.position == null ? "C1 is not reading. Restart it first." : isSo ? why : undefined;
+    member.state === "dead"
+      ? action("Restart", { type: "heal", target }, POSITIONED)
+      : action("Crash", { type: "fault", fault: "crash", target }, { kinds: ["consumer.stopped"] });
+  if (group.commit !== "manual") return [send, crashOrRestart];
+
+  const { position, committed } = offsets;
+  const disabledIf = (condition: boolean, reason: string) =>
+    position === null ? `${member.id} is not consuming. Restart it first.` : condition ? reason : undefined;
+  const commit = action(
+    "Commit",
+    { type: "commit", target },
+    { kinds: ["commit.stored"] },
+    disabledIf(position === (committed ?? 0), "The position has not changed. Poll first."),
+  );
+  const isOpen = transactionOf(state, group, member)?.state === "Ongoing";
+  // Wait for the output record's acknowledgement, so that it is in the log when the action ends.
+  const processed: Filter = { kinds: ["producer.acked"], d: { prod: group.id } };
   return [
-    key("Send", { type: "send", prod: PRODUCER }, "hw.advanced"),
-    key(
-      "Poll",
-      { type: "poll", target: CONSUMER, count: 1 },
-      "consumer.polled",
-      unless(offsets?.position === hw, "Nothing is left to read. Send a record."),
-    ),
-    key(
+    send,
+    {
+      label: "Poll",
+      disabled: disabledIf(position === partition.hw, "There are no new records. Send one first."),
+      run() {
+        // After a rewind, the poll would time out while the consumer still waits for its previous fetch.
+        if ((position ?? 0) < offsets.delivered_to) void player.advance(FETCH_MAX_WAIT_US);
+        return performAction(player, { kinds: ["consumer.polled"] }, { type: "poll", target, count: 1 });
+      },
+    },
+    action(
       "Process",
-      { type: "process", target: CONSUMER, count: 1 },
-      "consumer.processed",
-      unless(offsets?.position === 0, "C1 holds no record. Poll first."),
+      { type: "process", target, count: 1 },
+      processed,
+      disabledIf(position === 0, `${member.id} has no record to process. Poll first.`),
     ),
-    key(
-      "Commit",
-      { type: "commit", target: CONSUMER },
-      "commit.stored",
-      unless(offsets?.position === (offsets?.committed ?? 0), "The position has not moved. Poll first."),
-    ),
+    ...(group.is_transactional
+      ? [
+          { ...commit, run: () => commitTransaction(player, target) },
+          {
+            label: "Abort",
+            disabled: disabledIf(!isOpen, "No transaction is open. Process a record first."),
+            run: () => abortTransaction(player, target),
+          },
+        ]
+      : [commit]),
     crashOrRestart,
   ];
 }
@@ -76,14 +146,14 @@ export function crashes(player: Player, isIdempotent?: boolean): Action[] {
   ];
   const crash = (commit: CommitMode, label: string, outcome: string, crash_us = 4.5 * SECOND): Action => ({
     label,
-    note: `a new run: ${outcome}`,
+    note: `starts a new run: ${outcome}`,
     run: async () =>
       (await player.restart({ spec: specWith(commit, isIdempotent), commands: commands(crash_us) })) ?? player.play(),
   });
   return [
-    crash("sync", "Crash before the commit", "records are read twice"),
+    crash("sync", "Crash before the commit", "records are redelivered"),
     crash("before", "Crash after an early commit", "records are never processed"),
-    crash("auto", "Crash between two auto-commits", "all work since the last one is repeated", 7.5 * SECOND),
-    crash("background", "Crash after an auto-commit", "what another thread had yet to do is never done"),
+    crash("auto", "Crash between two auto-commits", "records since the last commit are redelivered", 7.5 * SECOND),
+    crash("background", "Crash after an auto-commit", "records queued for a worker thread are skipped"),
   ];
 }

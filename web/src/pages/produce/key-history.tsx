@@ -28,12 +28,12 @@ export function KeyHistory({ history }: { history: Map<Part, number[]> }) {
     value: `${offsets.length > 1 ? "offsets" : "offset"} ${offsets.length > OFFSETS_SHOWN ? "… " : ""}${offsets.slice(-OFFSETS_SHOWN).map(number).join(", ")}`,
   }));
   return (
-    <Section title="Records with its key">
+    <Section title="Records with this key">
       <Facts rows={rows} />
       <p>
         {history.size > 1
-          ? "Partitions have no order between them, so a later record may be read first."
-          : "They are in one log, so consumers read them in this order."}
+          ? "Order is guaranteed only within a partition, so a later record may be read first."
+          : "They are in one partition, so consumers read them in this order."}
       </p>
     </Section>
   );

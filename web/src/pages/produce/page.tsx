@@ -11,7 +11,8 @@ import { useScenePlayer } from "../../simulation/use-player";
 import { historyOf, KeyHistory } from "./key-history";
 import { PLAYBACK, HOLD_MS, narrate } from "./narrator";
 import { RecordDetails } from "./record-details";
-import { RecordFields, SettingsSentence, type Draft } from "./settings";
+import { exampleValue, INVALID_VALUE } from "./schemas";
+import { RecordFields, setSchema, SettingsSentence, type Draft } from "./settings";
 import Stage from "./stage";
 import { recordProgressOf } from "./record-progress";
 
@@ -29,6 +30,7 @@ const SPEC: Spec = {
   stage: "produce",
   seed: 1,
   cluster: { brokers: 3 },
+  registry: {},
   topics: [{ id: "orders", partitions: 3, rf: 3 }],
   // `batch.size` is small, so that a burst of records fills a batch. The short metadata age and request timeout make
   // the producer notice new partitions and lost responses quickly.
@@ -43,10 +45,12 @@ const SPEC: Spec = {
 };
 
 export default function Page() {
-  const draft = useSignal<Draft>({ key: "user-42", value: "2 coffees", count: "1" });
-  const drafted = (count = 1) =>
-    ({ type: "send", prod: PRODUCER, ...draft.value, key: draft.value.key || null, count }) as const;
-  const player = useScenePlayer({ v: 1, spec: SPEC }, PLAYBACK, (player) => send(player, drafted()));
+  const draft = useSignal<Draft>({ key: "user-42", count: "1" });
+  const player: Player = useScenePlayer({ v: 1, spec: SPEC }, PLAYBACK, (player) => send(player, drafted()));
+  const drafted = (count = 1) => {
+    const { key, partition, value = exampleValue(player.view.value?.state.producers[0]?.schema ?? null) } = draft.value;
+    return { type: "send", prod: PRODUCER, key: key || null, value, partition, count } as const;
+  };
   const sendDraft = async () => {
     const [count, max] = [Number(draft.value.count), player.setup?.limits.send_count ?? 1];
     return Number.isInteger(count) && count >= 1 && count <= max
@@ -57,13 +61,13 @@ export default function Page() {
     { label: "Send", run: sendDraft },
     { label: "Send 10", run: () => send(player, drafted(10)) },
     {
-      label: "Burst of many keys",
-      run: () => send(player, { type: "send", prod: PRODUCER, value: draft.value.value, count: 80 }),
+      label: "Send 80 keys",
+      run: () => send(player, { type: "send", prod: PRODUCER, value: drafted().value, count: 80 }),
     },
   ];
   const droppedResponse = {
-    label: "Send, and lose the answer",
-    note: "the producer sends the batch again",
+    label: "Send, and drop the ack",
+    note: "the producer retries the batch",
     run: () => dropResponse(player, drafted()),
   };
   const toFollower = ({ topics }: State): Action[] => {
@@ -72,7 +76,27 @@ export default function Page() {
     if (!partition || to === undefined) return [];
     // Send without a key, because the key might hash to a different partition.
     const run = () => send(player, { ...drafted(), key: null, partition: partition.id, to });
-    return [{ label: "Send to a follower", note: `Broker ${to} refuses a record for P${partition.id}`, run }];
+    return [{ label: "Send to a follower", note: `Broker ${to} rejects a record for P${partition.id}`, run }];
+  };
+  const schemaErrors = ({ producers: [producer], registry }: State): Action[] => {
+    if (!producer) return [];
+    const latest = registry?.subjects[0]?.versions.at(-1)?.schema;
+    const isOff = producer.schema === null;
+    const incompatible = latest === "changed_type" ? "base" : "changed_type";
+    return [
+      {
+        label: "Send an invalid value",
+        note: "the serializer rejects it",
+        disabled: isOff ? "Turn Schema Registry on first." : undefined,
+        run: () => send(player, { ...drafted(), value: INVALID_VALUE }),
+      },
+      {
+        label: "Send with an incompatible schema",
+        note: "Schema Registry rejects the schema",
+        disabled: isOff || !latest ? "Turn Schema Registry on and send a record first." : undefined,
+        run: async () => (await setSchema({ player, producer, draft }, incompatible)) ?? send(player, drafted()),
+      },
+    ];
   };
   return (
     <Scene
@@ -80,20 +104,26 @@ export default function Page() {
       title="Producing"
       narration={narrate}
       stage={(view) => <Stage view={view} />}
-      settings={({ state: { producers, topics } }) => (
-        <>
-          <RecordFields draft={draft} send={sendDraft} />
-          {producers[0] && topics[0] && (
+      settings={({ state: { producers, topics } }) =>
+        producers[0] &&
+        topics[0] && (
+          <>
+            <RecordFields player={player} producer={producers[0]} draft={draft} send={sendDraft} />
             <SettingsSentence player={player} producer={producers[0]} topic={topics[0]} draft={draft} />
-          )}
-        </>
-      )}
+          </>
+        )
+      }
       controls={() => (
         <span class="scene-keys">
           <Buttons actions={sends} />
         </span>
       )}
-      faults={({ state }) => [droppedResponse, ...toFollower(state), ...faultMenu(state, player)]}
+      faults={({ state }) => [
+        droppedResponse,
+        ...toFollower(state),
+        ...schemaErrors(state),
+        ...faultMenu(state, player),
+      ]}
       panel={(view) => (
         <>
           <RecordDetails progress={recordProgressOf(view)} />

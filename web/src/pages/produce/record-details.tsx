@@ -3,9 +3,9 @@ import { count, duration, number } from "../../text/format";
 import { partName } from "../../text/names";
 import type { RecordProgress } from "./record-progress";
 
-/** Lists the details of the most recently sent record. Each value is a dash until its step has completed. */
+/** Lists the details of the most recently sent record. Each value is a dash until its stage has completed. */
 export function RecordDetails({ progress }: { progress: RecordProgress }) {
-  const { serialized, partitioned, batched, request, acked, offset, segment } = progress;
+  const { serialized, partitioned, batched, request, acked, offset, segment, version, rejection } = progress;
   const fact = (name: string, testId: string, value?: string | number | null, note?: string) => ({
     name,
     testId,
@@ -13,7 +13,8 @@ export function RecordDetails({ progress }: { progress: RecordProgress }) {
     note,
   });
   return (
-    <Section title="Your last record">
+    <Section title="Last record sent">
+      {rejection && <p data-testid="rejection">{rejection.d.message ?? rejection.d.code}</p>}
       <Facts
         rows={[
           fact(
@@ -21,11 +22,10 @@ export function RecordDetails({ progress }: { progress: RecordProgress }) {
             "bytes",
             serialized && `${serialized.d.key_bytes ?? 0} + ${count(serialized.d.value_bytes, "byte")}`,
           ),
-          fact("Hash", "hash", partitioned?.d.hash?.toString()),
-          partitioned?.d.how === "murmur2" && fact("Without its sign bit", "masked", partitioned.d.masked?.toString()),
+          version !== undefined && fact("Schema", "schema", `id ${version.id}, version ${version.version}`),
           fact("Partition", "partition", partitioned && partName(partitioned.d.part)),
           fact("Batch", "batch", batched && `${count(batched.d.count, "record")}, ${count(batched.d.bytes, "byte")}`),
-          fact("Left after", "batch-age", request && `${duration(request.d.age_us)} (${request.d.reason})`),
+          fact("Sent after", "batch-age", request && `${duration(request.d.age_us)} (${request.d.reason})`),
           fact(
             "Sequence number",
             "sequence",
@@ -33,12 +33,15 @@ export function RecordDetails({ progress }: { progress: RecordProgress }) {
           ),
           fact("Offset", "offset", segment === undefined ? offset : `${number(offset)}, in segment ${number(segment)}`),
           fact(
-            "“Written” after",
+            "Acknowledged after",
             "ack-latency",
-            acked && (acked.d.base_offset === null ? "not asked for" : duration(acked.d.latency_us)),
+            acked && (acked.d.base_offset === null ? "no ack (acks=0)" : duration(acked.d.latency_us)),
           ),
         ]}
       />
+      {version && (
+        <p>Ottla’s Schema Registry is built into the brokers. With Apache Kafka, it is a separate service.</p>
+      )}
     </Section>
   );
 }

@@ -1,21 +1,96 @@
 import type { StageProps } from "../../frame/scene";
-import { Sized } from "../../marks/drawing";
-import { Pipeline } from "./pipeline";
-import { Steps, PartitionFormula } from "./partition-formula";
-import { recordProgressOf } from "./record-progress";
+import { Drawing, Sized } from "../../marks/drawing";
+import { Flights, type Flight } from "../../marks/flights";
+import type { Event } from "../../contract";
+import { fit, textWidth } from "../../marks/measure";
+import { partitionOf } from "../../text/names";
+import { Accumulator, ProducerCaption, Sender, senderPath } from "./batches";
+import { computeLayout, type Layout } from "./layout";
+import { Partitioner } from "./partitioner";
+import { Replicas, replicationPath, TopicCaption } from "./replicas";
+import { Registry, registryPath, Serializer } from "./serializer";
+import "../../closeups/closeups.css";
+import "../../closeups/progress.css";
 import "./produce.css";
+
+/** Each stage's name, glossary term, area of the layout, and task. */
+const STAGES = [
+  ["Serializer", "Serializer", "serializer", "turns the key and value into bytes"],
+  ["Partitioner", "Partitioner", "partitioner", "chooses a partition"],
+  ["Accumulator", "Accumulator", "accumulator", "batches records"],
+  ["Sender", "Sender", "sender", ""],
+  ["Leader", "Leader and follower", "leader", "appends and assigns the offset"],
+  ["Followers/ISR", "ISR", "followers", "replicate"],
+] as const;
 
 /** Always highlights the tracked record, so it takes no `highlight` prop. */
 export default function Stage({ view }: Pick<StageProps, "view">) {
-  const [progress, { producers, topics }] = [recordProgressOf(view), view.state];
-  const producer = producers.find(({ id }) => id === progress.sent?.d.prod) ?? producers[0];
-  const topic = topics.find(({ id }) => id === producer?.topic);
-  if (!producer || !topic) return null;
+  const producer = view.state.producers[0];
+  if (!producer) return null;
+  return <Sized>{(width, height) => <Pipeline {...computeLayout(view, producer, width, height)} />}</Sized>;
+}
+
+function Pipeline(layout: Layout) {
+  const { view, logs, width, height } = layout;
+  return (
+    <Drawing width={width} height={height} label="The six stages from the producer to the partition logs">
+      <Headings {...layout} />
+      <Registry {...layout} />
+      <Serializer {...layout} />
+      <Partitioner {...layout} />
+      {logs.map((log) => (
+        <>
+          <Accumulator {...layout} {...log} />
+          <Sender {...layout} {...log} />
+          <Replicas {...layout} {...log} />
+        </>
+      ))}
+      <ProducerCaption {...layout} />
+      <TopicCaption {...layout} />
+      <Flights view={view} route={(event) => route(layout, event)} />
+    </Drawing>
+  );
+}
+
+function Headings(layout: Layout) {
+  const { stages, failed } = layout.progress;
   return (
     <>
-      <Steps progress={progress} />
-      <PartitionFormula progress={progress} partitions={topic.partitions.length} />
-      <Sized>{(width) => <Pipeline view={view} progress={progress} producer={producer} width={width} />}</Sized>
+      {STAGES.map(([name, word, area, task], index) => {
+        const [{ x, y, width }, title, isCurrent] = [layout[area], `${index + 1} ${name}`, index === stages - 1];
+        const line = isCurrent ? (failed ? "severed" : "highlight") : index < stages ? "mark" : "cut";
+        return (
+          <g data-word={word} data-testid={isCurrent ? "current-stage" : undefined}>
+            <path class={line} d={`M${x} ${y + 1}h${width}`} />
+            <text x={x} y={y + 18}>
+              <tspan class={`label strong ${isCurrent ? (failed ? "bad" : "now") : ""}`}>{title}</tspan>
+              <tspan dx={8}>{fit([task, ""], width - textWidth(title, "strong") - 8)}</tspan>
+            </text>
+          </g>
+        );
+      })}
     </>
   );
+}
+
+function route(layout: Layout, event: Event): Flight | null {
+  const isTracked = event.recs.includes(layout.progress.rec);
+  const flight = (path: string | null, appearance: Flight["appearance"]) =>
+    path === null ? null : { path, appearance, count: event.recs.length || 1 };
+  switch (event.kind) {
+    case "schema.requested":
+      return flight(registryPath(layout), "request");
+    case "schema.resolved":
+      return flight(registryPath(layout), "response");
+    case "producer.request":
+      return flight(senderPath(layout, partitionOf(event.d.part)), isTracked ? "highlight" : "record");
+    case "log.copied":
+      return isTracked ? flight(replicationPath(layout, event.d.broker), "highlight") : null;
+    case "producer.acked":
+      return isTracked && event.d.base_offset !== null
+        ? flight(senderPath(layout, partitionOf(event.d.part)), "response")
+        : null;
+    default:
+      return null;
+  }
 }

@@ -28,18 +28,18 @@ export function faults(state: State, player: Player): Action[] {
   const last = followers.at(-1);
   const experiments: (Action | false)[] = [
     {
-      label: "Stop the leader before it is copied",
-      note: "cut off, it stores three records, then stops: try each acks",
+      label: "Crash the leader before replication",
+      note: "three records reach only the leader; try each acks setting",
       run: () => crashBeforeReplication(player, `broker:${partition.leader}`, producer.id),
     },
     last !== undefined && {
-      label: "Keep a follower from copying",
-      note: "the high watermark waits until it leaves the ISR",
-      run: () => player.command(cutOff(last)),
+      label: "Isolate a follower",
+      note: "it leaves the ISR after replica.lag.time.max.ms",
+      run: () => player.command(isolate(last)),
     },
-    followers.length === 2 && {
-      label: "Stop both followers",
-      note: "min.insync.replicas decides whether writes go on",
+    followers.length > 1 && {
+      label: "Crash all followers",
+      note: "min.insync.replicas decides whether writes continue",
       run: () => player.command(...followers.map(crash)),
     },
   ];
@@ -47,7 +47,7 @@ export function faults(state: State, player: Player): Action[] {
 }
 
 const crash = (target: Id): Command => ({ type: "fault", fault: "crash", target });
-const cutOff = (target: Id): Command => ({ type: "fault", fault: "cut", target, from: "brokers" });
+const isolate = (target: Id): Command => ({ type: "fault", fault: "cut", target, from: "brokers" });
 
 /**
  * Followers replicate a record within milliseconds, so the user cannot crash the leader in time by hand. This function
@@ -55,7 +55,7 @@ const cutOff = (target: Id): Command => ({ type: "fault", fault: "cut", target, 
  */
 function crashBeforeReplication(player: Player, leader: Id, prod: string): ActionResult {
   return firstError(
-    player.command(cutOff(leader), { type: "send", prod, count: 3 }),
+    player.command(isolate(leader), { type: "send", prod, count: 3 }),
     player.advance(SECOND, [{ kinds: ["log.appended"] }]),
     player.advance(RESPONSE_US),
     player.command(crash(leader)),

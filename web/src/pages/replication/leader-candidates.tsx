@@ -19,20 +19,19 @@ export function LeaderCandidates({ state, player }: { state: State; player: Play
   );
   const rows = ids.map((id): Fact => {
     const broker = brokerOf(state, id);
-    const syncStatus = isr.includes(id) ? "in sync" : elr.includes(id) ? "eligible" : "out of sync";
+    const syncStatus = isr.includes(id) ? "in sync" : elr.includes(id) ? "in the ELR" : "out of sync";
     return {
       name: `Broker ${id}`,
       note: (broker && !broker.is_running && brokerProblem(broker)) || syncStatus,
-      value: id === leader ? "leads" : id === candidates[0] ? "next" : candidates.includes(id) ? "after that" : "no",
+      value: id === leader ? "leader" : id === candidates[0] ? "next" : candidates.includes(id) ? "later" : "no",
       appearance: id === leader ? "now" : undefined,
     };
   });
-  const toHandle = ids.filter((id) => id === leader || brokerOf(state, id)?.faults.length);
   return (
-    <Section title={`Who can lead P${partition.id}?`}>
+    <Section title={`Leader election for P${partition.id}`}>
       <p>
-        The first copy in the list that is in sync.
-        {elr.length > 0 && " Else an eligible one: it has all below the high watermark."}
+        The KRaft controller elects the first replica that is in the ISR.
+        {elr.length > 0 && " Next comes the ELR, whose replicas have every record below the high watermark."}
       </p>
       <Facts rows={rows} />
       <Facts
@@ -42,11 +41,17 @@ export function LeaderCandidates({ state, player }: { state: State; player: Play
           { name: "Leader epoch", value: epoch, testId: "epoch" },
         ]}
       />
+      {leader === null && (
+        <p>
+          If every candidate has crashed, Ottla compares their logs after they restart and elects the most complete one.
+          Apache Kafka elects the last known leader.
+        </p>
+      )}
       <div class="row">
         <Buttons
           actions={bind(
             player,
-            toHandle.flatMap((id) => faultsOf(`broker:${id}`, state).slice(0, 1)),
+            ids.flatMap((id) => faultsOf(`broker:${id}`, state).slice(0, 1)),
           )}
         />
       </div>

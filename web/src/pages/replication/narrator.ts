@@ -1,13 +1,15 @@
 // Narration for the Replication scene. In order of priority: a recent incident, a stalled partition, the tracked
 // record, the steady state.
 
-import { pendingReplicas, brokerOf, leaderOf, unreplicatedTail } from "../../closeups/replica-status";
+import { brokerOf, isStaleLeader, leaderOf, pendingReplicas, unreplicatedTail } from "../../closeups/replica-status";
 import { INCIDENTS, leadingIncident, narrateIncident, makeNarration, type Narration } from "../../cluster/incidents";
 import { narrateRecord } from "../../cluster/journey";
-import { partitionsOf, type TopicPartition } from "../../cluster/entities";
+import { canReplicate, partitionsOf, type TopicPartition } from "../../cluster/entities";
 import type { Event, EventOf } from "../../contract";
-import { capitalize, duration, list, number, SECOND, spelledCount, spellOut } from "../../text/format";
+import { capitalize, count, duration, number, SECOND, spelledCount } from "../../text/format";
 import { lastOf, ofKind, type PlaybackConfig, type View } from "../../simulation/view";
+import { brokerNames } from "../../text/names";
+import { historyQueries } from "./stage";
 import { APPENDS, phantomsOf } from "./unsafe-reader";
 
 /** Every `ROUND`th record is tracked. */
@@ -24,7 +26,7 @@ const LOSS_KNOWN_US = SECOND / 2;
 const isGroupEvent = ({ on }: Event) => /^(group|cons):/.test(on);
 
 export const PLAYBACK: PlaybackConfig = {
-  historyQueries: [{ list: INCIDENTS, limit: 24 }, APPENDS],
+  historyQueries: [{ list: INCIDENTS, limit: 24 }, APPENDS, ...historyQueries],
   list: [{ level: "notice" }, { kinds: [...RECORD_EVENTS] }],
   follow: ({ state }) => Math.round(state.ledger.sent / ROUND) * ROUND || null,
   // Include the previous and the next tracked record, because stepping backward or forward can reach their events.
@@ -39,7 +41,7 @@ export const PLAYBACK: PlaybackConfig = {
 
 export function narrate(view: View, hasUnsafeReader = false): Narration {
   const [log, incident] = [partitionsOf(view.state)[0], incidentOf(view)];
-  if (!log) return makeNarration(null, "This run has no partition.", "So there is nothing to copy.");
+  if (!log) return makeNarration(null, "This run has no partition.", "There is nothing to replicate.");
   return (
     (hasUnsafeReader ? narratePhantoms(view, log, incident) : null) ??
     (incident && narratePartitionIncident(incident, view, log)) ??
@@ -51,8 +53,8 @@ export function narrate(view: View, hasUnsafeReader = false): Narration {
 
 const UNSAFE_READER_NARRATION = makeNarration(
   null,
-  "Imagine a reader that does not wait for copies.",
-  "Stop the leader before it is copied, and see what that reader would get.",
+  "Suppose that consumers could read above the high watermark.",
+  "Crash the leader before replication to see what they would read.",
 );
 
 /**
@@ -76,13 +78,13 @@ function narratePhantoms(
   if (phantoms.every(({ resentTo }) => resentTo !== undefined))
     return makeNarration(
       null,
-      "The producer has sent the vanished records again.",
-      "It had not heard “written”. With acks=1 they would be gone for good.",
+      "The producer has retried the records that were not replicated.",
+      "It had received no ack for them, so they are not lost.",
     );
   return makeNarration(
     `part:${part}`,
-    `An unsafe reader would hold ${spelledCount(phantoms.length, "record")} that vanished.`,
-    "Real readers saw none of that: they stop at the high watermark.",
+    `A consumer at the LEO would have read ${spelledCount(phantoms.length, "record")} that the new leader lacked.`,
+    "Real consumers stop at the high watermark, which prevents this.",
   );
 }
 
@@ -100,132 +102,173 @@ const acksOf = ({ state }: View) => state.producers[0]?.config.acks;
 
 function narratePartitionIncident(event: Event, view: View, log: TopicPartition): Narration | null {
   const { state } = view;
-  const { part, topic, partition } = log;
-  const stopped = state.brokers
-    .filter(({ is_running, is_fenced }) => !is_running && !is_fenced)
-    .map(({ id }) => `Broker ${id}`);
-  if (event.kind === "fault.injected" && stopped.length > 1)
-    return makeNarration(
-      null,
-      `${list(stopped)} have stopped.`,
-      "Nobody knows yet: only their missing heartbeats will tell.",
-    );
-  if (event.kind === "fault.injected")
-    return narrateUnreplicatedCrash(event, view, log) ?? narrateIncident(event, state);
-  if (event.kind === "leader.elected" && event.d.clean) return narrateElection(event, view);
-  if (event.kind === "loss.detected" && !event.d.acked)
-    return makeNarration(
-      null,
-      `${capitalize(spelledCount(state.ledger.lost_unacked, "record is", "records are"))} lost so far.`,
-      "The producer asked for no answer, so it will never know.",
-    );
-  if (event.kind === "loss.detected") {
-    const why =
-      acksOf(view) === "1"
-        ? "With acks=1 the producer heard “written” before anybody had a copy."
-        : "The producer had heard “written”, but the new leader had no copy.";
-    return makeNarration(
-      null,
-      `Broker ${partition.leader} leads now, and ${spelledCount(event.recs.length, "record is", "records are")} lost.`,
-      why,
-    );
+  switch (event.kind) {
+    case "fault.injected":
+      return narrateUnreplicatedCrash(event, view, log) ?? narrateCrashes(view) ?? narrateIncident(event, state);
+    case "leader.elected":
+      return event.d.to === log.partition.leader ? narrateElection(event, view, log) : null;
+    case "loss.detected":
+      return event.d.acked
+        ? makeNarration(
+            null,
+            `${capitalize(spelledCount(state.ledger.lost_acked, "acknowledged record is", "acknowledged records are"))} lost.`,
+            "The old leader sent the ack, but the new leader never fetched the data.",
+          )
+        : makeNarration(
+            null,
+            `${capitalize(spelledCount(state.ledger.lost_unacked, "record is", "records are"))} lost so far.`,
+            "With acks=0 there is no response, so the producer cannot detect it.",
+          );
+    case "isr.shrunk":
+      return narrateIsrShrink(event, view, log);
+    default:
+      return narrateIncident(event, state);
   }
-  if (event.kind === "isr.shrunk") {
-    const { broker } = event.d;
-    const why = brokerOf(state, broker)?.is_fenced
-      ? "Its heartbeats ended"
-      : `It was behind for over ${duration(topic.lag_max_us)}`;
-    return (
-      narrateSmallIsr(view, log) ??
-      makeNarration(
-        `rep:${part}@${broker}`,
-        `Broker ${broker} has left the ISR.`,
-        `${why}. The leader no longer waits for it.`,
-      )
-    );
-  }
-  return narrateIncident(event, state);
 }
 
-/** Explains why "Stop the leader before it is copied" appears as two faults on the timeline. */
+function narrateCrashes({ state }: View): Narration | null {
+  const down = state.brokers.filter(({ is_running, is_fenced }) => !is_running && !is_fenced).map(({ id }) => id);
+  return down.length > 1
+    ? makeNarration(
+        null,
+        `${brokerNames(down)} are down.`,
+        "The KRaft controller fences them when their sessions time out.",
+      )
+    : null;
+}
+
+/** Explains why "Crash the leader before replication" appears as two faults on the timeline. */
 function narrateUnreplicatedCrash(
   { d, t_us }: EventOf<"fault.injected">,
   { pastEvents }: View,
   { partition }: TopicPartition,
 ): Narration | null {
   const before = ofKind(pastEvents, "fault.injected").at(-2);
-  const wasCut = before?.d.fault === "cut" && before.d.target === d.target && t_us - before.t_us < SECOND;
-  if (!wasCut || d.fault !== "crash" || d.target !== `broker:${partition.leader}`) return null;
-  const stored = ofKind(pastEvents, "log.appended").flatMap(({ seq, recs }) => (seq > before.seq ? recs : []));
+  const wasIsolated = before?.d.fault === "cut" && before.d.target === d.target && t_us - before.t_us < SECOND;
+  if (!wasIsolated || d.fault !== "crash" || d.target !== `broker:${partition.leader}`) return null;
+  const appended = ofKind(pastEvents, "log.appended").flatMap(({ seq, recs }) => (seq > before.seq ? recs : []));
   return makeNarration(
     d.target,
-    `Broker ${partition.leader} was cut off, stored ${spelledCount(stored.length, "record")}, and stopped.`,
-    "Without the cut, its followers would have copied within milliseconds.",
+    `Broker ${partition.leader} was isolated, appended ${spelledCount(appended.length, "record")}, and crashed.`,
+    "Otherwise, its followers would have fetched within milliseconds.",
   );
 }
 
-function narrateElection({ t_us, d: { part, from, to } }: EventOf<"leader.elected">, view: View): Narration {
-  const old = brokerOf(view.state, from);
-  const cause =
-    !old || old.faults.length === 0 ? "" : `Broker ${from} ${old.is_running ? "fell silent" : "stopped"}, so `;
+/** Returns a sentence on how Kafka differs, if Ottla fenced the broker because its process exited. */
+function immediateFencing({ state }: View, id: number | null): string | undefined {
+  const broker = brokerOf(state, id);
+  if (!broker?.faults.some(({ fault }) => fault === "kill" || fault === "wipe")) return undefined;
+  return `Ottla fenced Broker ${id} when its socket closed. Kafka waits up to ${duration(broker.session_us)}.`;
+}
+
+function narrateIsrShrink({ d, t_us }: EventOf<"isr.shrunk">, view: View, log: TopicPartition): Narration | null {
+  if (log.partition.isr.includes(d.broker) || log.partition.leader === null) return null;
+  const broker = brokerOf(view.state, d.broker);
+  const makeShrink = (why: string) =>
+    makeNarration(`rep:${d.part}@${d.broker}`, `Broker ${d.broker} has left the ISR.`, why);
+  const difference = immediateFencing(view, d.broker);
+  if (difference) return makeShrink(difference);
+  const hasRestarted = ofKind(view.pastEvents, "fault.cleared").some((heal) => t_us - heal.t_us < SECOND);
+  return (
+    narrateSmallIsr(view, log) ??
+    makeShrink(
+      broker?.is_fenced || hasRestarted
+        ? "The KRaft controller removed it, so the leader no longer waits for it."
+        : `It lagged for more than ${duration(log.topic.lag_max_us)} (replica.lag.time.max.ms).`,
+    )
+  );
+}
+
+function narrateElection(event: EventOf<"leader.elected">, view: View, log: TopicPartition): Narration | null {
+  const { part, from, to, clean } = event.d;
+  const makeElection = (outcome: string) =>
+    makeNarration(`rep:${part}@${to}`, `The KRaft controller elected Broker ${to} as the leader of P0.`, outcome);
+  if (isUncleanRecovery(event, view, log))
+    return makeElection("Ottla compared the restarted logs. Kafka elects the last known leader.");
+  if (!clean) return narrateIncident(event, view.state);
   const { lost_acked, lost_unacked } = view.state.ledger;
-  const isLossDue = acksOf(view) !== "all" && view.t_us - t_us < LOSS_KNOWN_US;
-  const outcome =
-    lost_acked + lost_unacked > 0 || isLossDue
-      ? "It is the first copy in the list that can lead."
-      : acksOf(view) === "all"
-        ? "It had every acknowledged record. Nothing is lost."
-        : "By luck it had every record. Now stop a leader before it is copied.";
-  return makeNarration(`rep:${part}@${to}`, `${cause}Broker ${to} leads P0 now.`, outcome);
+  const isLossDue = acksOf(view) !== "all" && view.t_us - event.t_us < LOSS_KNOWN_US;
+  return makeElection(
+    immediateFencing(view, from) ??
+      (lost_acked + lost_unacked > 0 || isLossDue
+        ? "It had every record below the high watermark."
+        : acksOf(view) === "all"
+          ? "It had every acknowledged record, so none was lost."
+          : `Nothing was lost this time, but acks=${acksOf(view)} does not guarantee that.`),
+  );
+}
+
+/** Returns whether an offline partition got a leader that had itself crashed. See ADR 0009. */
+function isUncleanRecovery({ d, seq }: EventOf<"leader.elected">, { pastEvents }: View, { topic }: TopicPartition) {
+  if (!d.clean && topic.config["unclean.leader.election.enable"] === "true") return false;
+  const earlier = pastEvents.filter((event) => event.seq < seq);
+  const fault = ofKind(earlier, "fault.injected").findLast((event) => event.d.target === `broker:${d.to}`);
+  const rejoined = ofKind(earlier, "isr.expanded").findLast((event) => event.d.broker === d.to);
+  return (
+    lastOf(earlier, "part.offline", "leader.elected")?.kind === "part.offline" &&
+    (fault?.d.fault === "crash" || fault?.d.fault === "kill") &&
+    fault.seq > (rejoined?.seq ?? 0)
+  );
 }
 
 function narrateStall(view: View, log: TopicPartition): Narration | null {
+  const { state } = view;
   const { part, partition } = log;
-  const [leader, replica] = [brokerOf(view.state, partition.leader), leaderOf(partition)];
+  const [leader, replica] = [brokerOf(state, partition.leader), leaderOf(partition)];
   if (!leader || !replica)
     return makeNarration(
       null,
-      "P0 is offline: nobody may lead it.",
-      "Restart the stopped brokers, or allow any copy and risk a loss.",
+      "P0 is offline: no available replica is known to have every record.",
+      state.brokers.some(({ faults }) => faults.length > 0)
+        ? "Recover the brokers, or enable unclean leader election and risk a loss."
+        : "Ottla compares the replicas’ logs. Kafka elects the last known leader.",
     );
   if (!leader.is_running) {
     const alone = unreplicatedTail(partition, replica, leader).length;
-    const fact =
-      alone > 0
-        ? `Broker ${leader.id} is down, with ${spelledCount(alone, "record")} that nobody copied.`
-        : `Broker ${leader.id} is down, and still counts as the leader.`;
     return makeNarration(
       "ctrl:active",
-      fact,
-      `The controller chooses another only after ${duration(leader.session_us)} of silence.`,
+      alone > 0
+        ? `Broker ${leader.id} is down, with ${spelledCount(alone, "record")} that no follower has fetched.`
+        : `Broker ${leader.id} is down, but it is still the leader.`,
+      state.controller.active === null
+        ? "Without an active KRaft controller, there can be no election."
+        : "The KRaft controller elects a new leader after the session timeout.",
     );
   }
-  const late = pendingReplicas(partition).filter(
-    ({ id }) => leader.faults.length > 0 || brokerOf(view.state, id)?.faults.length,
-  );
-  if (late.length === 0) return narrateSmallIsr(view, log);
-  return makeNarration(
-    `part:${part}`,
-    `The high watermark waits for ${list(late.map(({ id }) => `Broker ${id}`))}.`,
-    "Nobody may read above it: a new leader might lack those records.",
-  );
+  const stale = state.brokers.find((broker) => isStaleLeader(log, broker, view.pastEvents));
+  const late = pendingReplicas(partition)
+    .map(({ id }) => id)
+    .filter((id) => leader.faults.length > 0 || brokerOf(state, id)?.faults.length);
+  if (late.length > 0 && partition.isr.length >= log.topic.min_isr)
+    return makeNarration(
+      `part:${part}`,
+      `The high watermark waits for ${brokerNames(late)}, still in the ISR.`,
+      "Consumers cannot read above it: a new leader might lack those records.",
+    );
+  if (stale)
+    return makeNarration(
+      `broker:${stale.id}`,
+      `Broker ${leader.id} leads P0, but Broker ${stale.id} has not learned of the election.`,
+      "It cannot reach the KRaft controller, so it still acts as the leader.",
+    );
+  return narrateSmallIsr(view, log);
 }
 
 function narrateSmallIsr(view: View, { part, topic, partition: { isr, leader } }: TopicPartition): Narration | null {
-  if (isr.length >= topic.min_isr)
-    return isr.length > 1
-      ? null
-      : makeNarration(
-          `part:${part}`,
-          `Only Broker ${leader} is in sync, and writes go on.`,
-          "“Written” now means one copy. If its disk dies, those records are lost.",
-        );
+  const acks = acksOf(view);
+  if (isr.length < topic.min_isr)
+    return makeNarration(
+      `part:${part}`,
+      `The ISR has ${count(isr.length, "replica")}, but min.insync.replicas is ${topic.min_isr}.`,
+      acks === "all"
+        ? "The leader rejects acks=all writes with NOT_ENOUGH_REPLICAS."
+        : `The leader accepts acks=${acks} writes, but the high watermark cannot move.`,
+    );
+  if (isr.length > 1) return null;
   return makeNarration(
     `part:${part}`,
-    `${capitalize(spelledCount(isr.length, "copy is", "copies are"))} in sync, and ${spellOut(topic.min_isr)} are needed.`,
-    acksOf(view) === "all"
-      ? "Writes are rejected, so nothing is promised that could be lost."
-      : `With acks=${acksOf(view)} writes are still taken, but nobody may read them.`,
+    `Only Broker ${leader} is in the ISR, which min.insync.replicas=1 allows.`,
+    "Even with acks=all, new records are lost if its disk fails.",
   );
 }
 
@@ -235,8 +278,8 @@ function narrateTrackedRecord({ tracked, rec, state, t_us }: View): Narration | 
   if (last.kind === "hw.advanced")
     return makeNarration(
       `rec:${rec}`,
-      `The high watermark moves on to ${number(last.d.to)}.`,
-      "Each follower asked for the next offset, which proves that it has this one.",
+      `The high watermark has advanced to ${number(partitionsOf(state)[0]?.partition.hw)}.`,
+      "A follower confirms a record by fetching from the next offset.",
     );
   const text = narrateRecord(
     tracked.filter(({ seq }) => seq <= last.seq),
@@ -245,16 +288,24 @@ function narrateTrackedRecord({ tracked, rec, state, t_us }: View): Narration | 
   return text && { text, highlight: `rec:${rec}` };
 }
 
+const ACKS_EXPLANATIONS: Record<string, string> = {
+  all: "With acks=all, the leader acknowledges once the whole ISR has a record.",
+  "1": "With acks=1, the leader acknowledges before any follower has fetched.",
+  "0": "With acks=0, the producer sends and does not wait for any ack.",
+};
+
 function narrateSteadyState(view: View, { partition: { leader, isr, replicas } }: TopicPartition): Narration {
-  const fact = `Broker ${leader} leads P0, and ${spelledCount(isr.length - 1, "follower copies", "followers copy")} it.`;
-  const out = replicas.find(({ id }) => !isr.includes(id));
-  if (out)
-    return makeNarration(null, fact, `Broker ${out.id} is out of sync: nobody waits for it, and it cannot lead.`);
+  const fact = `Broker ${leader} leads P0, with ${spelledCount(isr.length - 1, "in-sync follower")}.`;
+  const isUnreachable = (id: number) => !canReplicate(brokerOf(view.state, leader), brokerOf(view.state, id));
+  const unreachable = isr.filter((id) => id !== leader && isUnreachable(id));
+  const out = replicas.map(({ id }) => id).filter((id) => !isr.includes(id));
   return makeNarration(
     null,
     fact,
-    acksOf(view) === "all"
-      ? "Break something, and see what the copies are for."
-      : "The producer does not wait for them. Stop the leader before it is copied.",
+    unreachable.length > 0
+      ? `${brokerNames(unreachable)} cannot fetch, and will fall behind.`
+      : out.length > 0
+        ? `The leader does not wait for ${brokerNames(out)}, outside the ISR.`
+        : (ACKS_EXPLANATIONS[acksOf(view) ?? "all"] ?? ""),
   );
 }

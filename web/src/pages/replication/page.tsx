@@ -5,7 +5,7 @@ import { ACKS } from "../../controls/choices";
 import { Setting } from "../../controls/setting";
 import { Scene } from "../../frame/scene";
 import { range } from "../../marks/geometry";
-import { SECOND } from "../../text/format";
+import { duration, SECOND } from "../../text/format";
 import { setter } from "../../simulation/change";
 import type { Player } from "../../simulation/player";
 import { useScenePlayer } from "../../simulation/use-player";
@@ -15,14 +15,14 @@ import Stage from "./stage";
 import { LeaderCandidates } from "./leader-candidates";
 import { UnsafeReader } from "./unsafe-reader";
 
-const SPEC: Spec = {
+const specFor = (rf: number): Spec => ({
   v: 1,
   name: "Replication",
   stage: "replication",
   seed: 1,
   // Kafka's defaults (30 s for replica lag, 2 min for delivery) are too long to watch.
-  cluster: { brokers: 3, config: { "replica.lag.time.max.ms": "10000" } },
-  topics: [{ id: "orders", partitions: 1, rf: 3, config: { "min.insync.replicas": "2" } }],
+  cluster: { brokers: rf, config: { "replica.lag.time.max.ms": "10000" } },
+  topics: [{ id: "orders", partitions: 1, rf, config: { "min.insync.replicas": "2" } }],
   producers: [
     {
       id: "Orders",
@@ -33,20 +33,25 @@ const SPEC: Spec = {
     },
   ],
   groups: [{ id: "billing", topic: "orders", members: 1, commit: "auto" }],
-};
+});
+
+/** A run that starts with some records in the log. */
+const runFor = (rf: number) => ({ v: 1, spec: specFor(rf), t_us: 11 * SECOND }) as const;
+
+const REPLICATION_FACTORS = [2, 3, 4, 5].map((value) => ({ value, note: "starts a new run" }));
 
 const ELECTIONS = [
-  { value: "false", label: "stays offline", note: "it waits for a copy that has everything" },
-  { value: "true", label: "takes any copy as leader", note: "what that copy lacks is lost" },
+  { value: "false", label: "disabled", note: "the partition stays offline until a complete replica returns" },
+  { value: "true", label: "enabled", note: "an out-of-sync replica may lead; the records that it lacks are lost" },
 ];
 
-const READERS = [
-  { value: false, label: "at the high watermark", note: "as every broker makes them" },
-  { value: true, label: "at the log end (what if)", note: "no broker allows it: see what would vanish" },
+const READ_LIMITS = [
+  { value: false, label: "the high watermark", note: "enforced by every broker" },
+  { value: true, label: "the LEO (what if)", note: "not possible in Kafka; shows what could go wrong" },
 ];
 
 export default function Page() {
-  const player = useScenePlayer({ v: 1, spec: SPEC, t_us: 11 * SECOND }, PLAYBACK);
+  const player = useScenePlayer(runFor(3), PLAYBACK);
   const isUnsafe = useSignal(false);
   const hasUnsafeReader = isUnsafe.value;
   return (
@@ -78,30 +83,33 @@ function SettingsSentence({ state, player, isUnsafe }: { state: State; player: P
   const ofTopic = (name: string) => ({ name, onChange: setter(player, `topic:${topic.id}`, name) });
   const [acks = "", unclean] = [producer.config.acks, "unclean.leader.election.enable"];
   return (
-    <>
-      <p>
-        The producer waits for{" "}
-        <Setting name="acks" value={acks} choices={ACKS} onChange={setter(player, `prod:${producer.id}`, "acks")} /> (
-        <code>acks={acks}</code>). At least{" "}
-        <Setting
-          {...ofTopic("min.insync.replicas")}
-          value={String(topic.min_isr)}
-          choices={range(1, topic.rf + 1).map(String)}
-        />{" "}
-        must be in sync (<code>min.insync.replicas</code>).
-      </p>
-      <p>
-        With no safe copy left, P0{" "}
-        <Setting {...ofTopic(unclean)} value={topic.config[unclean] ?? "false"} choices={ELECTIONS} /> (
-        <code>{unclean}</code>). Readers stop{" "}
-        <Setting<boolean>
-          name="Readers"
-          value={isUnsafe.value}
-          choices={READERS}
-          onChange={(value) => (isUnsafe.value = value)}
-        />
-        .
-      </p>
-    </>
+    <p>
+      The replication factor is{" "}
+      <Setting
+        name="Replication factor"
+        value={topic.rf}
+        choices={REPLICATION_FACTORS}
+        onChange={(rf) => player.open(runFor(rf))}
+      />
+      , and <code>min.insync.replicas</code> is{" "}
+      <Setting
+        {...ofTopic("min.insync.replicas")}
+        value={String(topic.min_isr)}
+        choices={range(1, topic.rf + 1).map(String)}
+      />
+      . The producer waits for{" "}
+      <Setting name="acks" value={acks} choices={ACKS} onChange={setter(player, `prod:${producer.id}`, "acks")} /> (
+      <code>acks={acks}</code>). Followers may lag for {duration(topic.lag_max_us)} (
+      <code>replica.lag.time.max.ms</code>). Unclean leader election is{" "}
+      <Setting {...ofTopic(unclean)} value={topic.config[unclean] ?? "false"} choices={ELECTIONS} />. Consumers read up
+      to{" "}
+      <Setting<boolean>
+        name="Read limit"
+        value={isUnsafe.value}
+        choices={READ_LIMITS}
+        onChange={(value) => (isUnsafe.value = value)}
+      />
+      .
+    </p>
   );
 }

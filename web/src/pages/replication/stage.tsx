@@ -1,6 +1,11 @@
 import { Replicas } from "../../closeups/replicas";
 import type { StageProps } from "../../frame/scene";
 
+export const historyQueries = [
+  { list: [{ kinds: ["producer.request"] }], limit: 1 },
+  { list: [{ kinds: ["log.deduplicated"] }], limit: 1 },
+];
+
 export default function Stage({ view, highlight, hasUnsafeReader }: StageProps & { hasUnsafeReader?: boolean }) {
   return (
     <Replicas

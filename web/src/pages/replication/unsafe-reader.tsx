@@ -40,20 +40,20 @@ export function phantomsOf(partition: Partition, past: Event[]): Phantom[] {
 export function UnsafeReader({ partition, past }: { partition: Partition; past: Event[] }) {
   const phantoms = phantomsOf(partition, past);
   return (
-    <Section title="An unsafe reader">
-      <p>No broker gives a consumer records above the high watermark. This is worked out from the leaders’ logs.</p>
+    <Section title="If consumers read up to the LEO">
+      <p>Brokers never serve records above the high watermark. These numbers are derived from the leaders’ logs.</p>
       <Facts
         rows={[
           { name: "Above the high watermark now", value: partition.leo - partition.hw },
           {
-            name: "Would be read, then vanished",
+            name: "Read, but not in the new leader’s log",
             value: phantoms.length,
             appearance: phantoms.length > 0 ? "bad" : undefined,
             testId: "phantoms",
           },
           ...phantoms.slice(-MAX_LISTED).map(({ offset, resentTo }) => ({
             name: `Offset ${number(offset)}`,
-            value: resentTo === undefined ? "not in the log" : `sent again, at ${number(resentTo)}`,
+            value: resentTo === undefined ? "not in the log" : `retried, now at ${number(resentTo)}`,
           })),
         ]}
       />

@@ -1,6 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import type { Ending, Scenario } from "../../contract";
+import type { Ending } from "../../contract";
 import { Facts, Section } from "../../panel/facts";
 import { scenarios } from "../../shell/scenarios";
 import { LagCharts } from "../../panel/lag";
@@ -16,7 +15,7 @@ export function Expectations({
   children: ComponentChildren;
 }) {
   return (
-    <Section title="How it ended">
+    <Section title="Expectations">
       <Facts
         rows={ending.expect.map(({ description, holds, found }) =>
           holds
@@ -24,7 +23,7 @@ export function Expectations({
             : { name: description, value: `fails: ${found}`, appearance: "bad" },
         )}
       />
-      {wasChanged && <p>You have changed this run, so it may end otherwise than its story.</p>}
+      {wasChanged && <p>You changed this run, so its results can differ from the scenario’s.</p>}
       {children}
     </Section>
   );
@@ -63,8 +62,8 @@ export function Results({
       </Section>
     );
   return (
-    <Section title="The variants compared">
-      <p>Each at the end of its story.</p>
+    <Section title="Results by variant">
+      <p>Measured at the end of each variant.</p>
       {labels.map((label, index) => (
         <div class="result" role="group" aria-label={label}>
           <h3>{label}</h3>
@@ -94,18 +93,15 @@ export function Results({
 
 /** Links to the next scenario in the menu, or to the sandbox after the last one. */
 export function Next({ slug }: { slug?: string }) {
-  const [all, setAll] = useState<Scenario[] | null>(null);
-  useEffect(() => void scenarios().then(setAll, () => setAll([])), []);
-  const next = all?.[all.findIndex((scenario) => scenario.slug === slug) + 1];
+  const all = scenarios();
+  const next = all[all.findIndex((scenario) => scenario.slug === slug) + 1];
   return (
-    all && (
-      <>
-        Next:{" "}
-        <a class="link" href={next ? `explore/run/${next.slug}` : "explore/sandbox"}>
-          {next?.name ?? "Sandbox"}
-        </a>
-        .
-      </>
-    )
+    <>
+      Next:{" "}
+      <a class="link" href={next ? `explore/run/${next.slug}` : "explore/sandbox"}>
+        {next?.name ?? "Sandbox"}
+      </a>
+      .
+    </>
   );
 }

@@ -55,6 +55,6 @@ export function useOutcomes(setup: Setup | null, view: View, isEnabled: boolean)
 
 async function playToEnd(sendRequest: SendRequest, run: Run): Promise<Played> {
   const { state } = await playScenario(sendRequest, run);
-  if (!state.ending) return { failure: "With this seed the story does not reach its end." };
+  if (!state.ending) return { failure: "With this seed, the scenario does not finish." };
   return { ending: state.ending, samples: (await sendRequest("events", LAG_SAMPLES)).events };
 }

@@ -5,7 +5,6 @@ import { Scene } from "../../frame/scene";
 import { LagOfGroups } from "../../panel/lag";
 import type { PageProps } from "../../shell/route";
 import type { NarrationText } from "../../text/format";
-import { writeLink } from "../../simulation/permalink";
 import type { Player } from "../../simulation/player";
 import { useScenePlayer } from "../../simulation/use-player";
 import type { View } from "../../simulation/view";
@@ -22,13 +21,17 @@ export default function Page({ slug = "kafka-101" }: PageProps) {
   const player = useScenePlayer({ v: 1, scenario: slug }, PLAYBACK, begin);
   const spec = player.setup?.spec;
   const Stage = STAGES[`../${spec?.stage ?? "cluster"}/stage.tsx`]?.default;
-  const narration = (view: View): NarrationText => narrate(view)?.text ?? [`${spec?.name}.`, spec?.summary ?? ""];
+  // The drawing of key skew is low enough to be shown twice.
+  const isAboutSkew = spec?.stage === "groups" && spec.producers?.some(({ keys }) => keys?.dist === "hot");
+  const narration = (view: View): NarrationText =>
+    view.state.narration ? narrate(view).text : [`${spec?.name}.`, spec?.summary ?? ""];
   return (
     <Scene
       player={player}
       title={spec?.name ?? "Scenario"}
       narration={narration}
-      stage={(view) => Stage && <Stage view={view} highlight={narrate(view)?.highlight ?? null} />}
+      stage={(view) => Stage && <Stage view={view} highlight={narrate(view).highlight} />}
+      comparedStage={isAboutSkew ? Stage : undefined}
       settings={(view) => <Progress player={player} view={view} />}
       panel={(view) => <ScenarioPanel player={player} view={view} />}
     />
@@ -36,25 +39,26 @@ export default function Page({ slug = "kafka-101" }: PageProps) {
 }
 
 async function playVariant(player: Player, variant: string) {
-  const errorMessage = await player.restart({ variant });
-  if (errorMessage) return errorMessage;
-  begin(player);
-  return history.replaceState(null, "", await writeLink(location.pathname, { variant, seed: player.setup?.run.seed }));
+  const errorMessage = await player.restart({ variant: variant || undefined });
+  if (!errorMessage) begin(player);
+  return errorMessage;
 }
 
 /** The text below the drawing, which gives the scenario's name, current step and variant. */
-function Progress({ player, view: { state, comparison } }: { player: Player; view: View }) {
+function Progress({ player, view: { state, comparison, t_us } }: { player: Player; view: View }) {
   if (!player.setup) return null;
   const { name, steps = [], variants = [] } = player.setup.spec;
   const variant = variantOf(player.setup);
   const narrated = steps.filter(({ text }) => text);
   const reached = narrated.findIndex(({ id }) => id === state.narration?.id) + 1;
+  // A step's text also expires in an undisturbed run, once the cluster has moved on. That needs no explanation.
+  const isDiverged = !state.narration?.text && player.setup.run.commands?.some(({ at_us }) => at_us <= t_us);
   return (
     <>
-      <b>{name}</b>, {state.ending ? "the end" : `act ${Math.max(1, reached)} of ${narrated.length}`}.{" "}
+      <b>{name}</b>, {state.ending ? "finished" : `step ${Math.max(1, reached)} of ${narrated.length}`}.{" "}
       {variants.length > 1 && (
         <>
-          The variant is{" "}
+          Variant:{" "}
           <Setting
             name="Variant"
             value={variant}
@@ -62,14 +66,28 @@ function Progress({ player, view: { state, comparison } }: { player: Player; vie
             onChange={(id) => playVariant(player, id)}
           />
           .{" "}
-          <button class="word" onClick={() => toggleComparison(player)}>
-            {comparison ? "Stop comparing" : "Compare"}
-          </button>
+          <span class="unbroken">
+            <button class="word" onClick={() => toggleComparison(player)}>
+              {comparison ? "Stop comparing" : "Compare"}
+            </button>
+          </span>
           .
         </>
       )}{" "}
       {state.ending && <Next slug={player.setup.run.scenario} />}
-      <Guess player={player} steps={narrated} now={narrated[reached - 1]} />
+      {isDiverged && (
+        <>
+          {" "}
+          The scenario’s text is paused, because this run differs from its script.{" "}
+          <span class="unbroken">
+            <button class="word" onClick={() => playVariant(player, variant)}>
+              Start over
+            </button>
+          </span>
+          .
+        </>
+      )}
+      <Guess player={player} steps={narrated} now={isDiverged ? undefined : narrated[reached - 1]} />
     </>
   );
 }
@@ -91,7 +109,7 @@ function ScenarioPanel({ player, view }: { player: Player; view: View }) {
         <Expectations ending={ending} wasChanged={Boolean(setup.run.commands?.length)}>
           {next && (
             <div class="row">
-              <Buttons actions={[{ label: `Now try: ${next.name}`, run: () => playVariant(player, next.id) }]} />
+              <Buttons actions={[{ label: `Next variant: ${next.name}`, run: () => playVariant(player, next.id) }]} />
             </div>
           )}
         </Expectations>

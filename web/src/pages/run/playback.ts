@@ -1,5 +1,6 @@
 import type { ComponentType } from "preact";
-import { INCIDENTS, leadingIncident, narrateIncident, type Narration } from "../../cluster/incidents";
+import { INCIDENTS, type Narration } from "../../cluster/incidents";
+import { clusterPlayback, narrateCluster } from "../../cluster/narrator";
 import type { Filter } from "../../contract";
 import type { StageProps } from "../../frame/scene";
 import { clamp } from "../../marks/geometry";
@@ -17,28 +18,35 @@ export const STAGES = import.meta.glob<{ default: ComponentType<StageProps> } & 
 export const LAG_SAMPLES = { list: [{ kinds: ["lag.sampled"] }], limit: 2000 };
 const SCENARIO_STEPS: Filter[] = [{ kinds: ["scenario."] }];
 
-/** The time to read a step's narration at 260 words per minute, plus time to look at the drawing. */
-export const readingTime = ({ state }: View) =>
-  state.narration ? 800 + 230 * state.narration.text.join(" ").split(" ").length : 0;
+const DERIVED = clusterPlayback();
 
-/**
- * Returns the current step's narration. After the user injects or heals a fault, narrates the consequences until the
- * next step.
- */
-export function narrate({ state, pastEvents }: View): Narration | null {
-  const isChanged = ofKind(pastEvents, "fault.injected", "fault.cleared").some(
-    ({ d, t_us }) => d.by === "you" && t_us >= (state.narration?.t_us ?? 0),
-  );
-  const incident = isChanged && leadingIncident(pastEvents);
-  return (incident && narrateIncident(incident, state)) || state.narration;
+/** Returns the current step's narration if it is true of this frame, or else one derived from the frame. */
+export function narrate(view: View): Narration {
+  const { text, highlight = null } = view.state.narration ?? {};
+  return text ? { text, highlight } : narrateCluster(view, "Select any component to inspect it.");
 }
 
+/** The time to read the narration at 260 words per minute, plus time to look at the drawing. */
+export const readingTime = (view: View) => 800 + 230 * narrate(view).text.join(" ").split(" ").length;
+
+/** After a fault by the user, the next step may never come, so playback also holds at the fault's consequences. */
+const isInterrupted = ({ state, pastEvents }: View) =>
+  !state.narration?.text && ofKind(pastEvents, "fault.injected").some(({ d }) => d.by === "you");
+
 export const PLAYBACK: PlaybackConfig = {
-  narrationSteps: () => SCENARIO_STEPS,
-  hold: readingTime,
+  narrationSteps: (view) => (isInterrupted(view) ? [...SCENARIO_STEPS, ...INCIDENTS] : SCENARIO_STEPS),
+  hold(view) {
+    const { kind } = view.event;
+    const isScripted = kind === "scenario.ended" || (kind === "scenario.step" && view.state.narration?.text);
+    return isScripted ? readingTime(view) : (DERIVED.hold?.(view) ?? 0);
+  },
   // Play faster as the time since the last narration grows, because a scenario can wait 30 s for a timeout.
-  speed: ({ t_us, state }) => (state.ending ? 1 : clamp((t_us - (state.narration?.t_us ?? 0)) / (2 * SECOND), 1, 8)),
-  manualSteps: () => SCENARIO_STEPS,
+  speed(view) {
+    const { t_us, state } = view;
+    return state.ending
+      ? 1
+      : clamp((t_us - (state.narration?.t_us ?? 0)) / (2 * SECOND), 1, isInterrupted(view) ? 2 : 8);
+  },
   pausesAt: ({ event }) => event.kind === "scenario.ended",
   historyQueries: [
     LAG_SAMPLES,

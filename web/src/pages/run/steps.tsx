@@ -12,10 +12,11 @@ import { ofKind, type View } from "../../simulation/view";
 export function Guess({ player, steps, now }: { player: Player; steps: Step[]; now: Step | undefined }) {
   const [guesses, setGuesses] = useState<Record<string, string>>({});
   useEffect(() => setGuesses({}), [player.setup?.spec]);
-  const quiz = now?.quiz ?? steps.find(({ quiz }) => quiz && quiz.answered_in === now?.id)?.quiz;
+  if (!now) return null;
+  const quiz = now.quiz ?? steps.find(({ quiz }) => quiz && quiz.answered_in === now.id)?.quiz;
   if (!quiz) return null;
   const guess = guesses[quiz.question];
-  if (!now?.quiz) return guess ? <>{`${quiz.question} You guessed: ${guess}.`}</> : null;
+  if (!now.quiz) return guess ? <>{`${quiz.question} You guessed: ${guess}.`}</> : null;
   const choices = quiz.choices.map((label) => ({
     label,
     run() {
@@ -37,23 +38,26 @@ export function Guess({ player, steps, now }: { player: Player; steps: Step[]; n
   );
 }
 
-/** Lists the narration of all past steps. Clicking an entry seeks to it. */
+/** Lists the past steps whose narration was shown. Clicking an entry seeks to it. */
 export function NarrationHistory({ player, view }: { player: Player; view: View }) {
   return (
-    <section aria-label="The story so far">
+    <section aria-label="Steps so far">
       <details class="fold">
         <summary class="quiet">
-          <h2>The story so far</h2>
+          <h2>Steps so far</h2>
         </summary>
         <ol class="log">
-          {ofKind(view.pastEvents, "scenario.step").map(({ t_us, seq, d }) => (
-            <li key={seq}>
-              <time>{seconds(t_us)}</time>
-              <button class="line" onClick={() => player.seek(t_us, seq)}>
-                {d.text.join(" ")}
-              </button>
-            </li>
-          ))}
+          {ofKind(view.pastEvents, "scenario.step").map(
+            ({ t_us, seq, d }) =>
+              d.text && (
+                <li key={seq}>
+                  <time>{seconds(t_us)}</time>
+                  <button class="line" onClick={() => player.seek(t_us, seq)}>
+                    {d.text.join(" ")}
+                  </button>
+                </li>
+              ),
+          )}
         </ol>
       </details>
     </section>

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import { groupKind } from "../../cluster/titles";
 import type { Config, Id } from "../../contract";
 import { Setting } from "../../controls/setting";
 import { duration } from "../../text/format";
@@ -25,6 +26,7 @@ const PRODUCER_CONFIGS: ConfigChoices = {
 const GROUP_CONFIGS: ConfigChoices = {
   "group.protocol": ["classic", "consumer"],
   "auto.offset.reset": ["earliest", "latest"],
+  "isolation.level": ["read_uncommitted", "read_committed"],
   "max.poll.interval.ms": [10_000, 30_000, 300_000],
   "max.poll.records": [1, 10, 500],
 };
@@ -34,12 +36,21 @@ const CLASSIC_GROUP_CONFIGS: ConfigChoices = {
 };
 const CONSUMER_GROUP_CONFIGS: ConfigChoices = { "group.remote.assignor": ["uniform", "range"] };
 
+const IS_SET = [
+  { value: false, label: "not set" },
+  { value: true, label: "set" },
+];
+
 const NETWORKS = Object.entries({
-  "one room": 0,
+  "one data center": 0,
   "one region": 2_000,
   "one continent": 20_000,
   "across an ocean": 80_000,
-}).map(([label, value]) => ({ label, value, note: `adds ${value > 0 ? duration(value) : "nothing"} to each message` }));
+}).map(([label, value]) => ({
+  label,
+  value,
+  note: value > 0 ? `adds ${duration(value)} to each message` : "no added latency",
+}));
 /** Brokers ignore `client.rack` without this selector. */
 const NEAREST_REPLICA = { "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector" };
 
@@ -72,7 +83,7 @@ export function AdvancedSettings({ state, topic, producer, group, set, rebuild }
         {topic && configs("Topic", `topic:${topic.id}`, topic.config, TOPIC_CONFIGS)}
         {producer && configs("Producer", `prod:${producer.id}`, producer.config, PRODUCER_CONFIGS)}
         {group &&
-          configs("Group", `group:${group.id}`, group.config, {
+          configs(groupKind(group), `group:${group.id}`, group.config, {
             ...GROUP_CONFIGS,
             ...(group.config["group.protocol"] === "consumer" ? CONSUMER_GROUP_CONFIGS : CLASSIC_GROUP_CONFIGS),
             ...(racks.length > 0 && { "client.rack": racks }),
@@ -82,19 +93,36 @@ export function AdvancedSettings({ state, topic, producer, group, set, rebuild }
             <Setting
               name="group.instance.id"
               value={group.is_static}
-              choices={[
-                { value: false, label: "not set" },
-                { value: true, label: "set" },
-              ]}
+              choices={IS_SET}
               onChange={set(`group:${group.id}`, "is_static")}
             />
           </Line>
         )}
+        {group?.output && (
+          <Line name="transactional.id">
+            <Setting
+              name="transactional.id"
+              value={group.is_transactional}
+              choices={IS_SET}
+              onChange={set(`group:${group.id}`, "is_transactional")}
+            />
+          </Line>
+        )}
+        {group?.schema && (
+          <Line name="on a poison pill">
+            <Setting<string>
+              name="On a poison pill"
+              value={group.on_error}
+              choices={["crash", "skip"]}
+              onChange={set(`group:${group.id}`, "on_error")}
+            />
+          </Line>
+        )}
         <h3>Network</h3>
-        <Line name="distance">
+        <Line name="latency">
           <Setting name="Network" value={state.latency_us} choices={NETWORKS} onChange={set("cluster", "latency_us")} />
         </Line>
-        <h3>Cluster (the run starts anew)</h3>
+        <h3>Cluster (restarts the run)</h3>
         <Line name="controllers">
           <Setting
             name="Controllers"
@@ -113,9 +141,6 @@ export function AdvancedSettings({ state, topic, producer, group, set, rebuild }
             }
           />
         </Line>
-        <p>
-          Share groups and transactions are not simulated yet, so there is no <code>isolation.level</code> to set.
-        </p>
       </details>
     </section>
   );

@@ -1,7 +1,20 @@
 // The sandbox's shared context, and the actions that add or remove entities.
 
 import { lookUp } from "../../cluster/entities";
-import type { Command, Config, Group, Id, Keys, Limits, Producer, Spec, State, Topic } from "../../contract";
+import type {
+  Command,
+  Config,
+  Group,
+  GroupSpec,
+  Id,
+  Keys,
+  Limits,
+  Producer,
+  ProducerSpec,
+  Spec,
+  State,
+  Topic,
+} from "../../contract";
 import type { Action } from "../../controls/action";
 import { range } from "../../marks/geometry";
 import { CANNOT_REMOVE_PARTITIONS } from "../../controls/choices";
@@ -70,33 +83,42 @@ export function sandboxContextOf(player: Player): SandboxContext | null {
           rf: Math.min(cluster.brokers, (each === topic && rf) || each.rf),
           config: each.config,
         })),
-        producers: state.producers.map(({ id, topic, rate, keys, config }) => ({
-          id,
-          topic,
-          rate,
-          keys,
-          config: withoutDefaults(config),
-        })),
-        groups: state.groups.map(({ id, topic, members, commit, process_us, is_static, is_idempotent, config }) => ({
-          id,
-          topic,
-          members: members.length,
-          commit: commit ?? undefined,
-          process_us: process_us ?? undefined,
-          is_static,
-          is_idempotent,
-          config,
-        })),
+        registry: state.registry ? { compatibility: state.registry.compatibility } : undefined,
+        producers: state.producers.map(producerSpecOf),
+        groups: state.groups.map((group) => groupSpecOf(group, setup.spec)),
       };
       return player.restart({ spec, variant: undefined });
     },
   };
 }
 
+export const producerSpecOf = ({ id, topic, rate, keys, source, schema, config }: Producer): ProducerSpec => ({
+  id,
+  topic,
+  rate,
+  keys,
+  source: source?.table,
+  schema: schema ?? undefined,
+  config: withoutDefaults(config),
+});
+
+/** Returns a group's current settings. The ones that no command can change come from the run's spec. */
+function groupSpecOf(group: Group, { groups }: Spec): GroupSpec {
+  const { id, topic, is_static, is_idempotent, is_transactional, commit_interval_us, on_error, config } = group;
+  return {
+    ...groups?.find((original) => original.id === id && original.topic === topic),
+    ...{ id, topic, is_static, is_idempotent, is_transactional, commit_interval_us, on_error, config },
+    members: group.members.length,
+    commit: group.commit ?? undefined,
+    process_us: group.process_us ?? undefined,
+    schema: group.schema ?? undefined,
+  };
+}
+
 /**
  * Removes `enable.idempotence` if it has its default value, so that the producer still derives the setting from `acks`.
  */
-export function withoutDefaults(config: Config): Config {
+function withoutDefaults(config: Config): Config {
   const { "enable.idempotence": idempotence, ...others } = config;
   return idempotence === String(config.acks === "all") ? others : config;
 }
@@ -112,7 +134,7 @@ export function additions({ player, state, limits, topic, producer, group }: San
   const full = (kind: Kind) =>
     state[kind].length >= limits[kind] ? `A run has at most ${limits[kind]} ${kind}.` : undefined;
   const add = (kind: Kind, note: string, cmd: Command & { type: "add" }): Action => ({
-    label: `Add a ${cmd.what}`,
+    label: `Add a ${cmd.what === "group" ? "consumer group" : cmd.what}`,
     note,
     disabled: full(kind),
     run: () => change(player, cmd),
@@ -123,8 +145,8 @@ export function additions({ player, state, limits, topic, producer, group }: San
     run: () => change(player, { type: "remove", target }),
   });
   return [
-    add("brokers", "it starts empty: only new partitions go to it", { type: "add", what: "broker" }),
-    add("topics", "pick it to give it producers and groups", {
+    add("brokers", "it starts empty: existing partitions do not move to it", { type: "add", what: "broker" }),
+    add("topics", "select it to add producers and consumer groups", {
       type: "add",
       what: "topic",
       spec: {
@@ -142,10 +164,12 @@ export function additions({ player, state, limits, topic, producer, group }: San
           topic: topic.id,
           rate: 2,
           keys: MANY_KEYS,
+          // Consumers that expect a schema could not deserialize plain values.
+          schema: state.groups.find((it) => it.topic === topic.id)?.schema ?? undefined,
         },
       }),
     topic &&
-      add("groups", `it reads ${topic.id} from the beginning`, {
+      add("groups", `it reads ${topic.id} from the earliest offset`, {
         type: "add",
         what: "group",
         spec: {
@@ -155,13 +179,13 @@ export function additions({ player, state, limits, topic, producer, group }: San
         },
       }),
     topic && {
-      label: "Add a group a month later",
-      note: `it reads all that ${topic.id} has kept`,
+      label: "Add a consumer group 30 days later",
+      note: `it reads what ${topic.id} has retained`,
       disabled: full("groups"),
       run: () => addLateGroup(player, { id: freeName(["audit"], state.groups), topic: topic.id, members: 1 }),
     },
-    producer && remove(`prod:${producer.id}`, "what it wrote stays"),
-    group && remove(`group:${group.id}`, "no other group notices"),
+    producer && remove(`prod:${producer.id}`, "its records stay in the log"),
+    group && remove(`group:${group.id}`, "the records stay in the log"),
     topic && {
       ...remove(`part:${topic.id}/${topic.partitions.length - 1}`, ""),
       label: "Remove a partition",

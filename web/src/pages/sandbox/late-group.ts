@@ -33,9 +33,9 @@ export function narrateLateGroup({ pastEvents, state, t_us }: View): Narration |
   const deleted = topic.partitions.reduce((sum, { start }) => sum + start, 0);
   return makeNarration(
     `group:${group.id}`,
-    `${count(skip.d.days, "day")} later, ${group.id} ${group.delivered > 0 ? `has read ${count(group.delivered, "record")}` : "begins to read"}.`,
+    `${count(skip.d.days, "day")} later, ${group.id} ${group.delivered > 0 ? `has read ${count(group.delivered, "record")}` : "has not read any records"}.`,
     deleted > 0
       ? `Retention has already deleted ${count(deleted, "record")}.`
-      : "The log still starts at offset 0. No producer has to send anything again.",
+      : "The log still starts at offset 0, so the whole history is available.",
   );
 }

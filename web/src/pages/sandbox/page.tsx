@@ -1,4 +1,3 @@
-import { MANUAL_SEND_VALUE } from "../../cluster/journey";
 import { clusterPlayback, narrateCluster } from "../../cluster/narrator";
 import { ClusterStage } from "../../cluster/stage";
 import { Buttons } from "../../controls/action";
@@ -15,7 +14,7 @@ import { SettingsSentence } from "./settings";
 const CLUSTER_PLAYBACK = clusterPlayback();
 const PLAYBACK = { ...CLUSTER_PLAYBACK, historyQueries: CLUSTER_PLAYBACK.historyQueries?.concat(LATE_GROUP_HISTORY) };
 const narrate = (view: View) =>
-  narrateLateGroup(view) ?? narrateCluster(view, "This cluster is yours: change any dotted word below.");
+  narrateLateGroup(view) ?? narrateCluster(view, "Change any underlined setting below, or break something.");
 
 export default function Page() {
   const player = useScenePlayer({ v: 1, spec: SANDBOX_SPEC }, PLAYBACK);
@@ -32,8 +31,6 @@ export default function Page() {
           highlight={narrate(view).highlight}
           tracked={view.tracked}
           passed={view}
-          hide={["unbuilt"]}
-          isLow
         />
       )}
       settings={() => sandbox && <SettingsSentence {...sandbox} />}
@@ -47,14 +44,14 @@ function Controls(sandbox: SandboxContext) {
   const { player, producer } = sandbox;
   const follow = (prod: string) => {
     player.pace.value = "narrated";
-    return player.command({ type: "send", prod, value: MANUAL_SEND_VALUE }).finally(() => player.play());
+    return player.command({ type: "send", prod }).finally(() => player.play());
   };
   return (
     <div class="scene-keys">
       <Menu appearance="button" items={additions(sandbox)}>
         Add or remove
       </Menu>
-      {producer && <Buttons actions={[{ label: "Follow a record", run: () => follow(producer.id) }]} />}
+      {producer && <Buttons actions={[{ label: "Send and follow a record", run: () => follow(producer.id) }]} />}
     </div>
   );
 }

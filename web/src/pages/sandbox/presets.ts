@@ -5,7 +5,7 @@ import type { Keys, Spec } from "../../contract";
 
 export const MANY_KEYS: Keys = { dist: "uniform", prefix: "user-", n: 50 };
 
-type Shape = Required<Pick<Spec, "topics" | "producers" | "groups">>;
+type Shape = Required<Pick<Spec, "topics" | "producers" | "groups">> & Pick<Spec, "registry">;
 
 const ORDERS: Shape = {
   topics: [{ id: "orders", partitions: 3, rf: 3, config: { "retention.ms": "-1" } }],
@@ -41,10 +41,40 @@ const ANALYTICS: Shape = {
   ],
 };
 
+const PIPELINE: Shape = {
+  registry: {},
+  topics: ["orders", "enriched"].map((id) => ({ id, partitions: 2, rf: 3, config: { "min.insync.replicas": "2" } })),
+  producers: [{ id: "orders-db", topic: "orders", rate: 2, keys: MANY_KEYS, source: "orders table", schema: "base" }],
+  groups: [
+    {
+      id: "enricher",
+      topic: "orders",
+      members: 1,
+      commit: "sync",
+      role: "processor",
+      schema: "base",
+      output: { topic: "enriched", schema: "base" },
+      is_transactional: true,
+      commit_interval_us: 1_000_000,
+    },
+    {
+      id: "warehouse",
+      topic: "enriched",
+      members: 1,
+      commit: "sync",
+      role: "sink",
+      external: "database",
+      schema: "base",
+      config: { "isolation.level": "read_committed" },
+    },
+  ],
+};
+
 export const PRESETS = [
-  { value: "orders", note: "one service tells others what has happened", shape: ORDERS },
-  { value: "payments", note: "nothing may be lost, or count twice", shape: PAYMENTS },
-  { value: "analytics", note: "many clicks, of which a few may be lost", shape: ANALYTICS },
+  { value: "orders", note: "one producer and one consumer group", shape: ORDERS },
+  { value: "payments", note: "min.insync.replicas=2 and an idempotent consumer", shape: PAYMENTS },
+  { value: "analytics", note: "acks=1 and batching: throughput before durability", shape: ANALYTICS },
+  { value: "pipeline", note: "Schema Registry, Kafka Connect and a transactional stream processor", shape: PIPELINE },
 ];
 
 export const SANDBOX_SPEC: Spec = {
@@ -56,6 +86,6 @@ export const SANDBOX_SPEC: Spec = {
   variants: PRESETS.map(({ value, shape }) => ({
     id: value,
     name: value,
-    set: { "/topics": shape.topics, "/producers": shape.producers, "/groups": shape.groups },
+    set: Object.fromEntries(Object.entries(shape).map(([field, value]) => [`/${field}`, value])),
   })),
 };

@@ -1,3 +1,4 @@
+import { groupKind } from "../../cluster/titles";
 import type { Command, Group, Keys, Producer, Topic } from "../../contract";
 import { ACKS, amounts, COMMITS, partitionCounts, PROCESSING_TIMES } from "../../controls/choices";
 import { Setting } from "../../controls/setting";
@@ -5,14 +6,16 @@ import { range } from "../../marks/geometry";
 import { count } from "../../text/format";
 import { change } from "../../simulation/change";
 import { variantOf } from "../../simulation/simulation";
-import { withoutDefaults, type SandboxContext } from "./context";
+import { producerSpecOf, type SandboxContext } from "./context";
 import { MANY_KEYS, PRESETS, SANDBOX_SPEC } from "./presets";
 
-const RESTART_NOTE = "the run starts anew";
+const RESTART_NOTE = "restarts the run";
+
+const ACKS_BY_NAME = ACKS.map(({ value, label }) => ({ value, label: `acks=${value}`, note: `waits for ${label}` }));
 
 const KEYS: Record<Keys["dist"], { label: string; keys: Keys }> = {
   uniform: { label: "many keys", keys: MANY_KEYS },
-  counter: { label: "a new key each", keys: { dist: "counter", prefix: "order-", from: 1001 } },
+  counter: { label: "unique keys", keys: { dist: "counter", prefix: "order-", from: 1001 } },
   hot: { label: "one hot key", keys: { dist: "hot", key: "acme-corp", percent: 80, prefix: "user-", n: 50 } },
   none: { label: "no keys", keys: { dist: "none" } },
 };
@@ -42,14 +45,14 @@ function ClusterSettings({ player, state, limits, rebuild }: SandboxContext) {
   }));
   return (
     <>
-      The{" "}
+      Preset:{" "}
       <Setting
         name="Preset"
         value={(player.setup && variantOf(player.setup)) || "custom"}
         choices={PRESETS}
         onChange={(variant) => player.restart({ spec: SANDBOX_SPEC, variant })}
-      />{" "}
-      cluster has <Setting name="Brokers" value={now} choices={choices} onChange={resize} />.
+      />
+      , with <Setting name="Brokers" value={now} choices={choices} onChange={resize} />.
     </>
   );
 }
@@ -85,10 +88,10 @@ function Subject({
 function TopicSettings(sandbox: SandboxContext & { topic: Topic }) {
   const { state, limits, topic, set, rebuild } = sandbox;
   const [target, now] = [`topic:${topic.id}`, topic.partitions.length];
-  const copies = amounts(1, limits.rf, "copy", "copies").map((choice) => ({
-    ...choice,
-    note: choice.value === topic.rf ? "the replication factor" : RESTART_NOTE,
-    disabled: choice.value > state.brokers.length ? "Each copy needs a broker of its own." : undefined,
+  const factors = range(1, limits.rf + 1).map((value) => ({
+    value,
+    note: value === topic.rf ? undefined : RESTART_NOTE,
+    disabled: value > state.brokers.length ? "The replication factor cannot exceed the number of brokers." : undefined,
   }));
   return (
     <>
@@ -98,28 +101,24 @@ function TopicSettings(sandbox: SandboxContext & { topic: Topic }) {
         value={now}
         choices={partitionCounts(now, limits.partitions)}
         onChange={set(target, "partitions")}
-      />{" "}
-      in <Setting name="Replication factor" value={topic.rf} choices={copies} onChange={(rf) => rebuild({ rf })} />, of
-      which{" "}
+      />
+      , replication factor{" "}
+      <Setting name="Replication factor" value={topic.rf} choices={factors} onChange={(rf) => rebuild({ rf })} /> and
+      min.insync.replicas{" "}
       <Setting
         name="min.insync.replicas"
         value={String(topic.min_isr)}
         choices={range(1, topic.rf + 1).map(String)}
         onChange={set(target, "min.insync.replicas")}
-      />{" "}
-      must be in sync (<code>min.insync.replicas</code>).
+      />
+      .
     </>
   );
 }
 
 function ProducerSettings(sandbox: SandboxContext & { producer: Producer }) {
-  const {
-    player,
-    state,
-    limits,
-    set,
-    producer: { id, topic, rate, keys, config },
-  } = sandbox;
+  const { player, state, limits, set, producer } = sandbox;
+  const { id, topic, rate, keys, config, source } = producer;
   const target = `prod:${id}`;
   const rates = [...new Set([0, 1, 2, 3, 5, 10, 20, 50, rate, limits.rate])]
     .filter((value) => value <= limits.rate)
@@ -130,28 +129,28 @@ function ProducerSettings(sandbox: SandboxContext & { producer: Producer }) {
     {
       value: "",
       label: "a consumer",
-      disabled: "Producers write to topics only. They never learn who reads, or when.",
+      disabled: "Producers write only to topics, and know nothing about consumers.",
     },
   ];
   const redirect = (topic: string) =>
     change(
       player,
       { type: "remove", target },
-      { type: "add", what: "producer", spec: { id, topic, rate, keys, config: withoutDefaults(config) } },
+      { type: "add", what: "producer", spec: { ...producerSpecOf(producer), topic } },
     );
   return (
     <p>
+      {source ? "Source connector" : "Producer"}{" "}
       <Subject sandbox={sandbox} kind="prod" name="Producer" id={id} all={state.producers} /> sends{" "}
-      <Setting name="Rate" value={rate} choices={rates} onChange={set(target, "rate")} /> a second with{" "}
+      <Setting name="Rate" value={rate} choices={rates} onChange={set(target, "rate")} /> per second with{" "}
       <Setting
         name="Keys"
         value={keys.dist}
         choices={Object.values(KEYS).map(({ label, keys }) => ({ value: keys.dist, label }))}
         onChange={(dist) => set(target, "keys")(KEYS[dist].keys)}
       />{" "}
-      to <Setting name="Destination" value={topic} choices={destinations} onChange={redirect} />, and waits for{" "}
-      <Setting name="acks" value={config.acks ?? ""} choices={ACKS} onChange={set(target, "acks")} /> (
-      <code>acks={config.acks}</code>).
+      to <Setting name="Destination" value={topic} choices={destinations} onChange={redirect} />, using{" "}
+      <Setting name="acks" value={config.acks ?? ""} choices={ACKS_BY_NAME} onChange={set(target, "acks")} />.
     </p>
   );
 }
@@ -161,22 +160,23 @@ function GroupSettings(sandbox: SandboxContext & { group: Group }) {
   const target = `group:${group.id}`;
   return (
     <p>
-      Group <Subject sandbox={sandbox} kind="group" name="Group" id={group.id} all={state.groups} /> has{" "}
+      {groupKind(group)} <Subject sandbox={sandbox} kind="group" name="Group" id={group.id} all={state.groups} /> has{" "}
       <Setting
         name="Consumers"
         value={group.members.length}
         choices={amounts(0, limits.members, "consumer")}
         onChange={set(target, "members")}
       />
-      . Each needs{" "}
+      . Each takes{" "}
       <Setting
         name="Processing time"
         value={group.process_us ?? 0}
         choices={PROCESSING_TIMES}
         onChange={set(target, "process_us")}
       />{" "}
-      for a record, and commits{" "}
-      <Setting<string> name="Commit" value={group.commit ?? ""} choices={COMMITS} onChange={set(target, "commit")} />.
+      per record and commits{" "}
+      <Setting<string> name="Commit" value={group.commit ?? ""} choices={COMMITS} onChange={set(target, "commit")} />
+      {group.is_transactional && ", in a transaction"}.
     </p>
   );
 }

@@ -1,12 +1,16 @@
 import { useEffect, useState } from "preact/hooks";
 import { RecordingStatus, Figure, useRecording } from "../../guide/figure";
 import { Misconceptions } from "../../guide/misconceptions";
-import { Article } from "../../guide/prose";
+import { Article, Link } from "../../guide/prose";
 import { writeLink } from "../../simulation/permalink";
-import { PARTS } from "./parts";
-import { NARRATION_STEPS, SCRIPT, subtraction } from "./run";
+import { COMPONENTS } from "./components";
+import { NARRATION_STEPS, SCRIPT, lagFormula } from "./run";
 
-const SECTIONS = [...PARTS, { id: "half-truths", title: "Four half-truths" }, { id: "your-turn", title: "Your turn" }];
+const SECTIONS = [
+  ...COMPONENTS,
+  { id: "misconceptions", title: "Edge cases and misconceptions" },
+  { id: "sandbox", title: "Sandbox" },
+];
 
 export default function Page() {
   const current = useCurrentSection();
@@ -16,31 +20,28 @@ export default function Page() {
     isCurrent: id === current,
   }));
   return (
-    <Article title="Kafka in production, part by part" contents={contents}>
+    <Article title="Kafka in production" contents={contents}>
       <p>
-        Kafka is asked for three things. It must{" "}
-        <a class="link" href="explore/run/scaling-consumers">
-          carry a lot
-        </a>
-        , so a topic is split into partitions. It must{" "}
-        <a class="link" href="explore/replication">
-          keep what it took
-        </a>
-        , so each partition is copied. And it must{" "}
-        <a class="link" href="explore/run/broker-crash">
-          outlive a machine
-        </a>
-        , so a copy can take over.
+        Apache Kafka is a distributed event streaming platform designed for{" "}
+        <Link to="explore/run/scaling-consumers">high throughput</Link>,{" "}
+        <Link to="explore/run/broker-crash">fault tolerance</Link> and <Link to="explore/replication">durability</Link>.
+        It organizes streams of records into topics, which are split into partitions and replicated across a cluster of
+        brokers.
       </p>
       <p>
-        Eight parts do that work. The eight figures below are one run of one cluster, with three brokers and a topic of
-        three partitions. Each begins where the one before has ended. At the end, the cluster is yours.
+        Producers send records to partition leaders. Follower replicas fetch those records to stay in the set of in-sync
+        replicas (ISR), and consumer groups scale read throughput. If a leader’s broker fails, the controller elects a
+        new leader to restore availability.
       </p>
-      {PARTS.map(({ id, title, why, how, watch, drawing }, index) => (
+      <p>
+        This walkthrough explains eight components and why they exist. Their figures show one continuous run of a
+        cluster with three brokers, and follow partition P1 of the topic <code>orders</code>.
+      </p>
+      {COMPONENTS.map(({ id, title, why, how, watch, drawing }, index) => (
         <section id={id}>
           <h2>
             <small class="kicker">
-              Part {index + 1} of {PARTS.length}
+              Component {index + 1} of {COMPONENTS.length}
             </small>{" "}
             {title}
           </h2>
@@ -52,39 +53,37 @@ export default function Page() {
           <Figure name={title} script={SCRIPT} narrationSteps={NARRATION_STEPS[id]} drawing={drawing} />
         </section>
       ))}
-      <section id="half-truths">
-        <h2>Four half-truths</h2>
+      <section id="misconceptions">
+        <h2>Edge cases and misconceptions</h2>
         <Misconceptions />
       </section>
-      <YourTurn />
+      <Sandbox />
     </Article>
   );
 }
 
-function YourTurn() {
+function Sandbox() {
   const [ref, recording] = useRecording<HTMLElement>(SCRIPT);
   const [link, setLink] = useState<string | null>(null);
   const run = recording.run.value;
   const end = recording.steps.value.at(-1)?.moment;
   useEffect(() => void (run && writeLink("explore/sandbox", run).then(setLink)), [run]);
   return (
-    <section id="your-turn" ref={ref}>
-      <h2>
-        <small class="kicker">Your turn</small>{" "}
-        {run && end ? subtraction(end) : <RecordingStatus recording={recording} />}
-      </h2>
+    <section id="sandbox" ref={ref}>
+      <h2>Continue in the sandbox</h2>
       <p>
-        That is how the eight parts left P1. A follower was cut off and a leader crashed, and billing has still
-        processed every order.
+        During the run, a follower was isolated and a leader crashed, but billing processed every record. This is the
+        final state of P1:
       </p>
+      <p class="formula">{run && end ? lagFormula(end) : <RecordingStatus recording={recording} />}</p>
       <p>
-        The sandbox takes over this very run, with its past. Change the partitions, the copies, <code>acks</code> or the
-        size of the group, stop a broker, and see whether the sum still comes out.
+        The sandbox continues this run, including its history. Experiment with the partition count, the replication
+        factor, <code>acks</code>, broker crashes and the size of the consumer group.
       </p>
       <p>
         {link && (
           <a class="watch" href={link}>
-            Take this cluster to the sandbox
+            Open this cluster in the sandbox
           </a>
         )}
       </p>

@@ -1,24 +1,24 @@
 import { Bar } from "../../shell/bar";
 import { useTitle } from "../../shell/route";
 import { MARKS } from "./marks";
-import "./key.css";
+import "./legend.css";
 
 export default function Page() {
-  useTitle("Key");
+  useTitle("Legend");
   return (
     <>
       <Bar />
       <main class="legend">
         <h1 class="narration">
-          Pencil draws what is there.{" "}
+          Legend: gray shows the state of the cluster.{" "}
           <small>
-            <span class="now">Ink</span> tells what happens. <span class="bad">Red</span> marks what is broken.
+            <span class="now">Blue</span> is the subject of the narration. <span class="bad">Red</span> marks faults.
           </small>
         </h1>
         {Object.entries(MARKS).map(([title, marks]) => (
           <section>
             <h2>{title}</h2>
-            <ul class="key">
+            <ul class="legend-marks">
               {marks.map(({ name, meaning, picture }) => (
                 <li>
                   <svg class="drawing" width={200} height={64} aria-hidden="true">

@@ -1,6 +1,8 @@
 import type { ComponentChildren } from "preact";
-import { DecisionArrow, Diamond, Chip, MachineBox, Ring, ConnectionLine } from "../../marks/shapes";
+import type { Cell } from "../../contract";
+import { DecisionArrow, Diamond, Chip, MachineBox, RegistryMark, Ring, ConnectionLine } from "../../marks/shapes";
 import { LostCell, Strip, type StripProps } from "../../marks/strip";
+import { LsoLine } from "../../marks/transaction";
 
 /** A legend entry. `picture` is 200 by 64 pixels. */
 interface Mark {
@@ -14,6 +16,10 @@ const Leader = (props: Partial<StripProps>) => (
 );
 const Follower = (props: Partial<StripProps>) => <Leader height={18} isLeader={false} {...props} />;
 const ACROSS = { from: { x: 0, y: 32 }, to: { x: 200, y: 32 } };
+
+/** Returns the cells of a transaction that starts at offset 3. */
+const transaction = (...kinds: Cell["txn"][]): Cell[] =>
+  kinds.map((txn, index) => ({ offset: 3 + index, rec: null, key: null, epoch: 0, txn }));
 
 const Ticked = ({ name }: { name: string }) => (
   <>
@@ -41,30 +47,51 @@ function Broker({ left, problem }: { left: number; problem?: string }) {
 }
 
 export const MARKS: Record<string, Mark[]> = {
-  "What stands still": [
-    { name: "Broker", meaning: "A plate with a ring and a name.", picture: <Broker left={0.84} /> },
+  Components: [
+    { name: "Broker", meaning: "A row that holds the broker’s replicas.", picture: <Broker left={0.84} /> },
     {
-      name: "Heartbeat",
-      meaning: "Full when heard. Drains until the session ends.",
+      name: "Session timeout",
+      meaning: "A heartbeat fills the ring. When it is empty, the session has expired.",
       picture: [1, 0.6, 0.18, 0].map((left, index) => <Ring x={8 + index * 30} y={32} left={left} />),
     },
     {
-      name: "Controller, coordinator",
-      meaning: "A diamond at the foot of the line that it listens on.",
+      name: "KRaft controller, coordinators",
+      meaning: "A diamond. The line connects it to the nodes that send it heartbeats.",
       picture: (
         <>
           <path class="pulse" d="M8 0V13M8 25V44" />
           <Ring x={8} y={19} left={0.9} />
           <Diamond x={8} y={50} />
           <text class="name" x={24} y={55}>
-            Controller
+            KRaft controller
           </text>
         </>
       ),
     },
     {
+      name: "Schema Registry",
+      meaning: "Its lines lead to the clients that register or look up schemas.",
+      picture: (
+        <>
+          <path class="thread" d="M14 8H8.5q-8 0-8 8V42q0 8 8 8H22" />
+          <text class="name" x={18} y={13}>
+            Orders
+          </text>
+          <RegistryMark x={32} y={50} />
+          <text class="label strong" x={45} y={55}>
+            Schema Registry
+          </text>
+        </>
+      ),
+    },
+    {
+      name: "Stream processor output",
+      meaning: "An arrow from the processor to the leader of its output partition.",
+      picture: <path class="bracket" d="M200 32H1m5-4-5 4 5 4" />,
+    },
+    {
       name: "Consumer",
-      meaning: "A ring, a name, and the partitions in its hands.",
+      meaning: "Its session timeout, its name and its assigned partitions.",
       picture: (
         <>
           <Ring x={8} y={32} left={0.8} />
@@ -77,12 +104,20 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
   ],
-  "The log": [
-    { name: "Leader", meaning: "Filled. The left side is open: older records go on.", picture: <Leader /> },
-    { name: "Follower", meaning: "Outlined, and lower than its leader.", picture: <Follower /> },
+  Logs: [
     {
-      name: "Out of sync",
-      meaning: "Ends early. The gap carries the number that is missing.",
+      name: "Leader",
+      meaning: "The newest records of the leader replica, one per cell. Abbreviated as L.",
+      picture: <Leader />,
+    },
+    {
+      name: "Follower",
+      meaning: "A replica of the same log, drawn smaller and lighter. Abbreviated as F.",
+      picture: <Follower />,
+    },
+    {
+      name: "Lagging follower",
+      meaning: "The gap shows how many records it lacks. Outside the ISR, it is out of sync.",
       picture: (
         <>
           <Follower end={3} />
@@ -95,12 +130,12 @@ export const MARKS: Record<string, Mark[]> = {
     },
     {
       name: "Compacted",
-      meaning: "The record is gone, and its offset stays unused.",
+      meaning: "Compaction removed the record. Its offset is not reused.",
       picture: <Leader isGap={(offset) => offset === 1 || offset === 3} />,
     },
     {
       name: "High watermark",
-      meaning: "One line through every copy. Right of it: hatched, not yet readable.",
+      meaning: "Consumers cannot read the hatched records beyond it yet.",
       picture: (
         <>
           <Leader y={17} hw={5} />
@@ -110,32 +145,32 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
     {
-      name: "Epoch",
-      meaning: "A tick where a new leader began, with its number.",
+      name: "Leader epoch",
+      meaning: "Marks the first offset that a new leader wrote.",
       picture: <Ticked name="epoch 5" />,
     },
     {
       name: "Segment",
-      meaning: "A tick where a file of the log begins, named by its first offset.",
+      meaning: "Marks the start of a log file, which is named after its first offset.",
       picture: <Ticked name="segment 4" />,
     },
     {
-      name: "In sync",
-      meaning: "A bracket around the copies that count.",
+      name: "ISR (in-sync replicas)",
+      meaning: "The replicas that must have a record before an acks=all ack.",
       picture: (
         <>
           <Leader y={17} end={5} />
           <Follower y={47} end={5} />
           <path class="bracket" d="M140 4h5v52h-5" />
           <text class="label" x={154} y={34}>
-            in sync
+            ISR
           </text>
         </>
       ),
     },
     {
       name: "Lag",
-      meaning: "From committed to log end. Filled: committed. Hollow: position.",
+      meaning: "From the committed offset (filled) to the log end offset. The hollow triangle is the position.",
       picture: (
         <>
           <Leader end={3} />
@@ -148,7 +183,7 @@ export const MARKS: Record<string, Mark[]> = {
     },
     {
       name: "Retention",
-      meaning: "What is gone leaves its place: dotted, never closed up.",
+      meaning: "Deleted records are dotted. The remaining offsets do not change.",
       picture: (
         <>
           <path class="late" d="M0 19.5h76M0 44.5h76" />
@@ -157,10 +192,37 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
   ],
-  "The story": [
+  Transactions: [
+    {
+      name: "Open transaction",
+      meaning: "These records are neither committed nor aborted yet.",
+      picture: <Leader end={6} cells={transaction("open", "open", "open")} />,
+    },
+    {
+      name: "Last stable offset (LSO)",
+      meaning: "read_committed consumers stop at the first open transaction.",
+      picture: (
+        <>
+          <Leader end={6} cells={transaction("open", "open", "open")} />
+          <LsoLine x={77} top={8} bottom={56} />
+        </>
+      ),
+    },
+    {
+      name: "Commit marker",
+      meaning: "Commits the transaction’s records. It takes up one offset.",
+      picture: <Leader cells={transaction("committed", "committed", "committed", "commit_marker")} />,
+    },
+    {
+      name: "Abort marker",
+      meaning: "Aborted records stay in the log. read_committed consumers skip them.",
+      picture: <Leader cells={transaction("aborted", "aborted", "aborted", "abort_marker")} />,
+    },
+  ],
+  Activity: [
     {
       name: "Record",
-      meaning: "A square in flight, a cell at rest. Only the told one has a name.",
+      meaning: "A square while in flight. The tracked record is labeled with its key.",
       picture: (
         <>
           <ConnectionLine {...ACROSS} />
@@ -174,7 +236,7 @@ export const MARKS: Record<string, Mark[]> = {
     },
     {
       name: "Batch",
-      meaning: "Records that touch. They travel and fail together.",
+      meaning: "Records for one partition that are sent together.",
       picture: (
         <>
           <ConnectionLine {...ACROSS} />
@@ -183,13 +245,13 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
     {
-      name: "Fetch",
-      meaning: "A follower asks for the next offset, and so confirms the last.",
+      name: "Fetch or schema request",
+      meaning: "A follower fetches from its leader, or a client calls the Schema Registry.",
       picture: <circle class="request" cx={8} cy={32} r={3} />,
     },
     {
-      name: "Request and answer",
-      meaning: "An open request is an inked line. The answer runs back on it.",
+      name: "Request and ack",
+      meaning: "The line is highlighted until the ack, a check mark, returns.",
       picture: (
         <>
           <ConnectionLine {...ACROSS} isHighlighted />
@@ -198,8 +260,8 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
     {
-      name: "What comes next",
-      meaning: "Dotted, to an open place.",
+      name: "Pending replication",
+      meaning: "An in-sync follower has not fetched the record yet.",
       picture: (
         <>
           <path class="highlight-next" d="M4 32H150" />
@@ -208,8 +270,8 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
     {
-      name: "Election",
-      meaning: "An arrow from the one who decides to the one who is chosen.",
+      name: "Leader election",
+      meaning: "An arrow from the KRaft controller to the new leader.",
       picture: (
         <>
           <Ring x={22} y={8} left={0.9} />
@@ -222,8 +284,8 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
     {
-      name: "Handed over",
-      meaning: "The partition is inked where it arrives.",
+      name: "Reassigned partition",
+      meaning: "A rebalance moved the partition to another consumer.",
       picture: (
         <>
           <Chip x={0} y={32} appearance="held-gone" />
@@ -233,8 +295,8 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
     {
-      name: "Read, not committed",
-      meaning: "After a crash, these records are read again.",
+      name: "Polled, not committed",
+      meaning: "After a crash, these records are redelivered.",
       picture: (
         <>
           <Leader end={5} highlight={[3, 4]} />
@@ -243,8 +305,8 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
     {
-      name: "Picked",
-      meaning: "Raised, with a thin outline. The panel says what it is.",
+      name: "Selected",
+      meaning: "The side panel shows its details and actions.",
       picture: (
         <>
           <rect class="picked" x={0.5} y={8.5} width={199} height={47} rx={8} />
@@ -253,35 +315,35 @@ export const MARKS: Record<string, Mark[]> = {
       ),
     },
   ],
-  "What is broken": [
+  Faults: [
     {
-      name: "Stopped",
-      meaning: "The plate is gone. The place stays.",
-      picture: <Broker left={0} problem="stopped 9 s ago" />,
+      name: "Crashed, killed or shut down",
+      meaning: "The process is not running.",
+      picture: <Broker left={0} problem="crashed 9 s ago" />,
     },
     {
-      name: "Frozen, slow",
-      meaning: "The plate stays. It is there, and does not answer in time.",
+      name: "Frozen or slow",
+      meaning: "The process is running, but responds late or not at all.",
       picture: <Broker left={0.3} problem="frozen" />,
     },
     {
-      name: "Cut connection",
-      meaning: "Two bars across the line. Both sides still exist.",
+      name: "Network partition",
+      meaning: "Both sides are running, but messages are dropped.",
       picture: <ConnectionLine {...ACROSS} isCut />,
     },
     {
-      name: "Never copied",
-      meaning: "Only the stopped broker had it. Nobody was told.",
+      name: "Not replicated",
+      meaning: "Only a failed or replaced leader has this record.",
       picture: (
         <>
           <Leader end={4} />
-          <rect class="orphan" x={104.75} y={19.75} width={24} height={24.5} rx={2.5} />
+          <rect class="orphan on-disk" x={104.75} y={19.75} width={24} height={24.5} rx={2.5} />
         </>
       ),
     },
     {
       name: "Lost",
-      meaning: "Told “written”, and gone. The only solid red there is.",
+      meaning: "The record was acknowledged, but is no longer in the leader’s log.",
       picture: (
         <>
           <Leader end={4} />

@@ -1,0 +1,135 @@
+// Shows where each offset is stored: the position in the consumer, the committed offset in the group coordinator.
+
+import { consumerOf, timeLeft, TRANSACTION_STATES, transactionOf } from "../cluster/entities";
+import type { CommitMode, Group, GroupOffset, Member, Transaction } from "../contract";
+import { Selectable } from "../marks/drawing";
+import { fit } from "../marks/measure";
+import { MachineBox, Ring } from "../marks/shapes";
+import { duration, number } from "../text/format";
+import type { GlossaryTerm } from "../text/glossary";
+import { Commits } from "./commits";
+import type { CloseUpProps } from "./focus";
+import { HeartbeatReceiver } from "./heartbeat-receiver";
+import { coordinatorOf, MEMBER_CAPTIONS, memberProblem, memberRing } from "./member-status";
+
+interface OffsetHoldersProps extends CloseUpProps {
+  group: Group;
+  offsets: GroupOffset;
+  width: number;
+  /** Whether the group coordinator is to the right of the consumer. Otherwise it is below. */
+  isWide: boolean;
+}
+
+const RING_X = 26;
+const TEXT_X = RING_X + 16;
+const BOX = { width: 250, height: 58 };
+/** In the wide layout, the left edge of the group coordinator. */
+const COORDINATOR_X = 430;
+
+export const holdersHeight = (group: Group, isWide: boolean) => (isWide ? 92 : group.is_transactional ? 216 : 182);
+
+/** The call or config that commits offsets in each mode, and the resulting delivery guarantee. */
+const COMMIT_LABELS: Record<CommitMode, [call: string, guarantee: string]> = {
+  manual: ["commitSync() after processing", "at-least-once"],
+  sync: ["commitSync() after processing", "at-least-once"],
+  before: ["commitSync() before processing", "at-most-once"],
+  auto: ["enable.auto.commit=true", "at-least-once"],
+  background: ["enable.auto.commit=true", "may skip or repeat records"],
+};
+const TRANSACTION_LABELS = ["sendOffsetsToTransaction()", "exactly-once within Kafka"] as const;
+const GUARANTEE_TERMS: Record<string, GlossaryTerm> = {
+  "at-least-once": "At-least-once",
+  "at-most-once": "At-most-once",
+};
+
+export function OffsetHolders(props: OffsetHoldersProps) {
+  const { state, group, offsets, highlight, passed, width, isWide } = props;
+  const member = consumerOf(group, offsets);
+  const transaction = group.is_transactional && transactionOf(state, group, member);
+  const [x, y] = isWide ? [COORDINATOR_X, 0] : [0, BOX.height + 44];
+  return (
+    <>
+      {member && <Consumer {...props} member={member} width={isWide ? BOX.width : width} />}
+      {member && <CommitArrow group={group} isWide={isWide} />}
+      <g transform={`translate(${x} ${y})`}>
+        <HeartbeatReceiver {...coordinatorOf(group, highlight)} rings={[]} x={RING_X} y={10} width={width - x} />
+        <Commits
+          group={group}
+          partition={offsets.id}
+          passed={passed}
+          x={TEXT_X}
+          y={26}
+          availableWidth={width - x - TEXT_X}
+          senderY={BOX.height / 2 - y}
+        />
+      </g>
+      {transaction && (
+        <HeartbeatReceiver
+          id={`txn:${transaction.id}`}
+          name="Transaction coordinator"
+          words={transactionCaptions(transaction, props.t_us)}
+          rings={[]}
+          x={RING_X}
+          y={isWide ? 78 : y + 98}
+          width={isWide ? COORDINATOR_X + TEXT_X - 12 : width}
+          isDown={transaction.coordinator === null}
+          isHighlighted={transaction.state === "Ongoing" || highlight === `txn:${transaction.id}`}
+        />
+      )}
+    </>
+  );
+}
+
+function transactionCaptions(transaction: Transaction, t_us: number): string[] {
+  const { coordinator, state, timeout_us } = transaction;
+  if (coordinator === null) return ["unavailable"];
+  if (state === "Ongoing") return [`open, times out in ${duration(timeLeft(transaction, t_us) ?? timeout_us)}`, "open"];
+  if (state === "Empty") return ["no open transaction", "none open"];
+  const caption = TRANSACTION_STATES[state];
+  return state.startsWith("Complete") ? [`last transaction ${caption}`, caption] : [caption];
+}
+
+function CommitArrow({ group: { commit, is_transactional }, isWide }: { group: Group; isWide: boolean }) {
+  if (commit === null) return null;
+  const [call, guarantee] = is_transactional ? TRANSACTION_LABELS : COMMIT_LABELS[commit];
+  const [from, to] = [BOX.width + 6, COORDINATOR_X + TEXT_X - 8];
+  const label = isWide ? { class: "mid", x: (from + to) / 2 } : { x: TEXT_X };
+  const word = is_transactional ? "Exactly-once" : call.startsWith("commitSync") ? "Manual commit" : "Auto-commit";
+  return (
+    <g data-word={word}>
+      <path
+        class="mark"
+        d={isWide ? `M${from} 40H${to}m-6-4 6 4-6 4` : `M${RING_X} ${BOX.height + 4}v36m-4-6 4 6 4-6`}
+      />
+      <text {...label} y={isWide ? 33 : BOX.height + 18}>
+        <tspan class="on-light">{call}</tspan>
+      </text>
+      <text {...label} y={isWide ? 56 : BOX.height + 34} data-word={GUARANTEE_TERMS[guarantee]} data-testid="guarantee">
+        {guarantee}
+      </text>
+    </g>
+  );
+}
+
+function Consumer({ group, offsets, member, t_us, width }: OffsetHoldersProps & { member: Member }) {
+  const box = { x: 0, y: 0, width, height: BOX.height };
+  const problem = memberProblem(member, t_us);
+  const last = offsets.last_processed;
+  const progress = last === null ? "no record processed" : `last processed offset ${number(last)}`;
+  const words = problem ? [problem] : member.state === "active" ? [progress] : MEMBER_CAPTIONS[member.state];
+  const names = [`Consumer ${member.id} of ${group.id}`, `${member.id} of ${group.id}`];
+  return (
+    <>
+      <MachineBox {...box} isDown={member.state === "dead"} />
+      <Selectable id={`cons:${group.id}/${member.id}`} label={`${names[1]}, ${words[0] ?? progress}`} box={box}>
+        <Ring x={RING_X} y={BOX.height / 2} left={memberRing(group, member, t_us)} />
+        <text class="name" x={TEXT_X} y={26}>
+          {fit(names, width - TEXT_X - 8, "name")}
+        </text>
+        <text class={problem ? "bad" : undefined} x={TEXT_X} y={44}>
+          {fit(words, width - TEXT_X - 8)}
+        </text>
+      </Selectable>
+    </>
+  );
+}

@@ -1,0 +1,143 @@
+// The headings above the brokers: topics, partitions, and a few facts about each partition.
+
+import type { Topic } from "../contract";
+import { Selectable } from "../marks/drawing";
+import type { Point } from "../marks/geometry";
+import { fit, textWidth } from "../marks/measure";
+import { LostCell } from "../marks/strip";
+import { count, number } from "../text/format";
+import type { GlossaryTerm } from "../text/glossary";
+import { LINE_HEIGHT } from "./client-layout";
+import { withHighlight, type Layer } from "./layer";
+import type { Column, Fact } from "./layout";
+
+/** The maximum length of `Partition.lost`. */
+const MAX_LOST = 12;
+/** The baselines of the topic and partition headings. */
+const [TOPIC_Y, PARTITION_Y] = [12, 35];
+
+/** `names` and `values` are alternatives, longest first. */
+const FACTS: Record<Fact, { word: GlossaryTerm; names: string[]; values: (column: Column) => string[] }> = {
+  key: {
+    word: "Key",
+    names: ["most used key", "key"],
+    values: ({ partition: { top_key } }) =>
+      top_key ? [`${top_key.key} × ${number(top_key.records)}`, top_key.key] : ["—"],
+  },
+  isr: {
+    word: "ISR",
+    names: ["ISR (brokers)", "ISR"],
+    values: ({ partition: { isr, replicas } }) => {
+      const ids = isr.toSorted((a, b) => a - b);
+      return [ids.join(", ") || "empty", ids.join(","), `${isr.length}/${replicas.length}`];
+    },
+  },
+  hw: { word: "High watermark", names: ["high watermark", "HW"], values: ({ partition }) => [number(partition.hw)] },
+  leo: {
+    word: "Log end offset (LEO)",
+    names: ["log end offset (LEO)", "LEO"],
+    values: ({ partition }) => [number(partition.leo)],
+  },
+};
+
+/** Names an area of the drawing. `y` is its top edge. */
+export function AreaHeading({ x, y, width, names }: Point & { width: number; names: string[] }) {
+  return (
+    <>
+      <text class="area" x={x} y={y + TOPIC_Y}>
+        {fit(names, width + 8, "strong")}
+      </text>
+      <path class="thread" d={`M${x} ${y + TOPIC_Y + 6.5}h${width}`} />
+    </>
+  );
+}
+
+export function Headings(layer: Layer) {
+  const { matrix, headingsY, headWidth, columns, columnWidth, facts } = layer.layout;
+  return (
+    <>
+      <AreaHeading x={matrix.x} y={headingsY} width={headWidth - 8} names={["Kafka cluster", "Brokers"]} />
+      {layer.state.topics.map((topic) => (
+        <TopicHeading key={topic.id} {...layer} topic={topic} />
+      ))}
+      {columns.length > 0 && (
+        <text x={matrix.x} y={headingsY + PARTITION_Y}>
+          partition
+        </text>
+      )}
+      {columns.map((column) => (
+        <PartitionHeading key={column.part} {...layer} column={column} />
+      ))}
+      {facts.map((fact, index) => {
+        const { word, names, values } = FACTS[fact];
+        const y = headingsY + PARTITION_Y + (index + 1) * LINE_HEIGHT;
+        return (
+          <g key={fact} data-word={word}>
+            <text x={matrix.x} y={y}>
+              {fit(names, headWidth - (layer.layout.isStacked ? 6 : 10))}
+            </text>
+            {columns.map((column) => (
+              <text x={column.x} y={y}>
+                {fit(values(column), columnWidth - 4)}
+              </text>
+            ))}
+          </g>
+        );
+      })}
+    </>
+  );
+}
+
+function TopicHeading({ layout, highlight, topic }: Layer & { topic: Topic }) {
+  const x = layout.columns.find((column) => column.topic === topic)?.x;
+  if (x === undefined) return null;
+  const [id, y] = [`topic:${topic.id}`, layout.headingsY + TOPIC_Y];
+  const width = topic.partitions.length * layout.columnWidth - 6;
+  const [name, partitions] = [fit(topic.id, width + 6, "strong"), count(topic.partitions.length, "partition")];
+  const prefix = textWidth(`topic ${name}`, "strong") + 36 <= width ? "topic " : "";
+  const details = [`${partitions}, replication factor ${topic.rf}`, `${partitions}, RF ${topic.rf}`, `RF ${topic.rf}`];
+  return (
+    <Selectable
+      id={id}
+      label={`Topic ${topic.id}, ${details[0]}`}
+      box={{ x: x - 6, y: y - 16, width: width + 8, height: 22 }}
+    >
+      <text x={x} y={y}>
+        {prefix}
+        <tspan class={withHighlight("label strong", highlight === id)}>{name}</tspan>
+        <tspan dx={5} data-word="Replication factor">
+          {fit([...details, ""], width - textWidth(prefix) - textWidth(name, "strong") - 2)}
+        </tspan>
+      </text>
+      <path class="thread" d={`M${x} ${y + 6.5}h${width}`} />
+    </Selectable>
+  );
+}
+
+/** Returns the ways to state a partition's rate or size, longest first. */
+const amountsOf = ({ partition: { rate, records } }: Column) =>
+  rate ? [`${number(rate)} records/s`, `${number(rate)}/s`] : [count(records, "record"), `${number(records)} rec.`];
+
+function PartitionHeading({ layout, highlight, column }: Layer & { column: Column }) {
+  const { x, part, topic, partition } = column;
+  const { lost, leader } = partition;
+  const [id, name, y] = [`part:${part}`, `P${partition.id}`, layout.headingsY + PARTITION_Y];
+  const records = count(partition.records, "record");
+  const loss = lost.length > 0 && `${lost.length}${lost.length === MAX_LOST ? "+" : ""} lost`;
+  const label = [`${name} of ${topic.id}`, records, leader === null && "offline", loss].filter(Boolean).join(", ");
+  const indent = textWidth(name, "strong") + 5;
+  const room = layout.columnWidth - indent - 10;
+  // All columns use the same form, or their numbers would seem to mean different things.
+  const form = [0, 1].find((index) => layout.columns.every((each) => textWidth(amountsOf(each)[index] ?? "") <= room));
+  return (
+    <Selectable id={id} label={label} box={{ x: x - 6, y: y - 15, width: layout.columnWidth - 2, height: 20 }}>
+      <text class={withHighlight("label strong", highlight === id)} x={x} y={y}>
+        {name}
+      </text>
+      {loss && <LostCell x={x + indent} y={y - 10} width={11} height={11} />}
+      <text class={loss ? "bad strong" : ""} x={x + indent + (loss ? 15 : 0)} y={y}>
+        {loss ? fit([loss, "lost", ""], room - 15) : form !== undefined && amountsOf(column)[form]}
+      </text>
+    </Selectable>
+  );
+}

@@ -1,0 +1,28 @@
+import { useKeys } from "../controls/keys";
+import { linkTo } from "../simulation/address";
+import type { Player } from "../simulation/player";
+
+/** Email and chat clients may truncate longer links. */
+const LONG_LINK = 2000;
+
+export function CopyLink({ player }: { player: Player }) {
+  useKeys({ l: () => copyLink(player) });
+  return (
+    <button class="button" aria-keyshortcuts="L" onClick={() => copyLink(player)}>
+      Copy link
+    </button>
+  );
+}
+
+async function copyLink(player: Player) {
+  await player.pauseAndDrain();
+  const link = await linkTo(player);
+  // The clipboard API is unavailable without HTTPS, and the browser may deny access.
+  const isCopied = await navigator.clipboard?.writeText(link).then(
+    () => true,
+    () => false,
+  );
+  const outcome = isCopied ? "Copied the link to this moment." : "Copy the link to this moment from the address bar.";
+  const warning = link.length > LONG_LINK ? " Long links can get truncated; a run file from “Export” is safer." : "";
+  player.notice.value = outcome + warning;
+}

@@ -1,0 +1,41 @@
+import { createContext, type ComponentChildren } from "preact";
+import { useContext, useLayoutEffect, useRef, useState } from "preact/hooks";
+
+/** The height in px that is available to the stage. It is unlimited wherever the page scrolls. */
+export const HeightContext = createContext(Infinity);
+
+/**
+ * Fills the remaining height of a flex column and provides it to the drawings inside. The style sheet decides whether
+ * the height is limited, by applying size containment.
+ */
+export function FillHeight({ children }: { children: ComponentChildren }) {
+  const ref = useRef<HTMLDivElement>(null);
+  const [height, setHeight] = useState(Infinity);
+  useLayoutEffect(() => {
+    const element = ref.current;
+    if (!element) return;
+    const measure = () =>
+      setHeight(
+        getComputedStyle(element).contain === "size" ? Math.floor(element.getBoundingClientRect().height) : Infinity,
+      );
+    measure();
+    // Defer the update, because rendering inside the callback could resize the observed element.
+    const observer = new ResizeObserver(() => requestAnimationFrame(measure));
+    observer.observe(element);
+    return () => observer.disconnect();
+  }, []);
+  return (
+    <div class="fill-height" ref={ref}>
+      <HeightContext.Provider value={height}>{children}</HeightContext.Provider>
+    </div>
+  );
+}
+
+/** One line of text above a drawing, and the gap between two drawings. */
+const CAPTION_HEIGHT = 32;
+
+/** Divides the stage's height between two captioned drawings. */
+export function HalfHeight({ children }: { children: ComponentChildren }) {
+  const height = Math.floor(useContext(HeightContext) / 2) - CAPTION_HEIGHT;
+  return <HeightContext.Provider value={height}>{children}</HeightContext.Provider>;
+}
