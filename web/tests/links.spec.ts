@@ -97,7 +97,7 @@ test("a playing run resumes at its time after a reload, but not after Start over
   await page.reload();
   await expect(page.getByRole("button", { name: "Pause" })).toBeVisible();
   expect(await seconds()).toBeGreaterThanOrEqual(40);
-  await page.getByRole("link", { name: "Start over" }).click();
+  await page.getByRole("link", { name: "Start over" }).press("Enter");
   await expect(page.getByRole("button", { name: "Pace: auto" })).toBeVisible();
   await expect(page.getByRole("button", { name: "Pause" })).toBeVisible();
   expect(await seconds()).toBeLessThan(40);

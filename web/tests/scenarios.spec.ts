@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import type { Spec } from "../src/contract";
 import { THEMES } from "../src/shell/themes";
 import { expectCleanLayout, findViewportProblems } from "./harness/layout";
-import { choose, click, open, press, section, narration, entity } from "./harness/scene";
+import { choose, click, open, press, section, narration, entity, waitForIdle } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 const FIRST = THEMES[0]!.slugs;
@@ -59,6 +59,7 @@ test("keyboard only: open a scenario, change its variant, select, inject a fault
     .toEqual(FIRST.map((slug) => specOf(slug).name));
   await chooseByKeys(page, "ArrowDown", "ArrowDown");
   await expect(page).toHaveTitle(/Broker crash/);
+  await waitForIdle(page);
   await tabTo(page, /^Variant/);
   await chooseByKeys(page, "Enter", "ArrowDown");
   await expect(page).toHaveURL(/variant=acks-1/);

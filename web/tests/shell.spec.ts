@@ -117,7 +117,8 @@ test("reduced motion disables movement, and values still update", async ({ page 
   await press(page, "+", "+", "Space");
   await expect.poll(acked).toBeGreaterThan(before + 5);
   await expect(page.locator("body")).not.toHaveAttribute("data-moved");
-  await page.getByLabel("Reduce motion").uncheck();
+  // The event log above the checkbox grows during playback, so a real click could miss.
+  await page.getByLabel("Reduce motion").dispatchEvent("click");
   await expect(page.locator("body")).toHaveAttribute("data-moved");
 });
 

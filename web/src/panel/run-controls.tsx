@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { toggleComparison } from "../compare/compared";
 import type { Run } from "../contract";
 import { useActionError } from "../controls/action";
@@ -78,7 +78,7 @@ function Seed({ player, t_us }: { player: Player; t_us: number }) {
   const seed = String(player.setup?.run.seed ?? player.setup?.spec.seed ?? "");
   const [text, setText] = useState(seed);
   const field = useRef<HTMLInputElement>(null);
-  useEffect(() => setText(seed), [seed]);
+  useLayoutEffect(() => setText(seed), [seed]);
   useKeys({
     s: () => {
       field.current?.focus();

@@ -59,11 +59,11 @@ const FAULT_CAPTIONS: Record<Fault, string> = {
   deaf: "responses dropped",
 };
 
-/** Returns whether a process has been told to shut down, but is still handing over its work. */
+/** Returns whether a process has started to shut down, and is still handing over its work. */
 export const isShuttingDown = (faults: ActiveFault[], isRunning: boolean) =>
   isRunning && faults.some(({ fault }) => fault === "stop");
 
-/** Like `faultCaption`, for a process that keeps running for a moment after it is told to shut down. */
+/** Like `faultCaption`, for a process that keeps running for a moment after its shutdown starts. */
 export const processCaption = (faults: ActiveFault[], isRunning: boolean, t_us?: number) =>
   isShuttingDown(faults, isRunning) ? "shutting down" : faultCaption(faults, t_us);
 

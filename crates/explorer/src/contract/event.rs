@@ -129,7 +129,9 @@ details! {
     /// For a group's output, `prod` is the group, and `input` is the record that was processed. `is_manual` means that
     /// the user sent the record.
     "producer.send" Info Send { prod: Name, key: Option<Name>, value: Name, input: Option<Rec>, is_manual: bool }
-    "producer.serialized" Info Serialized { prod: Name, key_bytes: Option<usize>, value_bytes: usize, schema_id: Option<i32> }
+    "producer.serialized" Info Serialized {
+        prod: Name, key_bytes: Option<usize>, value_bytes: usize, schema_id: Option<i32>,
+    }
     "producer.partitioned" Info Partitioned { prod: Name, part: Part, how: &'static str, hash: Option<i64>, masked: Option<u32>, n: u32 }
     /// The record was added to a batch, which now has `count` records and `bytes` bytes.
     "producer.batched" Info Batched { prod: Name, batch: Rec, part: Part, count: usize, bytes: usize }

@@ -190,7 +190,7 @@ macro_rules! as_text {
         impl<'de> Deserialize<'de> for $name {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 let text = String::deserialize(deserializer)?;
-                Self::parse(&text).ok_or_else(|| de::Error::custom(format!("{text:?} is not an id such as {}", $example)))
+                Self::parse(&text).ok_or_else(|| de::Error::custom(format!("{text:?} is not an id like {}", $example)))
             }
         }
     )*};

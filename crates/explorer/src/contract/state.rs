@@ -137,7 +137,8 @@ pub struct Partition {
     pub lso: i64,
     /// `None` if no record had a key, and for the live cluster.
     pub top_key: Option<TopKey>,
-    /// The number of records, excluding markers. For the live cluster this is the number of offsets, including compacted ones.
+    /// The number of records, excluding markers. For the live cluster this is the number of offsets, including
+    /// compacted ones.
     pub records: usize,
     /// The preferred leader comes first.
     pub replicas: Vec<Replica>,
