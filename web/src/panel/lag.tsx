@@ -11,6 +11,8 @@ interface Series {
   samples: Event[];
   /** The current lag, which may exceed every sample. */
   now?: number;
+  /** The time of `now`. The chart ends there, so that it agrees with the drawing between samples. */
+  t_us?: number;
   isHighlighted: boolean;
 }
 
@@ -22,7 +24,7 @@ const MEAN_OF = 4;
 
 /** Charts each group's lag and throughput. */
 export function LagOfGroups({
-  view: { state, pastEvents },
+  view: { state, pastEvents, t_us },
   length_us,
   hasThreshold,
 }: {
@@ -35,6 +37,7 @@ export function LagOfGroups({
   const series = state.groups.map(({ id, lag }) => ({
     name: id,
     now: lag ?? undefined,
+    t_us,
     samples: samples.filter(({ d }) => d.group === id),
     isHighlighted: state.narration?.highlight === `group:${id}`,
   }));
@@ -57,9 +60,10 @@ export function LagOfGroups({
 }
 
 export function LagCharts({ series, ...scale }: { series: Series[]; length_us?: number; threshold?: number }) {
-  const charts = series.map(({ name, isHighlighted, samples, now = 0 }): Chart => {
+  const charts = series.map(({ name, isHighlighted, samples, now = 0, t_us }): Chart => {
     const lags = new Map<number, number>();
-    for (const { t_us, d } of ofKind(samples, "lag.sampled")) lags.set(t_us, (lags.get(t_us) ?? 0) + d.lag);
+    for (const { t_us: at, d } of ofKind(samples, "lag.sampled")) lags.set(at, (lags.get(at) ?? 0) + d.lag);
+    if (t_us !== undefined) lags.set(t_us, now);
     const isBad = now > (scale.threshold ?? Infinity);
     const caption = isBad ? `${number(now)}, above the threshold` : `peak ${number(Math.max(now, ...lags.values()))}`;
     return { name, caption, points: [...lags], isHighlighted, isBad };

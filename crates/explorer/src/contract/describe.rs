@@ -192,8 +192,12 @@ impl Event {
             LeaderElected { to, clean: true, .. } => format!("Broker {to} was elected leader of {subject}"),
             LeaderElected { to, .. } => format!("Broker {to} was elected unclean leader of {subject}"),
             PartitionOffline { .. } => format!("{subject} went offline"),
-            IsrShrunk { part, broker, .. } => format!("Broker {broker} left the ISR of P{}", part.partition),
-            IsrExpanded { part, broker, .. } => format!("Broker {broker} joined the ISR of P{}", part.partition),
+            IsrShrunk { part, broker, .. } => {
+                format!("Broker {broker} left the ISR of {} P{}", part.topic, part.partition)
+            }
+            IsrExpanded { part, broker, .. } => {
+                format!("Broker {broker} joined the ISR of {} P{}", part.topic, part.partition)
+            }
             ElrChanged { .. } => format!("The eligible leader replicas of {subject} changed"),
             ScenarioStep { text: Some([first, _]), .. } => first.trim_end_matches('.').to_owned(),
             ScenarioStep { .. } => "The scenario reached its next step".to_owned(),

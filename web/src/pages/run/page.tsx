@@ -55,7 +55,9 @@ function Progress({ player, view: { state, comparison, t_us } }: { player: Playe
   const isDiverged = !state.narration?.text && player.setup.run.commands?.some(({ at_us }) => at_us <= t_us);
   return (
     <>
-      <b>{name}</b>, {state.ending ? "finished" : `step ${Math.max(1, reached)} of ${narrated.length}`}.{" "}
+      <b>{name}</b>,{" "}
+      {state.ending ? "finished" : reached === 0 ? `${narrated.length} steps` : `step ${reached} of ${narrated.length}`}
+      .{" "}
       {variants.length > 1 && (
         <>
           Variant:{" "}
