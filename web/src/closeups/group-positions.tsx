@@ -20,12 +20,12 @@ export interface PositionsProps extends CloseUpProps {
 }
 
 const LOG = { x: 42, height: 24, capacity: 14, minCell: 6 };
-const LANE_HEIGHT = 19;
+const GROUP_ROW_HEIGHT = 19;
 /** Space is reserved for this many groups, so that nothing moves when one is added. */
 const RESERVED_GROUPS = 3;
 
 export const readersOf = ({ groups }: State, topic: Topic) => groups.filter((group) => group.topic === topic.id);
-export const sharedLogHeight = (groups: number) => LOG.height + 10 + groups * LANE_HEIGHT;
+export const sharedLogHeight = (groups: number) => LOG.height + 10 + groups * GROUP_ROW_HEIGHT;
 
 /** Draws the partitions of the first group's topic, each with the position of every group that consumes it. */
 export function GroupPositions(props: PositionsProps) {
@@ -36,10 +36,14 @@ function Picture({ height, ...props }: PositionsProps & { width: number; height:
   const { state, highlight, width } = props;
   const logs = partitionsOf(state).filter(({ topic }) => topic.id === state.groups[0]?.topic);
   const groups = logs[0] ? readersOf(state, logs[0].topic) : [];
-  const lanes = Math.max(RESERVED_GROUPS, groups.length);
-  const columns = width < 560 ? 1 : lanes;
+  const groupRows = Math.max(RESERVED_GROUPS, groups.length);
+  const columns = width < 560 ? 1 : groupRows;
   const top = Math.ceil(groups.length / columns) * HEADING_HEIGHT + 4;
-  const pitch = clamp(Math.floor((height - top) / logs.length), sharedLogHeight(lanes), sharedLogHeight(lanes) + 24);
+  const pitch = clamp(
+    Math.floor((height - top) / logs.length),
+    sharedLogHeight(groupRows),
+    sharedLogHeight(groupRows) + 24,
+  );
   const shown = logs.length * pitch <= height - top ? logs : logs.slice(0, Math.max(1, (height - top - 20) / pitch));
   const [bottom, omitted] = [top + shown.length * pitch, logs.length - shown.length];
   const total = logs.reduce((sum, { partition }) => sum + partition.records, 0);
@@ -68,7 +72,7 @@ function Picture({ height, ...props }: PositionsProps & { width: number; height:
 
 type LogProps = PositionsProps & { log: TopicPartition; y: number; width: number };
 
-/** Draws a whole partition from offset 0, with one lane below it for each group. */
+/** Draws a whole partition from offset 0, with one row below it for each group. */
 export function SharedLog(props: LogProps) {
   const { state, highlight, log, y, width } = props;
   const { id, start, hw, leo } = log.partition;
@@ -111,14 +115,14 @@ export function SharedLog(props: LogProps) {
         </text>
       </Selectable>
       {readersOf(state, log.topic).map((group, index) => (
-        <Lane key={group.id} {...props} group={group} xOf={xOf} y={y + LOG.height + 6 + index * LANE_HEIGHT} />
+        <GroupRow key={group.id} {...props} group={group} xOf={xOf} y={y + LOG.height + 6 + index * GROUP_ROW_HEIGHT} />
       ))}
     </>
   );
 }
 
 /** Draws a group's position, and a line under the records that the group has read. */
-function Lane({ group, log, past = [], highlight, xOf, y, width }: LogProps & LaneProps) {
+function GroupRow({ group, log, past = [], highlight, xOf, y, width }: LogProps & GroupRowProps) {
   const offsets = group.offsets[log.partition.id];
   if (!offsets) return null;
   const { owner, position, committed } = offsets;
@@ -138,7 +142,7 @@ function Lane({ group, log, past = [], highlight, xOf, y, width }: LogProps & La
     <Selectable
       id={`group:${group.id}`}
       label={`${group.id} on P${offsets.id}, ${words[0]}`}
-      box={{ x: LOG.x - 12, y: y - 2, width: width - LOG.x + 12, height: LANE_HEIGHT }}
+      box={{ x: LOG.x - 12, y: y - 2, width: width - LOG.x + 12, height: GROUP_ROW_HEIGHT }}
     >
       {offset !== null && first !== null && first < offset && !isLeft && (
         <path class={isHighlighted ? "highlight" : "bracket"} d={`M${xOf(first)} ${y + 1}v7H${x - 6}`} />
@@ -158,7 +162,7 @@ function Lane({ group, log, past = [], highlight, xOf, y, width }: LogProps & La
   );
 }
 
-interface LaneProps {
+interface GroupRowProps {
   group: Group;
   xOf(offset: number): number;
 }
