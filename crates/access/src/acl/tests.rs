@@ -1,0 +1,85 @@
+use alloc::vec::Vec;
+use core::net::IpAddr;
+
+use ottla_protocol::ids::Uuid;
+use proptest::prelude::*;
+use proptest::sample::select;
+
+use super::*;
+use crate::Principal;
+
+const HOST: [u8; 4] = [10, 0, 0, 1];
+const OPERATIONS: &[Operation] = &[Operation::Read, Operation::Write, Operation::Describe];
+
+fn any_acl() -> impl Strategy<Value = Acl> {
+    let name = prop_oneof![5 => "[abé]{1,3}", 1 => Just(WILDCARD.into())];
+    let subject = (select(&["User:ann", "User:bob", WILDCARD_PRINCIPAL][..]), select(&["*", "10.0.0.1", "::1"][..]));
+    let operation = prop_oneof![select(OPERATIONS), Just(Operation::All)];
+    (name, select(PatternType::ALL), subject, operation, select(Permission::ALL)).prop_map(
+        |(resource_name, pattern_type, (principal, host), operation, permission)| Acl {
+            resource_type: ResourceType::Topic,
+            resource_name,
+            pattern_type,
+            principal: principal.into(),
+            host: host.into(),
+            operation,
+            permission,
+        },
+    )
+}
+
+/// Decides by scanning every ACL.
+fn is_allowed_by_scan(acls: &[Acl], allows_if_no_acl_found: bool, name: &str, operation: Operation) -> bool {
+    let on_resource: Vec<&Acl> = acls.iter().filter(|acl| acl.matches_name(name)).collect();
+    let has = |permission| {
+        let mut own = on_resource.iter().filter(|acl| acl.principal != "User:bob" && acl.host != "::1");
+        own.any(|acl| acl.permission == permission && acl.covers(operation))
+    };
+    !has(Permission::Deny) && (has(Permission::Allow) || (on_resource.is_empty() && allows_if_no_acl_found))
+}
+
+proptest! {
+    #[test]
+    fn index_decides_like_a_scan(
+        list in prop::collection::vec(any_acl(), 0..12),
+        removed in 0..4_usize,
+        allows_if_no_acl_found: bool,
+        name in "[abé]{1,4}",
+        operation in select(OPERATIONS),
+    ) {
+        let mut acls: Acls = list.iter().cloned().collect();
+        let kept = &list[..list.len().saturating_sub(removed)];
+        for index in kept.len()..list.len() {
+            prop_assert!(acls.remove(Uuid::from_u128(index as u128 + 1)).is_some());
+        }
+        prop_assert_eq!(&acls, &kept.iter().cloned().collect());
+        let authorizer = Authorizer { allows_if_no_acl_found, ..Authorizer::default() };
+        let (principal, resource_type) = (&Principal::user("ann"), ResourceType::Topic);
+        let action = Action { principal, host: HOST.into(), operation, resource_type, resource_name: &name };
+        let scan = |name: &str| is_allowed_by_scan(kept, allows_if_no_acl_found, name, operation);
+        prop_assert_eq!(authorizer.decide(&acls, &action).is_allowed(), scan(&name));
+
+        // Each pattern is represented by its own name, and by a longer name that no other ACL mentions.
+        let names = kept.iter().map(|acl| &acl.resource_name);
+        let mut candidates = names.flat_map(|name| [name.clone(), alloc::format!("{name}z")]).chain(["z".into()]);
+        let for_any = authorizer.decide_for_any_resource(&acls, &action);
+        prop_assert_eq!(for_any.is_allowed(), candidates.any(|name| scan(&name)));
+    }
+}
+
+#[test]
+fn hosts_match_by_address_or_range() {
+    let matches = |pattern, client: &str| HostPattern::parse(pattern).matches(client.parse::<IpAddr>().unwrap());
+    for (pattern, inside, outside) in [
+        ("10.0.0.1", "::ffff:10.0.0.1", "10.0.0.2"),
+        ("10.0.0.0/23", "10.0.1.255", "10.0.2.0"),
+        ("0.0.0.0/0", "192.0.2.1", "::1"),
+        ("0:0:0:0:0:0:0:1", "::1", "0.0.0.1"),
+        ("::/0", "2001:db8::1", "10.0.0.1"),
+    ] {
+        assert!(matches(pattern, inside) && !matches(pattern, outside), "{pattern}");
+    }
+    for pattern in ["localhost", "", "127.0.0.1/33", "127.0.0.1/"] {
+        assert!(!matches(pattern, "127.0.0.1"), "{pattern}");
+    }
+}

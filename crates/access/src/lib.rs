@@ -1,0 +1,71 @@
+//! Principals, ACLs, SCRAM credentials and quotas, and the rules that evaluate them.
+//!
+//! The broker enforces these rules, and the commands explain them, with the same code. The crate has no I/O, clock or
+//! source of randomness.
+#![no_std]
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+
+extern crate alloc;
+
+/// Declares an enum whose variants each have a wire code and a name in Kafka's spelling.
+macro_rules! coded_enum {
+    (
+        $(#[$doc:meta])*
+        $enum:ident: $repr:ty { $($(#[$item_doc:meta])* $item:ident = $code:literal, $name:literal;)* }
+    ) => {
+        $(#[$doc])*
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        pub enum $enum {
+            $($(#[$item_doc])* #[doc = concat!("Kafka's name is `", $name, "`.")] $item,)*
+        }
+
+        impl $enum {
+            /// Every variant.
+            pub const ALL: &'static [Self] = &[$(Self::$item,)*];
+
+            /// Returns the code in requests and records.
+            #[must_use]
+            pub const fn code(self) -> $repr {
+                match self { $(Self::$item => $code,)* }
+            }
+
+            /// Returns `None` for an unknown code, and for the codes that only filters use.
+            #[must_use]
+            pub const fn from_code(code: $repr) -> Option<Self> {
+                match code { $($code => Some(Self::$item),)* _ => None }
+            }
+
+            /// Returns the name in Kafka's spelling.
+            #[must_use]
+            pub const fn name(self) -> &'static str {
+                match self { $(Self::$item => $name,)* }
+            }
+
+            /// Parses a name, ignoring case, hyphens and underscores.
+            #[must_use]
+            pub fn from_name(name: &str) -> Option<Self> {
+                Self::ALL.iter().copied().find(|it| $crate::letters(it.name()).eq($crate::letters(name)))
+            }
+        }
+
+        impl core::fmt::Display for $enum {
+            fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+                f.write_str(self.name())
+            }
+        }
+    };
+}
+
+pub mod acl;
+mod principal;
+pub mod quota;
+pub mod scram;
+mod security_protocol;
+
+pub use principal::Principal;
+pub use security_protocol::SecurityProtocol;
+
+fn letters(name: &str) -> impl Iterator<Item = u8> {
+    name.bytes().filter(|byte| !matches!(byte, b'-' | b'_')).map(|byte| byte.to_ascii_uppercase())
+}

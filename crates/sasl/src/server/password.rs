@@ -1,0 +1,133 @@
+//! Checks of a password that the client sends as it is: PLAIN (RFC 4616) and HTTP Basic.
+
+use std::collections::BTreeSet;
+
+use ottla_access::scram::{ScramCredential, ScramMechanism};
+use parking_lot::Mutex;
+
+use super::secret::{decoy, fingerprint};
+use super::{AuthError, Environment, Identity, Inspection, check_authorization_id, reported_name};
+
+const MAX_CACHED_CHECKS: usize = 10_000;
+
+/// Returns what [`verify_password`] would need. It is cheap and has no side effects.
+#[must_use]
+pub fn inspect_password(user: &str, password: &str, environment: Environment<'_>) -> Inspection {
+    let passwords = &environment.config.passwords;
+    let credentials = passwords.credentials(user, environment);
+    let needs_hashing = passwords.accepts_scram_users && !passwords.is_known(user, password, &credentials);
+    Inspection { user: Some(reported_name(user)), needs_hashing, needs_new_keys: false }
+}
+
+/// Checks a password against the listener's static users, and then against the user's SCRAM credentials. The second
+/// check is left out if the listener has static users and enables no SCRAM mechanism.
+///
+/// # Errors
+/// If the user is unknown or the password is wrong. Both take the same time at the default iteration count.
+pub fn verify_password(user: &str, password: &str, environment: Environment<'_>) -> Result<Identity, AuthError> {
+    let passwords = &environment.config.passwords;
+    let credentials = passwords.credentials(user, environment);
+    if passwords.is_known(user, password, &credentials) {
+        return Ok(Identity::of_user(user));
+    }
+    if let Some(credential) = credentials.iter().find(|credential| credential.matches_password(password.as_bytes())) {
+        passwords.remember(cache_key(password, credential));
+        return Ok(Identity::of_user(user));
+    }
+    if passwords.accepts_scram_users {
+        // Every failure hashes once per mechanism, whichever credentials the user has.
+        for mechanism in ScramMechanism::ALL.iter().filter(|it| credentials.iter().all(|has| has.mechanism != **it)) {
+            let decoy = decoy(user, *mechanism, environment.decoy_secret);
+            std::hint::black_box(decoy.matches_password(password.as_bytes()));
+        }
+    }
+    let exists = !credentials.is_empty() || passwords.static_users.contains(user);
+    Err(AuthError::new(Some(user), if exists { "wrong password" } else { "unknown user" }))
+}
+
+/// The passwords that a listener can check without hashing. Only their keyed hashes are kept.
+pub(super) struct Passwords {
+    static_users: BTreeSet<String>,
+    static_logins: BTreeSet<Vec<u8>>,
+    accepts_scram_users: bool,
+    /// The [`cache_key`] of each recent successful check.
+    verified: Mutex<BTreeSet<Vec<u8>>>,
+}
+
+impl Passwords {
+    /// `users` holds the name and password of each static user.
+    pub(super) fn new(users: &[(&str, &str)], enables_scram: bool) -> Self {
+        Self {
+            static_users: users.iter().map(|(user, _)| (*user).to_owned()).collect(),
+            static_logins: users.iter().map(|(user, password)| static_key(user, password)).collect(),
+            accepts_scram_users: users.is_empty() || enables_scram,
+            verified: Mutex::default(),
+        }
+    }
+
+    fn credentials(&self, user: &str, environment: Environment<'_>) -> Vec<ScramCredential> {
+        let mechanisms = if self.accepts_scram_users { ScramMechanism::ALL } else { &[] };
+        mechanisms.iter().filter_map(|mechanism| (environment.credential)(user, *mechanism)).collect()
+    }
+
+    fn is_known(&self, user: &str, password: &str, credentials: &[ScramCredential]) -> bool {
+        let is_static = !password.is_empty() && self.static_logins.contains(&static_key(user, password));
+        is_static || credentials.iter().map(|it| cache_key(password, it)).any(|key| self.verified.lock().contains(&key))
+    }
+
+    fn remember(&self, key: Vec<u8>) {
+        let mut verified = self.verified.lock();
+        // Starting over also drops the entries of replaced credentials, which no check can find.
+        if verified.len() >= MAX_CACHED_CHECKS {
+            verified.clear();
+        }
+        verified.insert(key);
+    }
+}
+
+fn static_key(user: &str, password: &str) -> Vec<u8> {
+    fingerprint(&[b"static", user.as_bytes(), password.as_bytes()])
+}
+
+/// Covers every input of the check, so an entry stops matching when the credential changes.
+fn cache_key(password: &str, credential: &ScramCredential) -> Vec<u8> {
+    let ScramCredential { mechanism, salt, iterations, stored_key, server_key: _ } = credential;
+    let mechanism = mechanism.name().as_bytes();
+    fingerprint(&[b"cache", password.as_bytes(), mechanism, salt, &iterations.to_be_bytes(), stored_key])
+}
+
+/// The only message of PLAIN.
+pub(super) struct Message<'a> {
+    authorization_id: Option<&'a str>,
+    pub(super) user: &'a str,
+    pub(super) password: &'a str,
+}
+
+impl<'a> Message<'a> {
+    pub(super) fn parse(message: &'a [u8]) -> Option<Self> {
+        let (authorization_id, rest) = str::from_utf8(message).ok()?.split_once('\0')?;
+        let (user, password) = rest.split_once('\0')?;
+        let authorization_id = Some(authorization_id).filter(|id| !id.is_empty());
+        let is_valid = !user.is_empty() && !password.is_empty() && !password.contains('\0');
+        is_valid.then_some(Self { authorization_id, user, password })
+    }
+
+    pub(super) fn verify(&self, environment: Environment<'_>) -> Result<Identity, AuthError> {
+        check_authorization_id(self.authorization_id, self.user)?;
+        verify_password(self.user, self.password, environment)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cache_is_bounded() {
+        let passwords = Passwords::new(&[], true);
+        for index in 0..=MAX_CACHED_CHECKS {
+            passwords.remember(index.to_be_bytes().to_vec());
+        }
+        assert_eq!(*passwords.verified.lock(), BTreeSet::from([MAX_CACHED_CHECKS.to_be_bytes().to_vec()]));
+    }
+}

@@ -1,0 +1,48 @@
+//! TLS configuration from Kafka's `ssl.*` properties: key stores, reloading, principals and certificate generation.
+//!
+//! [`ServerTls`] and [`ClientTls`] turn properties into `rustls` configurations. This crate reads files, but opens no
+//! sockets and starts no threads: the caller runs the handshakes and decides when to reload.
+
+#![warn(missing_docs)]
+
+mod certificate;
+mod client;
+mod der;
+mod distinguished_name;
+pub mod generate;
+mod key;
+mod mapping;
+mod pem;
+mod pkcs12;
+mod protocols;
+mod reload;
+mod server;
+mod settings;
+mod stores;
+#[cfg(test)]
+mod tests;
+mod trust;
+
+pub use rustls;
+
+pub use self::client::{ClientTls, server_name};
+pub use self::distinguished_name::subject_name;
+pub use self::mapping::MappingRules;
+pub use self::server::ServerTls;
+pub use self::settings::{CLIENT_KEYS, Properties};
+
+/// A TLS setting, or a file that it names, cannot be used.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{key}: {message}")]
+pub struct TlsError {
+    /// The property at fault.
+    pub key: String,
+    /// The problem and, where there is one, the next step. Never contains a secret.
+    pub message: String,
+}
+
+impl TlsError {
+    fn new(key: &str, message: impl Into<String>) -> Self {
+        Self { key: key.to_owned(), message: message.into() }
+    }
+}

@@ -1,0 +1,151 @@
+//! The key store and the trust store: where their bytes come from, and which format they have.
+
+use std::fs;
+use std::sync::Arc;
+
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::CertificateDer;
+use rustls::sign::CertifiedKey;
+
+use crate::pkcs12::Archive;
+use crate::settings::{
+    CA_LOCATION, CA_PEM, CERTIFICATE_LOCATION, CERTIFICATE_PEM, KEY_LOCATION, KEY_PASSWORD, KEY_PEM, KEYSTORE_CHAIN,
+    KEYSTORE_KEY, KEYSTORE_LOCATION, KEYSTORE_PASSWORD, Properties, TRUSTSTORE_CERTIFICATES, TRUSTSTORE_LOCATION,
+    TRUSTSTORE_PASSWORD, get,
+};
+use crate::trust::Trust;
+use crate::{TlsError, certificate, key, pem};
+
+const JKS_MAGIC: &[u8] = b"\xfe\xed\xfe\xed";
+const JCEKS_MAGIC: &[u8] = b"\xce\xce\xce\xce";
+
+/// The unparsed content of the stores at one moment.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Stores {
+    key: Option<Source>,
+    /// `None` also if the chain is in the same file as the key.
+    chain: Option<Source>,
+    trusted: Option<Source>,
+}
+
+/// A private key with its certificate chain.
+pub(crate) struct Identity {
+    pub(crate) key: Arc<CertifiedKey>,
+    pub(crate) expires_at_seconds: i64,
+}
+
+/// The value of a property, or the content of the file that it names.
+#[derive(PartialEq, Eq)]
+struct Source {
+    property: &'static str,
+    path: Option<String>,
+    bytes: Vec<u8>,
+}
+
+enum Content {
+    Pem(String),
+    Pkcs12(Archive),
+}
+
+impl Stores {
+    pub(crate) fn read(properties: &Properties) -> Result<Self, TlsError> {
+        let key = Source::read(properties, &[KEYSTORE_LOCATION, KEYSTORE_KEY, KEY_LOCATION, KEY_PEM])?;
+        let chain = Source::read(properties, &[KEYSTORE_CHAIN, CERTIFICATE_LOCATION, CERTIFICATE_PEM])?;
+        let trusted = Source::read(properties, &[TRUSTSTORE_LOCATION, TRUSTSTORE_CERTIFICATES, CA_LOCATION, CA_PEM])?;
+        if let (None, Some(chain)) = (&key, &chain) {
+            let message = format!("the certificate has no private key; set {KEYSTORE_KEY} or {KEY_LOCATION}");
+            return Err(chain.error(&message));
+        }
+        Ok(Self { key, chain, trusted })
+    }
+
+    /// Returns `None` if no key is configured.
+    pub(crate) fn identity(
+        &self,
+        properties: &Properties,
+        provider: &CryptoProvider,
+    ) -> Result<Option<Identity>, TlsError> {
+        let Some(key_source) = &self.key else { return Ok(None) };
+        let chain_source = self.chain.as_ref().unwrap_or(key_source);
+        let key_password = get(properties, KEY_PASSWORD);
+        let store_password = get(properties, KEYSTORE_PASSWORD).or(key_password);
+        let (chain, key) = match key_source.open(store_password, KEYSTORE_PASSWORD)? {
+            Content::Pem(text) => {
+                let key = pem::private_key(&text, key_password).map_err(|error| key_source.error(&error))?;
+                let chain = pem::certificates(&String::from_utf8_lossy(&chain_source.bytes));
+                (chain.map_err(|error| chain_source.error(&error))?, key)
+            }
+            Content::Pkcs12(_) if self.chain.is_some() => {
+                return Err(chain_source.error("a PKCS#12 key store has its own certificates; remove this setting"));
+            }
+            Content::Pkcs12(archive) => archive.identity().map_err(|error| key_source.error(&error))?,
+        };
+        let expires_at_seconds = certificate::check_own_chain(&chain).map_err(|error| chain_source.error(&error))?;
+        let key = key::certify(chain, key, provider).map_err(|error| key_source.error(&error))?;
+        Ok(Some(Identity { key: Arc::new(key), expires_at_seconds }))
+    }
+
+    /// Returns `None` if no trust store is configured.
+    pub(crate) fn trust(&self, properties: &Properties, provider: &CryptoProvider) -> Result<Option<Trust>, TlsError> {
+        let Some(source) = &self.trusted else { return Ok(None) };
+        let certificates: Result<Vec<CertificateDer<'static>>, _> =
+            match source.open(get(properties, TRUSTSTORE_PASSWORD), TRUSTSTORE_PASSWORD)? {
+                Content::Pem(text) => pem::certificates(&text),
+                Content::Pkcs12(archive) => archive.trusted(),
+            };
+        let trust = certificates.and_then(|certificates| Trust::new(certificates, provider));
+        trust.map(Some).map_err(|error| source.error(&error))
+    }
+}
+
+impl Source {
+    /// Reads the one of the `alternatives` that is set.
+    fn read(properties: &Properties, alternatives: &[&'static str]) -> Result<Option<Self>, TlsError> {
+        let mut set = alternatives.iter().filter_map(|key| Some((*key, get(properties, key)?)));
+        let Some((property, value)) = set.next() else { return Ok(None) };
+        if let Some((other, _)) = set.next() {
+            return Err(TlsError::new(other, format!("{property} is also set; remove one of them")));
+        }
+        if !property.ends_with(".location") {
+            return Ok(Some(Self { property, path: None, bytes: value.into() }));
+        }
+        // The error below quotes the value, which must not be a key.
+        if pem::detect(value.as_bytes()).is_some() {
+            return Err(TlsError::new(property, "expected the path of a file, but found PEM data"));
+        }
+        let bytes =
+            fs::read(value).map_err(|error| TlsError::new(property, format!("cannot read {value}: {error}")))?;
+        Ok(Some(Self { property, path: Some(value.to_owned()), bytes }))
+    }
+
+    fn open(&self, password: Option<&str>, password_key: &str) -> Result<Content, TlsError> {
+        let Some(path) = &self.path else {
+            return Ok(Content::Pem(String::from_utf8_lossy(&self.bytes).into_owned()));
+        };
+        for (magic, format) in [(JKS_MAGIC, "JKS"), (JCEKS_MAGIC, "JCEKS")] {
+            if self.bytes.starts_with(magic) {
+                return Err(self.error(&format!(
+                    "the {format} format is not supported; convert the file and use the result: keytool \
+                     -importkeystore -srckeystore {path} -srcstoretype {format} -destkeystore {path}.p12 \
+                     -deststoretype PKCS12"
+                )));
+            }
+        }
+        if self.bytes.is_empty() {
+            return Err(self.error("the file is empty"));
+        }
+        match pem::detect(&self.bytes) {
+            Some(text) => Ok(Content::Pem(text)),
+            None => Archive::open(&self.bytes, password, password_key)
+                .map(Content::Pkcs12)
+                .map_err(|error| self.error(&error)),
+        }
+    }
+
+    fn error(&self, message: &str) -> TlsError {
+        match &self.path {
+            Some(path) => TlsError::new(self.property, format!("{path}: {message}")),
+            None => TlsError::new(self.property, message),
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! Verification of a peer's certificate, with Java's rules where they differ from those of the web.
+
+use std::sync::Arc;
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, RootCertStore, SignatureScheme,
+};
+use x509_parser::certificate::X509Certificate;
+use x509_parser::extensions::GeneralName;
+use x509_parser::x509::X509Version;
+
+use crate::certificate;
+
+/// The content of a trust store.
+#[derive(Debug)]
+pub(crate) struct Trust {
+    /// A peer that presents one of these needs no chain.
+    certificates: Vec<CertificateDer<'static>>,
+    subjects: Vec<DistinguishedName>,
+    /// The certificates that may issue others. A trusted peer must not be able to issue itself another name.
+    authorities: Arc<RootCertStore>,
+    algorithms: WebPkiSupportedAlgorithms,
+    /// Whether these are the operating system's roots.
+    is_public: bool,
+}
+
+impl Trust {
+    pub(crate) fn new(certificates: Vec<CertificateDer<'static>>, provider: &CryptoProvider) -> Result<Self, String> {
+        let (mut authorities, mut subjects) = (RootCertStore::empty(), Vec::new());
+        for der in &certificates {
+            let parsed = certificate::parse(der)?;
+            subjects.push(parsed.subject().as_raw().to_vec().into());
+            let is_old_root = parsed.version() == X509Version::V1 && parsed.subject() == parsed.issuer();
+            if parsed.is_ca() || is_old_root {
+                let unusable = |error| format!("the certificate \"{}\" cannot be used ({error})", parsed.subject());
+                authorities.add(der.clone()).map_err(unusable)?;
+            }
+        }
+        let algorithms = provider.signature_verification_algorithms;
+        Ok(Self { certificates, subjects, authorities: Arc::new(authorities), algorithms, is_public: false })
+    }
+
+    /// Returns the operating system's root certificates, or `None` if it has none.
+    pub(crate) fn system(provider: &CryptoProvider) -> Option<Self> {
+        let mut authorities = RootCertStore::empty();
+        let (added, _) = authorities.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        (added > 0).then(|| Self {
+            certificates: Vec::new(),
+            subjects: Vec::new(),
+            authorities: Arc::new(authorities),
+            algorithms: provider.signature_verification_algorithms,
+            is_public: true,
+        })
+    }
+
+    /// Returns whether a common name may stand for a host. Name constraints are enforced only on alternative names, so
+    /// a constrained authority could otherwise vouch for any host. Public authorities always issue alternative names.
+    fn accepts_common_name(&self, intermediates: &[CertificateDer<'_>]) -> bool {
+        let is_unconstrained = |der: &CertificateDer<'_>| {
+            certificate::parse(der).is_ok_and(|it| matches!(it.name_constraints(), Ok(None)))
+        };
+        !self.is_public
+            && self.authorities.roots.iter().all(|root| root.name_constraints.is_none())
+            && intermediates.iter().all(is_unconstrained)
+    }
+
+    /// Accepts a `leaf` that is itself trusted and valid at `now`, or for which `verify_chain` succeeds.
+    fn verify<'a>(
+        &self,
+        leaf: &'a CertificateDer<'_>,
+        now: UnixTime,
+        verify_chain: impl FnOnce() -> Result<(), Error>,
+    ) -> Result<X509Certificate<'a>, Error> {
+        let parsed = certificate::parse(leaf).map_err(|_| CertificateError::BadEncoding)?;
+        certificate::check_version(&parsed).map_err(|message| OtherError(Arc::from(Box::from(message))))?;
+        let now_seconds = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+        if !self.certificates.iter().any(|trusted| trusted == leaf) {
+            verify_chain()?;
+        } else if now_seconds > parsed.validity().not_after.timestamp() {
+            return Err(CertificateError::Expired.into());
+        } else if now_seconds < parsed.validity().not_before.timestamp() {
+            return Err(CertificateError::NotValidYet.into());
+        }
+        Ok(parsed)
+    }
+}
+
+/// The methods that the two verifier traits have in common.
+macro_rules! verify_handshake_signatures {
+    () => {
+        fn verify_tls12_signature(
+            &self,
+            message: &[u8],
+            certificate: &CertificateDer<'_>,
+            signature: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            verify_tls12_signature(message, certificate, signature, &self.trust.algorithms)
+        }
+
+        fn verify_tls13_signature(
+            &self,
+            message: &[u8],
+            certificate: &CertificateDer<'_>,
+            signature: &DigitallySignedStruct,
+        ) -> Result<HandshakeSignatureValid, Error> {
+            verify_tls13_signature(message, certificate, signature, &self.trust.algorithms)
+        }
+
+        fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+            self.trust.algorithms.supported_schemes()
+        }
+    };
+}
+
+/// Verifies servers on behalf of a client.
+#[derive(Debug)]
+pub(crate) struct ServerVerifier {
+    pub(crate) trust: Trust,
+    pub(crate) checks_host_name: bool,
+}
+
+impl ServerCertVerifier for ServerVerifier {
+    fn verify_server_cert(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        _ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let Trust { authorities, algorithms, .. } = &self.trust;
+        let parsed = self.trust.verify(leaf, now, || {
+            let leaf = ParsedCertificate::try_from(leaf)?;
+            verify_server_cert_signed_by_trust_anchor(&leaf, authorities, intermediates, now, algorithms.all)
+        })?;
+        if self.checks_host_name
+            && !(common_name_matches(&parsed, name) && self.trust.accepts_common_name(intermediates))
+        {
+            verify_server_name(&ParsedCertificate::try_from(leaf)?, name)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    verify_handshake_signatures!();
+}
+
+/// Java compares the host with the most specific common name if a certificate has no DNS names (RFC 2818, 3.1).
+fn common_name_matches(certificate: &X509Certificate<'_>, name: &ServerName<'_>) -> bool {
+    let (ServerName::DnsName(host), Ok(alternatives)) = (name, certificate.subject_alternative_name()) else {
+        return false;
+    };
+    let is_dns = |name: &GeneralName<'_>| matches!(name, GeneralName::DNSName(_) | GeneralName::Invalid(..));
+    if alternatives.is_some_and(|extension| extension.value.general_names.iter().any(is_dns)) {
+        return false;
+    }
+    let Some(Ok(common_name)) = certificate.subject().iter_common_name().last().map(|name| name.as_str()) else {
+        return false;
+    };
+    match (common_name.strip_prefix("*."), host.as_ref().split_once('.')) {
+        (Some(domain), Some((_, host_domain))) => domain.eq_ignore_ascii_case(host_domain),
+        _ => common_name.eq_ignore_ascii_case(host.as_ref()),
+    }
+}
+
+/// Verifies clients on behalf of a server.
+#[derive(Debug)]
+pub(crate) struct ClientVerifier {
+    trust: Trust,
+    /// `None` if the trust store contains no authority.
+    chains: Option<Arc<dyn ClientCertVerifier>>,
+    required: bool,
+}
+
+impl ClientVerifier {
+    pub(crate) fn new(trust: Trust, provider: Arc<CryptoProvider>, required: bool) -> Self {
+        let chains = WebPkiClientVerifier::builder_with_provider(Arc::clone(&trust.authorities), provider).build().ok();
+        Self { trust, chains, required }
+    }
+}
+
+impl ClientCertVerifier for ClientVerifier {
+    fn client_auth_mandatory(&self) -> bool {
+        self.required
+    }
+
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        &self.trust.subjects
+    }
+
+    fn verify_client_cert(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        self.trust.verify(leaf, now, || {
+            let chains = self.chains.as_ref().ok_or(CertificateError::UnknownIssuer)?;
+            chains.verify_client_cert(leaf, intermediates, now).map(drop)
+        })?;
+        Ok(ClientCertVerified::assertion())
+    }
+
+    verify_handshake_signatures!();
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::{BasicConstraints, CertificateParams, GeneralSubtree, IsCa, KeyPair, NameConstraints};
+
+    use super::*;
+
+    fn authority(domain: Option<&str>) -> CertificateDer<'static> {
+        let mut parameters = CertificateParams::default();
+        parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        parameters.name_constraints = domain.map(|domain| NameConstraints {
+            permitted_subtrees: vec![GeneralSubtree::DnsName(domain.to_owned())],
+            excluded_subtrees: Vec::new(),
+        });
+        parameters.self_signed(&KeyPair::generate().unwrap()).unwrap().into()
+    }
+
+    #[test]
+    fn common_name_needs_a_private_chain_without_name_constraints() {
+        let provider = crate::protocols::provider(&[].into()).unwrap();
+        let trust = |domain| Trust::new(vec![authority(domain)], &provider).unwrap();
+        assert!(trust(None).accepts_common_name(&[authority(None)]));
+        assert!(!trust(None).accepts_common_name(&[authority(None), authority(Some("example.com"))]));
+        assert!(!trust(Some("example.com")).accepts_common_name(&[]));
+        assert!(!Trust { is_public: true, ..trust(None) }.accepts_common_name(&[]));
+    }
+}
