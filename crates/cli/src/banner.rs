@@ -1,12 +1,13 @@
 //! The summary printed on a terminal at the end of startup: addresses, data directory and a command to try.
 
 use std::io::{IsTerminal as _, stderr, stdin};
-use std::net::SocketAddr;
 
+use ottla_access::SecurityProtocol;
 use ottla_console::Console;
 use ottla_server::{Addresses, local_address};
 
-use crate::logging;
+use crate::secure::AdminAccess;
+use crate::{logging, urls};
 
 pub(crate) const FAILOVER_HINT: &str = "To try a failover, type `stop 2` or `kill 2`, then `start 2`";
 
@@ -15,12 +16,25 @@ pub(crate) const FAILOVER_HINT: &str = "To try a failover, type `stop 2` or `kil
 pub(crate) struct Banner(String);
 
 impl Banner {
-    pub(crate) fn new(nodes: &[&Addresses], log_dirs: &[String], console: &Console, is_demo: bool) -> Self {
-        let kafka: Vec<SocketAddr> = nodes.iter().filter_map(|node| node.kafka()).collect();
-        let web = console.bundle().and_then(|_| nodes.first()?.http.first().copied());
-        let registry = nodes.iter().find_map(|node| node.registry.first().copied());
+    pub(crate) fn new(
+        nodes: &[&Addresses],
+        log_dirs: &[String],
+        console: &Console,
+        admin: Option<&AdminAccess>,
+        is_demo: bool,
+    ) -> Self {
+        let kafka = urls::bootstrap_servers(nodes);
+        let web = console.bundle().and_then(|_| urls::http(nodes.first()?));
         let suggestion = if is_demo { "group lag --watch" } else { "produce greetings hello --create" };
-        let mut text = render(&kafka, web, registry, log_dirs, &format!("{} {suggestion}", program()));
+        let command = connection_flags(nodes, admin).map(|flags| format!("{} {suggestion} {flags}", program()));
+        let addresses = [
+            ("Kafka", Some(kafka).filter(|kafka| !kafka.is_empty())),
+            ("Registry", urls::registry(nodes)),
+            ("Web", web),
+            ("Data", Some(log_dirs.join(", "))),
+        ];
+        let files = admin.into_iter().flat_map(AdminAccess::rows).map(|(label, value)| (label, Some(value)));
+        let mut text = render(addresses.into_iter().chain(files).chain([("Try", command)]));
         if nodes.len() > 1 && stdin().is_terminal() {
             text.extend(["  ", FAILOVER_HINT, ".\n\n"]);
         }
@@ -41,22 +55,18 @@ fn program() -> String {
     std::env::args_os().next().map_or_else(|| "ottla".to_owned(), |name| name.to_string_lossy().into_owned())
 }
 
-fn render(
-    kafka: &[SocketAddr],
-    web: Option<SocketAddr>,
-    registry: Option<SocketAddr>,
-    log_dirs: &[String],
-    command: &str,
-) -> String {
-    let kafka: Vec<String> = kafka.iter().map(|address| local_address(*address).to_string()).collect();
-    let url = |address| format!("http://{}", local_address(address));
-    let rows = [
-        ("Kafka", (!kafka.is_empty()).then(|| kafka.join(","))),
-        ("Registry", registry.map(url)),
-        ("Web", web.map(url)),
-        ("Data", Some(log_dirs.join(", "))),
-        ("Try", kafka.first().map(|broker| format!("{command} -b {broker}"))),
-    ];
+/// Returns the flags with which a command connects, or `None` if no node is a broker.
+fn connection_flags(nodes: &[&Addresses], admin: Option<&AdminAccess>) -> Option<String> {
+    if let Some(admin) = admin {
+        return Some(admin.flag());
+    }
+    let listener = nodes.iter().find_map(|node| node.for_clients().next())?;
+    let settings = if listener.protocol == SecurityProtocol::Plaintext { "" } else { " --config CLIENT_PROPERTIES" };
+    Some(format!("-b {}{settings}", local_address(*listener.addresses.first()?)))
+}
+
+/// Omits the rows that have no value.
+fn render(rows: impl IntoIterator<Item = (&'static str, Option<String>)>) -> String {
     let rows: Vec<String> =
         rows.into_iter().filter_map(|(label, value)| Some(format!("    {label:<10}{}\n", value?))).collect();
     format!("\n  Ottla {} is ready. Press Ctrl-C to stop.\n\n{}\n", env!("CARGO_PKG_VERSION"), rows.concat())
@@ -64,31 +74,39 @@ fn render(
 
 #[cfg(test)]
 mod tests {
+    use ottla_engine::api::ListenerType;
+    use ottla_server::BoundListener;
+
     use super::*;
+
+    fn rows(listener_type: ListenerType, protocol: SecurityProtocol, registry: &[&str]) -> Vec<String> {
+        let addresses = vec!["0.0.0.0:9092".parse().unwrap()];
+        let node = Addresses {
+            listeners: vec![BoundListener { name: "A".into(), listener_type, protocol, addresses, advertised: None }],
+            http: Vec::new(),
+            registry: registry.iter().map(|address| address.parse().unwrap()).collect(),
+            http_protocol: protocol,
+            registry_protocol: protocol,
+            node_id: 1,
+            cluster_id: String::new(),
+        };
+        let Banner(text) = Banner::new(&[&node], &["/a".to_owned(), "/b".to_owned()], &Console::off(), None, true);
+        text.trim().lines().skip(2).map(|row| row.trim().replace(&program(), "ottla")).collect()
+    }
 
     #[test]
     fn wildcard_addresses_are_shown_as_loopback() {
-        let kafka = ["0.0.0.0:9092", "10.0.0.7:9093"].map(|address| address.parse().unwrap());
-        let banner = render(
-            &kafka,
-            "0.0.0.0:9080".parse().ok(),
-            "0.0.0.0:8081".parse().ok(),
-            &["/a".to_owned(), "/b".to_owned()],
-            "ottla doctor",
-        );
-        let rows: Vec<&str> = banner.trim().lines().skip(2).map(str::trim).collect();
         let expected = [
-            "Kafka     127.0.0.1:9092,10.0.0.7:9093",
+            "Kafka     127.0.0.1:9092",
             "Registry  http://127.0.0.1:8081",
-            "Web       http://127.0.0.1:9080",
             "Data      /a, /b",
-            "Try       ottla doctor -b 127.0.0.1:9092",
+            "Try       ottla group lag --watch -b 127.0.0.1:9092",
         ];
-        assert_eq!(rows, expected);
+        assert_eq!(rows(ListenerType::Broker, SecurityProtocol::Plaintext, &["0.0.0.0:8081"]), expected);
     }
 
     #[test]
     fn controller_without_web_page_shows_only_its_data_directory() {
-        assert!(render(&[], None, None, &["/a".to_owned()], "ottla doctor").ends_with("stop.\n\n    Data      /a\n\n"));
+        assert_eq!(rows(ListenerType::Controller, SecurityProtocol::Plaintext, &[]), ["Data      /a, /b"]);
     }
 }

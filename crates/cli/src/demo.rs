@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
-use ottla_server::{Addresses, local_address};
+use ottla_server::Addresses;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 use crate::banner::Banner;
+use crate::secure::AdminAccess;
+use crate::urls;
 
 /// The banner appears after this time even if the clients are not running yet.
 const BANNER_DELAY_MAX: Duration = Duration::from_secs(30);
@@ -18,18 +20,22 @@ pub(crate) struct Demo(JoinHandle<()>);
 impl Demo {
     /// Starts the clients if `is_enabled`, and prints the banner. The banner waits for the clients, because the log
     /// lines about their topics and groups would scroll it away.
-    pub(crate) fn start_if(is_enabled: bool, nodes: &[&Addresses], banner: Banner) -> Option<Self> {
+    pub(crate) fn start_if(
+        is_enabled: bool,
+        nodes: &[&Addresses],
+        admin: Option<AdminAccess>,
+        banner: Banner,
+    ) -> Option<Self> {
         if !is_enabled {
             banner.print();
             return None;
         }
-        let brokers: Vec<_> = nodes.iter().filter_map(|node| Some(local_address(node.kafka()?).to_string())).collect();
-        let registry = nodes.iter().find_map(|node| node.registry.first().copied());
-        let registry = registry.map(|address| format!("http://{}", local_address(address)));
+        let (bootstrap, registry) = (urls::bootstrap_servers(nodes), urls::registry(nodes));
+        let brokers = nodes.iter().filter_map(|node| node.kafka()).count();
+        let properties = admin.map(|admin| admin.properties).unwrap_or_default();
         let (sender, running) = oneshot::channel();
         let clients = async move {
-            let bootstrap = brokers.join(",");
-            let demo = ottla_commands::run_demo(&bootstrap, brokers.len(), registry.as_deref(), sender);
+            let demo = ottla_commands::run_demo(&bootstrap, &properties, brokers, registry.as_deref(), sender);
             let Err(error) = Box::pin(demo).await;
             tracing::error!(%error, "Cannot start the demo clients");
         };

@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::builder::BoolishValueParser;
 use ottla_console::{Bundle, Console};
-use ottla_server::{Addresses, local_address};
+use ottla_server::Addresses;
+
+use crate::urls;
 
 #[derive(Debug, Args)]
 pub(crate) struct ExplorerArgs {
@@ -28,8 +30,8 @@ impl ExplorerArgs {
 
 /// Logs the explorer's URL, and a hint if the web UI is missing from this build.
 pub(crate) fn announce(console: &Console, addresses: &Addresses) {
-    let (Some(bundle), Some(http)) = (console.bundle(), addresses.http.first()) else { return };
-    tracing::info!("Explorer available at http://{}/explore", local_address(*http));
+    let (Some(bundle), Some(http)) = (console.bundle(), urls::http(addresses)) else { return };
+    tracing::info!("Explorer available at {http}/explore");
     if !bundle.has_page() {
         tracing::info!(
             "This build does not include the web UI; build it with `cargo xtask start` (needs Node.js 20 or later)"

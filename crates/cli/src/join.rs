@@ -1,5 +1,6 @@
 //! `--join`: completes the node's configuration with values discovered from a running cluster.
 
+pub(crate) mod hint;
 pub(crate) mod saved_controllers;
 
 use std::os::unix::process::CommandExt as _;
@@ -11,6 +12,7 @@ use std::{fs, io};
 use anyhow::{anyhow, bail, ensure};
 use ottla_server::config::{Listener, NodeConfig, Origin, Sources, resolve};
 use ottla_server::join::{Cluster, LogDirOwner, find_cluster, log_dir_owner, try_find_cluster};
+use ottla_server::peers::Connectors;
 
 use crate::logging;
 
@@ -38,9 +40,10 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
     let is_id_configured = has_configured_id(&sources);
     let nodes = &node.quorum.bootstrap;
     let saved = saved_controllers::read(node);
+    let connectors = Connectors::new(node)?;
     let cluster = match owner.as_ref().filter(|_| has_joined_before && (node.is_controller || saved.is_some())) {
-        None => find_cluster(nodes, NO_NODE_ADVICE).await?,
-        Some(owner) => match try_find_cluster(nodes, RESTART_TIMEOUT).await {
+        None => find_cluster(&connectors, nodes, NO_NODE_ADVICE).await?,
+        Some(owner) => match try_find_cluster(&connectors, nodes, RESTART_TIMEOUT).await {
             Ok(cluster) => cluster,
             // The --join nodes may be permanently down, or may need this node's vote to form a quorum.
             Err(error) => {

@@ -3,16 +3,19 @@
 mod banner;
 mod demo;
 mod explorer;
+mod exposure;
 mod join;
 mod logging;
 mod nodes;
 mod platform;
+mod secure;
 mod settings;
 mod signals;
 mod sim;
 mod start;
 mod stdin;
 mod temporary;
+mod urls;
 
 use std::process::ExitCode;
 

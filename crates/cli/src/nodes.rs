@@ -25,11 +25,12 @@ use tracing::{Instrument as _, Span};
 
 use crate::banner::{Banner, FAILOVER_HINT};
 use crate::demo::Demo;
-use crate::explorer;
+use crate::secure::{AdminAccess, Secure};
 use crate::signals::Signals;
 use crate::start::EXIT_INTERRUPTED;
 use crate::start::StartArgs;
 use crate::stdin::read_lines;
+use crate::{explorer, exposure};
 
 /// How long to wait for a stopped node's remaining blocking tasks.
 const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -113,6 +114,7 @@ pub(crate) async fn run(
     mut signals: Signals,
     configs: Vec<NodeConfig>,
     args: &StartArgs,
+    secure: Option<&Secure>,
     started_at: Instant,
 ) -> anyhow::Result<ExitCode> {
     let console = &args.explorer.console();
@@ -130,8 +132,9 @@ pub(crate) async fn run(
         _ = signals.next() => true,
     };
     if !is_interrupted {
-        let banner = announce_ready(&members, console, args, started_at)?;
-        let _demo = Demo::start_if(args.demo, &addresses(&members), banner);
+        let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&addresses(&members)))?;
+        let banner = announce_ready(&members, console, args, admin.as_ref(), started_at)?;
+        let _demo = Demo::start_if(args.demo, &addresses(&members), admin, banner);
         read_lines(line_sender);
         loop {
             tokio::select! {
@@ -231,6 +234,7 @@ fn announce_ready(
     members: &[Member],
     console: &Console,
     args: &StartArgs,
+    admin: Option<&AdminAccess>,
     started_at: Instant,
 ) -> anyhow::Result<Banner> {
     let addresses = addresses(members);
@@ -250,14 +254,15 @@ fn announce_ready(
         "{} nodes are ready",
         addresses.len()
     );
-    if let Some(first) = addresses.first() {
+    if let (Some(first), Some(member)) = (addresses.first(), members.first()) {
+        exposure::log(&addresses, &member.config);
         explorer::announce(console, first);
     }
     if stdin().is_terminal() {
         tracing::info!("{FAILOVER_HINT}");
     }
     let log_dirs: Vec<_> = members.iter().flat_map(|member| member.config.log_dirs.clone()).collect();
-    Ok(Banner::new(&addresses, &log_dirs, console, args.demo))
+    Ok(Banner::new(&addresses, &log_dirs, console, admin, args.demo))
 }
 
 async fn execute_command(line: &str, members: &mut [Member]) {

@@ -3,9 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
+use ottla_access::SecurityProtocol;
 use ottla_server::config::{Listener, NodeConfig, Origin, Settings, Sources, host_with_port, resolve};
 use ottla_server::join::{log_dir_owner, new_cluster_id};
 
+use crate::secure;
 use crate::start::StartArgs;
 
 const FLAG: Origin = Origin::Flag("--nodes");
@@ -19,9 +21,10 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         sources.file(path).map_err(|error| vec![format!("{:#}", anyhow!(error))])?;
     }
     read_environment(&mut sources);
-    for setting in &args.settings {
-        let (key, value) =
-            setting.split_once('=').ok_or_else(|| vec![format!("--set {setting}: expected KEY=VALUE")])?;
+    for (position, setting) in (1..).zip(&args.settings) {
+        // The text may be a password that was separated from its key.
+        let malformed = || vec![format!("--set number {position} has no '='; expected KEY=VALUE")];
+        let (key, value) = setting.split_once('=').ok_or_else(malformed)?;
         sources.put(key.trim(), value.trim(), Origin::Set);
     }
     if let Some(data) = data {
@@ -42,6 +45,9 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         sources.put("ottla.registry.enable", "false", Origin::Flag("--no-registry"));
     }
     sources.image_defaults();
+    if args.secure.is_enabled {
+        secure::properties::enable(&mut sources)?;
+    }
     let settings = match args.controller_port {
         Some(_) => resolve(&without_quorum(&sources))?,
         None => resolve(&sources)?,
@@ -231,6 +237,8 @@ fn controller_listener(port: u16, others: &[Listener], sources: &Sources) -> Lis
         port,
         advertised: None,
         is_controller: true,
+        // Unused: the listener is written to `listeners`, and then takes its protocol from the protocol map.
+        protocol: SecurityProtocol::Plaintext,
     }
 }
 

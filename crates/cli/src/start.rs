@@ -10,17 +10,18 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use clap::Args;
 use ottla_console::Console;
-use ottla_server::config::{NodeConfig, Sources, host_with_port};
-use ottla_server::{Addresses, BoundListener, ListenError, NodeError, RunningNode, cores, workers};
+use ottla_server::config::{NodeConfig, Settings, Sources, resolve};
+use ottla_server::{ListenError, NodeError, RunningNode, cores, workers};
 use tokio::runtime::Runtime;
 
 use crate::banner::Banner;
 use crate::demo::Demo;
 use crate::explorer::{self, ExplorerArgs};
 use crate::logging::{self, LogFormat};
+use crate::secure::{self, Secure, SecureArgs};
 use crate::signals::Signals;
 use crate::temporary::TempDir;
-use crate::{join, nodes, platform, settings};
+use crate::{exposure, join, nodes, platform, settings};
 
 /// Exit code for an invalid setting or config file.
 const EXIT_SETTINGS: u8 = 2;
@@ -84,6 +85,8 @@ pub(crate) struct StartArgs {
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) settings: Vec<String>,
     #[command(flatten)]
+    pub(crate) secure: SecureArgs,
+    #[command(flatten)]
     pub(crate) explorer: ExplorerArgs,
     /// Write a JSON file with the addresses and the process id when the node is ready.
     #[arg(long, value_name = "FILE")]
@@ -94,6 +97,20 @@ pub(crate) struct StartArgs {
     /// The log level: error, warn, info, debug or trace. Accepts levels per module, as in info,ottla::event=debug.
     #[arg(long, value_name = "LEVEL", default_value = "info", env = "OTTLA_LOG", value_parser = logging::parse_filter)]
     log_level: String,
+}
+
+impl StartArgs {
+    /// Returns whether the data is removed on exit.
+    pub(crate) const fn is_temporary(&self) -> bool {
+        self.ephemeral || self.demo
+    }
+}
+
+/// Everything that is decided before a node starts.
+struct Plan {
+    sources: Sources,
+    settings: Settings,
+    secure: Option<Secure>,
 }
 
 /// Runs the command.
@@ -115,13 +132,13 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
         Ok(initialized) => initialized,
         Err(error) => return log_failure(&error),
     };
-    let temporary = match (args.ephemeral || args.demo).then(TempDir::create).transpose() {
+    let temporary = match args.is_temporary().then(TempDir::create).transpose() {
         Ok(dir) => dir,
         Err(error) => return log_failure(&error),
     };
     let data = temporary.as_ref().map(|dir| &dir.path).or(args.data.as_ref());
-    let (sources, settings) = match settings::read(args, data) {
-        Ok(read) => read,
+    let plan = match runtime.block_on(plan(args, data)) {
+        Ok(plan) => plan,
         Err(errors) => {
             for error in errors {
                 tracing::error!("{error}");
@@ -129,7 +146,7 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
             return ExitCode::from(EXIT_SETTINGS);
         }
     };
-    for warning in &settings.warnings {
+    for warning in &plan.settings.warnings {
         tracing::warn!("{warning}");
     }
     platform::raise_open_file_limit();
@@ -139,10 +156,11 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
     }
     if let Some(count) = args.nodes.filter(|count| *count > 1) {
         ottla_server::descriptors::share_among(count.into());
-        return run_cluster(&runtime, signals, args, &sources, &settings.node, count, started_at);
+        return run_cluster(&runtime, signals, args, &plan, count, started_at);
     }
-    let log_dirs = [settings.node.log_dirs.as_slice(), slice::from_ref(&settings.node.metadata_log_dir)].concat();
-    let result = runtime.block_on(run_node(signals, args, sources, settings.node, started_at));
+    let node = &plan.settings.node;
+    let log_dirs = [node.log_dirs.as_slice(), slice::from_ref(&node.metadata_log_dir)].concat();
+    let result = runtime.block_on(run_node(signals, args, plan, started_at));
     // Tasks remain only after an unclean shutdown. Bound the wait, since a stalled disk could block them forever.
     runtime.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
     match result {
@@ -163,24 +181,35 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
     }
 }
 
+/// Reads the settings and, with `--secure`, completes them with the node's credentials.
+async fn plan(args: &StartArgs, data: Option<&PathBuf>) -> Result<Plan, Vec<String>> {
+    let describe = |error: anyhow::Error| vec![format!("{error:#}")];
+    let (mut sources, settings) = settings::read(args, data)?;
+    if !args.secure.is_enabled {
+        secure::marker::check_absent(&settings.node).map_err(describe)?;
+        return Ok(Plan { sources, settings, secure: None });
+    }
+    let secure = Secure::prepare(args, &settings.node, &mut sources).await.map_err(describe)?;
+    Ok(Plan { settings: resolve(&sources)?, sources, secure: Some(secure) })
+}
+
 /// Runs an in-process cluster of `count` nodes.
 fn run_cluster(
     runtime: &Runtime,
     signals: Signals,
     args: &StartArgs,
-    sources: &Sources,
-    first: &NodeConfig,
+    plan: &Plan,
     count: u16,
     started_at: Instant,
 ) -> ExitCode {
-    let configs = match settings::cluster_configs(sources, first, count) {
+    let configs = match settings::cluster_configs(&plan.sources, &plan.settings.node, count) {
         Ok(configs) => configs,
         Err(errors) => {
             errors.iter().for_each(|error| tracing::error!("{error}"));
             return ExitCode::from(EXIT_SETTINGS);
         }
     };
-    match runtime.block_on(nodes::run(signals, configs, args, started_at)) {
+    match runtime.block_on(nodes::run(signals, configs, args, plan.secure.as_ref(), started_at)) {
         Ok(code) => code,
         Err(error) => {
             let hint = error.downcast_ref().and_then(port_in_use_hint);
@@ -239,17 +268,11 @@ fn parse_node_address(text: &str) -> Result<String, String> {
 }
 
 /// Runs a single node from startup to shutdown.
-async fn run_node(
-    mut signals: Signals,
-    args: &StartArgs,
-    sources: Sources,
-    config: NodeConfig,
-    started_at: Instant,
-) -> anyhow::Result<ExitCode> {
+async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at: Instant) -> anyhow::Result<ExitCode> {
     let console = args.explorer.console();
-    let log_dirs = config.log_dirs.clone();
+    let (config, secure) = (&plan.settings.node, plan.secure.as_ref());
     let mut node = tokio::select! {
-        node = start_node(args, sources, config, &console) => node?,
+        node = start_node(args, &plan, &console) => node?,
         signal = signals.next() => {
             tracing::info!("Received {signal} during startup; exiting");
             return Ok(ExitCode::SUCCESS);
@@ -266,7 +289,8 @@ async fn run_node(
         return Ok(ExitCode::SUCCESS);
     }
     let addresses = node.addresses();
-    // Write the file before the log line, so that a script waiting for the line can rely on the file.
+    // Write the files before the log line, so that a script waiting for the line can rely on them.
+    let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&[addresses]))?;
     if let Some(path) = &args.ready_file {
         addresses.write(path)?;
     }
@@ -279,13 +303,11 @@ async fn run_node(
         after_ms = started_at.elapsed().as_secs_f64() * 1000.0,
         "Node is ready"
     );
-    log_reachable_addresses(addresses);
-    if let Some(node) = address_to_join(addresses) {
-        tracing::info!("Other nodes can join with: ottla start --join {node}");
-    }
+    exposure::log(&[addresses], config);
+    join::hint::log(addresses, config, secure);
     explorer::announce(&console, addresses);
-    let banner = Banner::new(&[addresses], &log_dirs, &console, args.demo);
-    let demo = Demo::start_if(args.demo, &[addresses], banner);
+    let banner = Banner::new(&[addresses], &config.log_dirs, &console, admin.as_ref(), args.demo);
+    let demo = Demo::start_if(args.demo, &[addresses], admin, banner);
     let signal = match early {
         Some(signal) => signal,
         None => tokio::select! {
@@ -317,46 +339,18 @@ async fn run_node(
     }
 }
 
-async fn start_node(
-    args: &StartArgs,
-    sources: Sources,
-    config: NodeConfig,
-    console: &Console,
-) -> anyhow::Result<RunningNode> {
+async fn start_node(args: &StartArgs, plan: &Plan, console: &Console) -> anyhow::Result<RunningNode> {
+    let config = &plan.settings.node;
     if args.join.is_empty() {
-        return Ok(RunningNode::start(config, console.routes()).await?);
+        return Ok(RunningNode::start(config.clone(), console.routes()).await?);
     }
-    let config = NodeConfig { requires_cluster_listeners: true, ..join::complete_config(sources, &config).await? };
+    let completed = join::complete_config(plan.sources.clone(), config).await?;
+    let config = NodeConfig { requires_cluster_listeners: true, ..completed };
+    if let Some(secure) = &plan.secure {
+        // The address that this node advertises depends on the route to the controllers, which are known only now.
+        secure.renew_certificate(&config).await?;
+    }
     let node = RunningNode::start(config.clone(), console.routes()).await?;
     join::saved_controllers::write(&config);
     Ok(node)
-}
-
-/// Returns the address for other nodes to pass to `--join`, or `None` if this node has no controller listener or no
-/// advertised broker address. The result is the node's broker address rather than its controller address, because only
-/// a broker reports all node ids that are in use.
-fn address_to_join(addresses: &Addresses) -> Option<String> {
-    addresses.for_controllers().next()?;
-    let (host, port) = addresses.for_clients().find_map(|listener| listener.advertised.as_ref())?;
-    Some(host_with_port(host, *port))
-}
-
-/// Logs whether other machines can reach the node. There is no authentication yet, so any client that can connect has
-/// full access.
-fn log_reachable_addresses(addresses: &Addresses) {
-    let open: Vec<String> = addresses.non_loopback().map(|address| address.to_string()).collect();
-    if open.is_empty() {
-        tracing::info!("Accepting Kafka clients from this machine only; use --listen 0.0.0.0 to accept remote clients");
-        return;
-    }
-    let advertised_address = |listener: &BoundListener| match &listener.advertised {
-        Some((host, port)) => host_with_port(host, *port),
-        None => "the address each client connects to".to_owned(),
-    };
-    tracing::warn!(
-        open = open.join(", "),
-        advertised = addresses.for_clients().map(advertised_address).collect::<Vec<_>>().join(", "),
-        "The node is reachable from other machines and has no authentication; any client that can connect has full \
-         access"
-    );
 }

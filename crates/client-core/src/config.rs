@@ -36,6 +36,14 @@ pub enum ConfigError {
     /// A required setting is missing, or two settings conflict. The text states the violated rule.
     #[error("{0}")]
     Inconsistent(&'static str),
+    /// A security setting is unknown, unsupported or invalid. Only drivers read these settings.
+    #[error("{key:.80}: {message}")]
+    Security {
+        /// The name of the setting.
+        key: String,
+        /// What is wrong. It never contains a secret.
+        message: String,
+    },
 }
 
 /// A type that a setting can have.

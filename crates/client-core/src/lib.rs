@@ -4,8 +4,8 @@
 //! the client's own methods and reads its events. The same seed and the same calls produce the same bytes on every
 //! platform.
 //!
-//! The clients behave like Apache Kafka's Java clients, and each type documents its differences. SASL and two-phase
-//! commit (KIP-939) are not supported.
+//! The clients behave like Apache Kafka's Java clients, and each type documents its differences. Two-phase commit
+//! (KIP-939) is not supported. TLS and SASL are the driver's task.
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]

@@ -1,10 +1,13 @@
 //! The builder that configures any client.
 
+use std::collections::BTreeMap;
+use std::fmt;
 use std::time::Duration;
 
 use ottla_client_core::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig};
 
 use crate::error::Result;
+use crate::transport::Connector;
 
 /// The configuration of one kind of client.
 pub trait Settings: Default {
@@ -37,10 +40,12 @@ impl_settings!(AdminConfig, ConsumerConfig, ProducerConfig);
 /// let admin = Admin::builder("localhost:9092").client_id("audit").set("retry.backoff.ms", "250").connect().await?;
 /// # Ok(()) }
 /// ```
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 #[must_use = "a builder does nothing until `build` or `connect` is called"]
 pub struct Builder<C> {
     config: C,
+    /// The properties of the [`Connector`]. They contain secrets, so they are not part of `config`.
+    security: BTreeMap<String, String>,
     error: Option<ConfigError>,
 }
 
@@ -52,12 +57,19 @@ impl<C: Settings> Builder<C> {
 
     /// Starts from a complete configuration.
     pub const fn from_config(config: C) -> Self {
-        Self { config, error: None }
+        Self { config, security: BTreeMap::new(), error: None }
     }
 
-    /// Sets a value by its Kafka property name. An unknown name is an error.
+    /// Sets a value by its Kafka property name. An unknown name is an error. This includes `security.protocol`, `ssl.*`
+    /// and `sasl.*`, whose values and files are read when the client is created.
     pub fn set(mut self, key: impl AsRef<str>, value: impl AsRef<str>) -> Self {
-        let result = self.config.set(key.as_ref(), value.as_ref());
+        let (key, value) = (key.as_ref(), value.as_ref());
+        let result = if Connector::is_property(key) {
+            self.security.insert(key.into(), value.into());
+            Connector::check_key(key).map_err(ConfigError::from)
+        } else {
+            self.config.set(key, value)
+        };
         self.error = self.error.or(result.err());
         self
     }
@@ -86,7 +98,16 @@ impl<C: Settings> Builder<C> {
         self
     }
 
-    pub(crate) fn finish(self) -> Result<C> {
-        self.error.map_or(Ok(self.config), |error| Err(error.into()))
+    pub(crate) fn finish(self) -> Result<(C, Connector)> {
+        self.error.map_or(Ok(()), Err)?;
+        Ok((self.config, Connector::from_properties(&self.security)?))
+    }
+}
+
+impl<C: fmt::Debug> fmt::Debug for Builder<C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { config, security, error } = self;
+        let keys = security.keys();
+        f.debug_struct("Builder").field("config", config).field("security", &keys).field("error", error).finish()
     }
 }

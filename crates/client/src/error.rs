@@ -4,7 +4,7 @@ use ottla_client_core::{ConfigError, ProduceError, TransactionError};
 use ottla_protocol::ErrorCode;
 
 use crate::consumer::ConsumeError;
-use crate::transport::ConnectionError;
+use crate::transport::{ConnectionError, SecurityConfigError};
 
 /// The result of a client call.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -23,7 +23,7 @@ pub enum Error {
     /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// No broker that could serve the call was reachable. Nothing was sent.
+    /// No broker that could serve the call was reachable, or the security handshake failed. Nothing was sent.
     #[error(transparent)]
     Connection(#[from] ConnectionError),
     /// A broker returned an error code, or does not support the request.
@@ -115,7 +115,8 @@ impl Error {
     #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors are the caller's, or are permanent")]
     pub const fn is_retriable(&self) -> bool {
         match self {
-            Self::Connection(_) | Self::NoResponse { .. } | Self::TimedOut { .. } => true,
+            Self::Connection(error) => !error.is_rejection(),
+            Self::NoResponse { .. } | Self::TimedOut { .. } => true,
             Self::Broker { code, .. } | Self::Produce { cause: ProduceError::Request(code), .. } => code.is_retriable(),
             Self::Produce { cause, .. } => matches!(
                 cause,
@@ -174,6 +175,12 @@ impl Error {
 impl From<ErrorCode> for Error {
     fn from(code: ErrorCode) -> Self {
         Self::Broker { code, message: None }
+    }
+}
+
+impl From<SecurityConfigError> for Error {
+    fn from(error: SecurityConfigError) -> Self {
+        Self::Config(error.into())
     }
 }
 

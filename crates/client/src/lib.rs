@@ -14,6 +14,7 @@ mod producer;
 mod promise;
 pub mod transport;
 
+pub use ottla_access as access;
 pub use ottla_client_core::{
     Acks, Address, AdminConfig, Assignor, AutoOffsetReset, Broker, ClientConfig, ConfigError, ConsumerConfig,
     ConsumerRecord, GroupMember, GroupMetadata, GroupProtocol, Header, IsolationLevel, PartitionOffset, Partitioner,
@@ -29,4 +30,4 @@ pub use self::builder::{Builder, Settings};
 pub use self::consumer::{Commit, ConsumeError, Consumer, ConsumerBuilder, ConsumerEvent, Rebalance, TopicPattern};
 pub use self::error::{Error, Result};
 pub use self::producer::{Delivery, Producer, ProducerBuilder, RecordMetadata};
-pub use self::transport::{ConnectionError, ConnectionFailure};
+pub use self::transport::{ConnectionError, ConnectionFailure, Connector, SecurityConfigError};

@@ -29,6 +29,15 @@ enum Kind {
     /// Inspect and abort transactions.
     #[command(alias = "tx")]
     Txn(crate::txn::TxnArgs),
+    /// Create and delete users, and change their passwords.
+    #[command(alias = "users")]
+    User(crate::user::UserArgs),
+    /// Grant, revoke and check permissions.
+    #[command(alias = "acls")]
+    Acl(crate::acl::AclArgs),
+    /// Limit the rates of users, clients and IP addresses.
+    #[command(alias = "quotas")]
+    Quota(crate::quota::QuotaArgs),
     /// Show the cluster's state and check its health.
     Cluster(crate::cluster::ClusterArgs),
     /// List and drain brokers.
@@ -57,6 +66,9 @@ impl Kind {
             Self::Config(args) => Box::pin(crate::config::run(args, cx)).await,
             Self::Schema(args) => Box::pin(crate::schema::run(args, cx)).await,
             Self::Txn(args) => Box::pin(crate::txn::run(args, cx)).await,
+            Self::User(args) => Box::pin(crate::user::run(args, cx)).await,
+            Self::Acl(args) => Box::pin(crate::acl::run(args, cx)).await,
+            Self::Quota(args) => Box::pin(crate::quota::run(args, cx)).await,
             Self::Cluster(args) => Box::pin(crate::cluster::run(args, cx)).await,
             Self::Broker(args) => Box::pin(crate::broker::run(args, cx)).await,
             Self::Partition(args) => Box::pin(crate::partition::run(args, cx)).await,

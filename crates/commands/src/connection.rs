@@ -1,16 +1,18 @@
 //! Which cluster to connect to, and with which client properties.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::net::Ipv6Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use ottla_client::transport::Connector;
 use ottla_client::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig};
 
 use crate::error::{Error, Result};
 use crate::profile::Profiles;
-use crate::registry::Url;
+use crate::registry::{self, Url};
 use crate::units::{parse_key_value, parse_positive_duration};
 
 pub(crate) const BOOTSTRAP_SERVERS: &str = "bootstrap.servers";
@@ -19,12 +21,13 @@ const DEFAULT_PORT: u16 = 9092;
 pub(crate) const BOOTSTRAP_VARIABLE: &str = "OTTLA_BOOTSTRAP";
 /// The property by which Confluent's serializers find the registry.
 const REGISTRY_URL: &str = "schema.registry.url";
+const SECURITY_PROTOCOL: &str = "security.protocol";
 const REGISTRY_VARIABLE: &str = "OTTLA_REGISTRY";
 
 /// Client properties by their Kafka names. A later entry overrides an earlier one.
 pub(crate) type Properties = Vec<(String, String)>;
 
-#[derive(Debug, Clone, Args)]
+#[derive(Clone, Args)]
 #[command(next_help_heading = "Connection")]
 pub(crate) struct ConnectionArgs {
     /// Brokers to connect to, comma-separated [default: $OTTLA_BOOTSTRAP, the current profile or localhost:9092].
@@ -68,12 +71,12 @@ impl ClientKind {
     }
 
     fn knows(self, key: &str) -> bool {
-        !matches!(self.check(key, ""), Err(ConfigError::UnknownKey { .. }))
+        Connector::is_property(key) || !matches!(self.check(key, ""), Err(ConfigError::UnknownKey { .. }))
     }
 }
 
 /// The client properties from all sources.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Connection {
     properties: Properties,
     /// Where `bootstrap.servers` came from, or `None` if it is the default.
@@ -133,6 +136,11 @@ impl Connection {
         value_of(&self.properties, REGISTRY_URL)
     }
 
+    /// Returns the value that is in effect for each property.
+    pub(crate) fn effective(&self) -> BTreeMap<String, String> {
+        self.properties.iter().cloned().collect()
+    }
+
     pub(crate) fn into_properties(self) -> Properties {
         self.properties
     }
@@ -165,6 +173,43 @@ impl Connection {
     }
 }
 
+// The properties contain secrets, so `Debug` omits them.
+impl fmt::Debug for ConnectionArgs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ConnectionArgs").field("bootstrap", &self.bootstrap).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for Connection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Connection").field("origin", &self.origin).finish_non_exhaustive()
+    }
+}
+
+/// Reads the security properties, and the files that they name.
+pub(crate) fn connector(properties: &BTreeMap<String, String>) -> Result<Connector> {
+    Connector::from_properties(properties).map_err(|error| Error::usage("invalid security settings").why(error))
+}
+
+/// Like [`connector`], but with TLS and without SASL, whatever `security.protocol` is.
+pub(crate) fn tls_connector(mut properties: BTreeMap<String, String>) -> Result<Connector> {
+    properties.insert(SECURITY_PROTOCOL.to_owned(), "SSL".to_owned());
+    connector(&properties)
+}
+
+/// Returns a property's value as it may be displayed: without a secret, and without the credentials in URLs.
+pub(crate) fn masked(key: &str, value: &str) -> String {
+    const HIDDEN: &str = "(hidden)";
+    const SECRET_SUFFIXES: [&str; 6] = ["password", "secret", ".jaas.config", ".key", ".key.pem", ".user.info"];
+    if SECRET_SUFFIXES.iter().any(|suffix| key.ends_with(suffix)) {
+        return HIDDEN.to_owned();
+    }
+    match (value.split_once("://"), value.rsplit_once('@')) {
+        (Some((scheme, _)), Some((_, rest))) if key.ends_with(".url") => format!("{scheme}://{HIDDEN}@{rest}"),
+        _ => value.to_owned(),
+    }
+}
+
 /// Returns the value that is in effect for `key`.
 pub(crate) fn value_of<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     properties.iter().rfind(|(name, _)| name == key).map(|(_, value)| value.as_str())
@@ -187,19 +232,23 @@ fn without_identity(mut properties: Properties) -> Properties {
 /// Validates a property. It is accepted if any kind of client supports it, because all commands can share one file. An
 /// unknown property is an error rather than a warning, because ignoring it could silently disable encryption.
 fn check(key: &str, value: &str) -> Result<()> {
+    // The values of security properties depend on each other and on files, so they are validated on use.
+    let security_key = key.strip_prefix(registry::PREFIX).filter(|key| key.starts_with("ssl.")).unwrap_or(key);
+    if Connector::is_property(security_key) {
+        return Connector::check_key(security_key).map_err(|error| Error::usage(error.to_string()));
+    }
     if let Some(client) = ClientKind::ALL.into_iter().find(|client| client.knows(key)) {
         return Ok(client.check(key, value).map_err(ottla_client::Error::Config)?);
     }
-    // The registry's URL is validated on use, so that an unsupported one affects only the commands that need it.
-    if key == REGISTRY_URL || (key == "security.protocol" && value.trim().eq_ignore_ascii_case("PLAINTEXT")) {
+    // The registry's properties are validated on use, so that they affect only the commands that need them.
+    let others = [REGISTRY_URL, registry::USER_INFO, registry::CREDENTIALS_SOURCE];
+    if others.contains(&key) {
         return Ok(());
-    }
-    if ["security.", "ssl.", "sasl."].iter().any(|prefix| key.starts_with(prefix)) {
-        return Err(Error::usage(format!("{key} is not supported, because the client has no TLS or SASL yet")));
     }
     let (producer, consumer) = (ProducerConfig::default().entries(), ConsumerConfig::default().entries());
     let known: BTreeSet<&str> = producer.into_keys().chain(consumer.into_keys()).collect();
-    Err(Error::usage(format!("unknown property \"{key}\"")).suggest(key, known))
+    Err(Error::usage(format!("unknown property \"{key}\""))
+        .suggest(key, known.into_iter().chain(others).chain([SECURITY_PROTOCOL])))
 }
 
 fn bootstrap_property(servers: &str) -> (String, String) {
@@ -244,6 +293,15 @@ mod tests {
         for text in ["", "a,", ":1", "9092", "a:b", "a:65536", "http://a:1"] {
             assert!(parse_bootstrap(text).is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn secrets_are_masked() {
+        for key in ["sasl.jaas.config", "sasl.password", "ssl.keystore.key", "ssl.key.pem", "basic.auth.user.info"] {
+            assert_eq!(masked(key, "secret"), "(hidden)");
+        }
+        assert_eq!(masked("ssl.key.location", "key.pem"), "key.pem");
+        assert_eq!(masked(REGISTRY_URL, "https://a:b@one,https://a:b@two"), "https://(hidden)@two");
     }
 
     #[test]

@@ -9,7 +9,7 @@ use indicatif::MultiProgress;
 use ottla_client::{Admin, ErrorCode};
 
 use crate::connection::{ClientKind, Connection, ConnectionArgs, Properties};
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, Exit, Result, is_security_failure};
 use crate::interrupt::{Interrupt, Signals};
 use crate::output::{self, Format, Report, printable_lines, warning_line, write_diagnostic};
 use crate::progress::{Progress, ProgressMode};
@@ -112,8 +112,8 @@ impl Context {
                 return Ok(client);
             }
             Ok(Err(error)) => match error.connection_error() {
-                Some(cause) => (cause.to_string(), cause.is_refused()),
-                None => return Err(error.into()),
+                Some(cause) if !is_security_failure(cause) => (cause.to_string(), cause.is_refused()),
+                Some(_) | None => return Err(error.into()),
             },
             Err(_) => (format!("no response within {}", format_duration(self.timeout())), false),
         };

@@ -7,14 +7,15 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use ottla_client::admin::NewTopic;
-use ottla_client::{Admin, Consumer, Producer, Record, Result};
+use ottla_client::transport::Connector;
+use ottla_client::{AdminConfig, Builder, ConsumerConfig, ProducerConfig, Record, Result, Settings};
 use ottla_protocol::random::split_mix;
 use ottla_schema::{Format, Schema, wire};
 use serde_json::json;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::MissedTickBehavior;
 
-use crate::registry::{Definition, Normalize, Registry};
+use crate::registry::{Definition, Location, Normalize, Registry};
 
 const TOPIC: &str = "orders";
 const PARTITIONS: i32 = 3;
@@ -44,6 +45,20 @@ struct Source {
     interval: Duration,
     /// Makes a key and a value from a random number.
     record: fn(u64) -> (Option<String>, serde_json::Value),
+}
+
+/// How the clients reach the cluster.
+#[derive(Clone, Copy)]
+struct Cluster<'a> {
+    bootstrap: &'a str,
+    properties: &'a [(String, String)],
+}
+
+impl Cluster<'_> {
+    fn builder<C: Settings>(self) -> Builder<C> {
+        let security = self.properties.iter().filter(|(key, _)| Connector::is_property(key));
+        Builder::new(self.bootstrap).set_all(security.cloned())
+    }
 }
 
 #[derive(Debug)]
@@ -86,21 +101,24 @@ const GROUPS: [(&str, u32, &str); 2] = [("billing", 3, "1000"), ("analytics", 2,
 /// Creates the topic on a new cluster of `brokers` brokers, and runs the clients until the future is dropped.
 /// Signals `running` once every consumer has received a record, which means that the groups have formed.
 ///
+/// The clients use the security settings among `properties`, also for the registry, and ignore the other properties.
+///
 /// # Errors
 /// The schema cannot be registered, or the topic cannot be created. Later errors are logged, and the failed client
 /// restarts.
 pub async fn run(
     bootstrap: &str,
+    properties: &[(String, String)],
     brokers: usize,
     registry_url: Option<&str>,
     running: oneshot::Sender<()>,
 ) -> Result<Infallible, String> {
     let schema = match registry_url {
-        Some(url) => Some(register_schema(url).await.map_err(|error| error.to_string())?),
+        Some(url) => Some(register_schema(url, properties).await.map_err(|error| error.to_string())?),
         None => None,
     };
-    let schema = schema.as_ref();
-    create_topic(bootstrap, brokers, schema).await.map_err(|error| error.to_string())?;
+    let (schema, cluster) = (schema.as_ref(), Cluster { bootstrap, properties });
+    create_topic(cluster, brokers, schema).await.map_err(|error| error.to_string())?;
 
     let member_count: u32 = GROUPS.iter().map(|group| group.1).sum();
     let receiving = &Semaphore::new(0);
@@ -110,11 +128,11 @@ pub async fn run(
         let _ = running.send(());
     };
     let producers =
-        SOURCES.iter().map(|source| keep_running(source.client_id.to_owned(), || produce(bootstrap, source, schema)));
+        SOURCES.iter().map(|source| keep_running(source.client_id.to_owned(), || produce(cluster, source, schema)));
     let members = GROUPS.into_iter().flat_map(|(group, count, commit_interval_ms)| {
         (1..=count).map(move |number| {
             keep_running(format!("{group}-{number}"), move || {
-                consume(bootstrap, group, number, commit_interval_ms, receiving)
+                consume(cluster, group, number, commit_interval_ms, receiving)
             })
         })
     });
@@ -122,22 +140,23 @@ pub async fn run(
     unreachable!("the clients never stop")
 }
 
-async fn register_schema(url: &str) -> crate::error::Result<RegisteredSchema> {
-    let mut registry = Registry::new(url, REGISTRY_TIMEOUT)?;
+async fn register_schema(url: &str, properties: &[(String, String)]) -> crate::error::Result<RegisteredSchema> {
+    let properties = properties.iter().cloned().collect();
+    let mut registry = Registry::new(url, Location::Brokers, &properties, REGISTRY_TIMEOUT)?;
     let definition = Definition { format: Format::Avro, text: SCHEMA.to_owned(), references: Vec::new() };
     let subject = format!("{TOPIC}-value");
     let id = registry.register(&subject, &definition, Normalize::AsConfigured).await?;
     Ok(RegisteredSchema { id, schema: registry.parse(&definition, None).await? })
 }
 
-async fn create_topic(bootstrap: &str, brokers: usize, schema: Option<&RegisteredSchema>) -> Result<()> {
+async fn create_topic(cluster: Cluster<'_>, brokers: usize, schema: Option<&RegisteredSchema>) -> Result<()> {
     let replication_factor = i16::try_from(brokers).unwrap_or(i16::MAX).min(3);
     let mut topic = NewTopic::new(TOPIC).partitions(PARTITIONS).replication_factor(replication_factor);
     topic = RETENTION.into_iter().fold(topic, |topic, (key, value)| topic.config(key, value));
     if schema.is_some() {
         topic = topic.config("ottla.value.payload.validation", "true");
     }
-    Admin::builder(bootstrap).connect().await?.create_topic(topic).await.map(drop)
+    cluster.builder::<AdminConfig>().connect().await?.create_topic(topic).await.map(drop)
 }
 
 async fn keep_running<F: Future<Output = Result<Infallible>>>(client_id: String, client: impl Fn() -> F) {
@@ -148,8 +167,9 @@ async fn keep_running<F: Future<Output = Result<Infallible>>>(client_id: String,
     }
 }
 
-async fn produce(bootstrap: &str, source: &Source, schema: Option<&RegisteredSchema>) -> Result<Infallible> {
-    let builder = Producer::builder(bootstrap).client_id(source.client_id).set("allow.auto.create.topics", "false");
+async fn produce(cluster: Cluster<'_>, source: &Source, schema: Option<&RegisteredSchema>) -> Result<Infallible> {
+    let builder =
+        cluster.builder::<ProducerConfig>().client_id(source.client_id).set("allow.auto.create.topics", "false");
     let producer = builder.set_all(source.properties.iter().copied()).build()?;
     let mut seed = crate::units::now_ms().unsigned_abs() ^ u64::from(source.interval.subsec_nanos());
     let mut ticks = tokio::time::interval(source.interval);
@@ -168,7 +188,7 @@ async fn produce(bootstrap: &str, source: &Source, schema: Option<&RegisteredSch
 
 /// Adds a permit to `receiving` after the first record.
 async fn consume(
-    bootstrap: &str,
+    cluster: Cluster<'_>,
     group: &str,
     number: u32,
     commit_interval_ms: &str,
@@ -181,7 +201,7 @@ async fn consume(
         ("allow.auto.create.topics", "false"),
     ];
     let mut consumer =
-        Consumer::builder(bootstrap).client_id(format!("{group}-{number}")).set_all(properties).build()?;
+        cluster.builder::<ConsumerConfig>().client_id(format!("{group}-{number}")).set_all(properties).build()?;
     consumer.subscribe([TOPIC])?;
     consumer.recv().await?;
     receiving.add_permits(1);

@@ -21,6 +21,7 @@ mod registry;
 mod units;
 mod watch;
 
+mod acl;
 mod bench;
 mod broker;
 mod cluster;
@@ -33,9 +34,12 @@ mod group;
 mod partition;
 mod produce;
 mod profile;
+mod quota;
 mod schema;
 mod topic;
 mod txn;
+mod user;
 
 pub use command::Command;
 pub use demo::run as run_demo;
+pub use profile::{format_properties, read as read_profile, save as save_profile};

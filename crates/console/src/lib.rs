@@ -6,6 +6,8 @@
 //! | `/api/v1/sim` | one simulation per WebSocket |
 //! | `/api/v1/state` | the live cluster, in the same format as a simulation's state |
 //!
+//! The node decides who may use each route; one that it does not know needs DESCRIBE on the cluster.
+//!
 //! All work is done on demand, and nothing in this crate modifies the real cluster.
 #![forbid(unsafe_code)]
 

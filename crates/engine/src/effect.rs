@@ -2,11 +2,16 @@
 
 use alloc::boxed::Box;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::net::IpAddr;
 
 use bytes::Bytes;
+use ottla_access::Principal;
+use ottla_access::acl::{Operation, ResourceType};
+use ottla_access::quota::Quotas;
 use ottla_protocol::log::{DiskJob, Ticket};
-use ottla_protocol::messages::ResponseBody;
+use ottla_protocol::messages::{ApiKey, ResponseBody};
 use ottla_protocol::records::{SchemaRules, ValidationRules};
 
 use crate::input::RequestId;
@@ -36,6 +41,34 @@ pub struct CheckJob {
     pub schema_rules: Option<Box<SchemaRules>>,
 }
 
+/// An operation that the authorizer has denied.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Denial {
+    /// The client's principal.
+    pub principal: Principal,
+    /// The client's address.
+    pub host: IpAddr,
+    /// The API of the request.
+    pub api: ApiKey,
+    /// The denied operation.
+    pub operation: Operation,
+    /// The resource's type.
+    pub resource_type: ResourceType,
+    /// The resource's name, as the client sent it.
+    pub resource_name: String,
+    /// The deciding rule.
+    pub reason: String,
+}
+
+/// A metadata change that the driver must apply to its connections.
+#[derive(Debug, Clone)]
+pub enum SecurityChange {
+    /// These quotas replace all earlier ones.
+    Quotas(Arc<Quotas>),
+    /// This user's last SCRAM credential was deleted.
+    UserDeleted(String),
+}
+
 /// An operation for the driver to execute. The node treats I/O as done only when the driver reports its result (see
 /// [`Input`](crate::Input)).
 ///
@@ -54,6 +87,10 @@ pub enum Effect {
     /// [`Input::PeerResponse`](crate::Input::PeerResponse) or
     /// [`Input::ConnectionRefused`](crate::Input::ConnectionRefused).
     Call(Box<Call>),
+    /// Write a denial to the audit log.
+    Denied(Box<Denial>),
+    /// Apply a change to the open connections.
+    SecurityChanged(SecurityChange),
     /// Startup is complete and the node is serving requests.
     Ready,
     /// Shutdown is complete. The driver writes the broker epoch to the clean-shutdown file (KIP-966) and must send no

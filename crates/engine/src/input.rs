@@ -4,7 +4,9 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::net::IpAddr;
 
+use ottla_access::Principal;
 use ottla_protocol::log::{DiskReport, StartupScan, Ticket};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 use ottla_protocol::records::{CheckedBatch, ValidationError};
@@ -30,6 +32,10 @@ pub struct Origin {
     pub dialled: (Arc<str>, u16),
     /// The client's address. Used in logs and events, and as a group member's client host.
     pub peer: Arc<str>,
+    /// The client's IP address, which ACLs can refer to.
+    pub address: IpAddr,
+    /// The identity that the client has authenticated as.
+    pub principal: Principal,
 }
 
 /// A decoded request.

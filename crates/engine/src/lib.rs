@@ -8,6 +8,7 @@
 extern crate alloc;
 
 pub mod api;
+pub mod authorization;
 mod broker;
 pub mod config;
 mod context;

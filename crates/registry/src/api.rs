@@ -11,6 +11,7 @@ mod schemas;
 mod settings;
 mod versions;
 
+use crate::access::Guard;
 use crate::config::Mode;
 use crate::error::{ApiError, ApiResult, Code};
 use crate::request::{Operation, Query, SubjectOperation};
@@ -22,9 +23,14 @@ use crate::subject::SubjectName;
 const MAX_NAME_BYTES: usize = 2_000;
 
 /// Returns the response if it needs neither current state nor a parsed schema.
-pub(crate) fn respond_immediately(state: &State, operation: &Operation, query: &Query) -> Option<Response> {
+pub(crate) fn respond_immediately(
+    state: &State,
+    operation: &Operation,
+    query: &Query,
+    guard: Guard<'_>,
+) -> Option<Response> {
     if let Operation::Schema(key, view) = operation {
-        schemas::get_immediately(state, *key, *view, query)
+        schemas::get_immediately(state, *key, *view, query, guard)
     } else if let Operation::Constant(body) = operation {
         Some(Response::text((*body).to_owned()))
     } else {
@@ -32,14 +38,16 @@ pub(crate) fn respond_immediately(state: &State, operation: &Operation, query: &
     }
 }
 
-pub(crate) fn handle(state: &State, operation: &Operation, query: &Query) -> ApiResult<Decision> {
+pub(crate) fn handle(state: &State, operation: &Operation, query: &Query, guard: Guard<'_>) -> ApiResult<Decision> {
+    guard.check(operation)?;
     Ok(match operation {
         Operation::Constant(body) => Response::text((*body).to_owned()).into(),
-        Operation::ListSubjects => listings::subjects(state, query).into(),
-        Operation::ListSchemas => listings::schemas(state, query)?.into(),
-        Operation::Schema(key, view) => schemas::get(state, *key, *view, query)?.into(),
+        Operation::ListSubjects => listings::subjects(state, query, guard).into(),
+        Operation::ListSchemas => listings::schemas(state, query, guard)?.into(),
+        Operation::Schema(key, view) => schemas::get(state, *key, *view, query, guard)?.into(),
         Operation::Subject(subject, operation) => {
-            let call = Call::new(state, subject, query);
+            let call = Call::new(state, subject, query, guard);
+            guard.check_subject(&SubjectName::parse(subject, query.context()), &call.subject, operation)?;
             let result = handle_subject(&call, operation);
             // A handler that could not parse everything may have missed a version, so its result does not count.
             call.allowance.check().map_err(ApiError::invalid_schema)?;
@@ -51,7 +59,7 @@ pub(crate) fn handle(state: &State, operation: &Operation, query: &Query) -> Api
         Operation::GetMode(scope) => settings::get_mode(state, scope, query)?.into(),
         Operation::SetMode(scope, mode) => settings::set_mode(state, scope, *mode, query)?,
         Operation::DeleteMode(scope) => settings::delete_mode(state, scope)?,
-        Operation::ListContexts => contexts::list(state, query).into(),
+        Operation::ListContexts => contexts::list(state, query, guard).into(),
         Operation::DeleteContext(name) => contexts::delete(state, name)?,
     })
 }
@@ -77,6 +85,7 @@ fn handle_subject(call: &Call<'_>, operation: &SubjectOperation) -> ApiResult<De
 struct Call<'a> {
     state: &'a State,
     query: &'a Query,
+    guard: Guard<'a>,
     /// The subject, after following its alias.
     subject: SubjectName,
     /// Whether the request or the alias names a context.
@@ -86,12 +95,12 @@ struct Call<'a> {
 
 impl<'a> Call<'a> {
     /// Follows at most one alias, so aliases cannot form a loop.
-    fn new(state: &'a State, text: &str, query: &'a Query) -> Self {
+    fn new(state: &'a State, text: &str, query: &'a Query, guard: Guard<'a>) -> Self {
         let named = SubjectName::parse(text, query.context());
         let alias = state.alias(&named);
         let is_qualified = query.is_qualified(text) || alias.is_some_and(|alias| query.is_qualified(alias));
         let subject = alias.map(|alias| SubjectName::parse(alias, &named.context)).unwrap_or(named);
-        Self { state, query, subject, is_qualified, allowance: Allowance::default() }
+        Self { state, query, guard, subject, is_qualified, allowance: Allowance::default() }
     }
 
     /// Runs `read` on the subject. If that fails for an unqualified subject, tries its name in the other contexts.

@@ -16,6 +16,7 @@ pub(crate) enum Code {
     BodyTooLarge = 413,
     UnsupportedMediaType = 415,
     MissingBody = 422,
+    Forbidden = 40301,
     SubjectNotFound = 40401,
     VersionNotFound = 40402,
     SchemaNotFound = 40403,

@@ -9,6 +9,7 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
+mod access;
 mod api;
 mod batch;
 mod config;
@@ -22,6 +23,7 @@ mod state;
 mod subject;
 pub mod validation;
 
+pub use access::{Access, Permission};
 pub use record::{Change, DecodeError, LogRecord};
 pub use request::{HttpRequest, MAX_BODY_BYTES, Request};
 pub use response::{Decision, Response};

@@ -5,6 +5,7 @@ mod route;
 
 pub(crate) use self::query::Query;
 pub(crate) use self::route::{Operation, SchemaView, SubjectOperation, Submission, VersionSelector};
+use crate::access::{Access, Guard};
 use crate::error::{ApiResult, Code};
 use crate::response::{Decision, REGISTRY_JSON, Response};
 use crate::{State, api};
@@ -59,14 +60,26 @@ impl Request {
     /// responses, and for a schema that is found by id or GUID. Otherwise the caller must use [`Self::handle`].
     #[must_use]
     pub fn respond_immediately(&self, state: &State) -> Option<Response> {
-        let response = api::respond_immediately(state, &self.operation, &self.query)?;
+        self.respond_immediately_as(state, None)
+    }
+
+    /// Like [`Self::respond_immediately`], for a client that `access` restricts.
+    #[must_use]
+    pub fn respond_immediately_as(&self, state: &State, access: Option<&dyn Access>) -> Option<Response> {
+        let response = api::respond_immediately(state, &self.operation, &self.query, Guard(access))?;
         Some(Response { content_type: self.content_type, ..response })
     }
 
     /// Decides on the request, given the state at the end of the log. May parse and compare schemas.
     #[must_use]
     pub fn handle(&self, state: &State) -> Decision {
-        let result = api::handle(state, &self.operation, &self.query);
+        self.handle_as(state, None)
+    }
+
+    /// Like [`Self::handle`], for a client that `access` restricts.
+    #[must_use]
+    pub fn handle_as(&self, state: &State, access: Option<&dyn Access>) -> Decision {
+        let result = api::handle(state, &self.operation, &self.query, Guard(access));
         let mut decision = result.unwrap_or_else(|error| error.to_response().into());
         decision.response.content_type = self.content_type;
         decision

@@ -5,6 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_access::SecurityProtocol;
+use ottla_client::ConnectionFailure;
+use ottla_client::transport::Connector;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
@@ -13,7 +16,7 @@ pub use ottla_storage::LogDirOwner;
 use ottla_storage::{RealDisk, StartError};
 use tokio::time::timeout;
 
-use crate::peers::{Connection, PeerError};
+use crate::peers::{Connection, Connectors, PeerError};
 use crate::retry::Retry;
 
 /// The total timeout for all requests to one node.
@@ -60,14 +63,17 @@ enum QueryError {
          others join it; for any other cluster, specify a controller's address"
     )]
     ControllersUnknown,
+    #[error("with the inter-broker listener's settings: {0}; with the controller listener's settings: {1}")]
+    Both(Box<Self>, Box<Self>),
 }
 
 impl QueryError {
     /// Whether a later attempt may succeed.
-    const fn is_retriable(&self) -> bool {
+    fn is_retriable(&self) -> bool {
         match self {
-            Self::ErrorResponse(_)
-            | Self::Peer(PeerError::Unreachable(_) | PeerError::Broken(_) | PeerError::TimedOut) => true,
+            Self::Both(first, second) => first.is_retriable() || second.is_retriable(),
+            Self::Peer(PeerError::Unreachable(error)) => !error.is_rejection(),
+            Self::ErrorResponse(_) | Self::Peer(PeerError::Broken(_) | PeerError::TimedOut) => true,
             Self::ControllersUnknown | Self::Peer(_) => false,
         }
     }
@@ -78,26 +84,30 @@ impl QueryError {
 ///
 /// # Errors
 /// Every node failed in a way that a retry cannot fix.
-pub async fn find_cluster(nodes: &[Endpoint], advice: &str) -> Result<Cluster, JoinError> {
+pub async fn find_cluster(connectors: &Connectors, nodes: &[Endpoint], advice: &str) -> Result<Cluster, JoinError> {
     let mut retry = Retry::default();
     loop {
-        match try_find_cluster(nodes, QUERY_TIMEOUT).await {
+        match try_find_cluster(connectors, nodes, QUERY_TIMEOUT).await {
             Err(error) if error.is_retriable => retry.back_off(format!("{error}. {advice}")).await,
             result => return result,
         }
     }
 }
 
-/// Queries each of `nodes` once, for at most `node_timeout`, until one describes its cluster.
+/// Queries each of `nodes` once, until one describes its cluster. Each connection may take `node_timeout`.
 ///
 /// # Errors
 /// Every node failed. If some failures are permanent and others are retriable, the error describes a permanent one,
 /// because that is more informative.
-pub async fn try_find_cluster(nodes: &[Endpoint], node_timeout: Duration) -> Result<Cluster, JoinError> {
+pub async fn try_find_cluster(
+    connectors: &Connectors,
+    nodes: &[Endpoint],
+    node_timeout: Duration,
+) -> Result<Cluster, JoinError> {
     let mut worst = None;
     let mut is_retriable = false;
     for node in nodes {
-        let why = match timeout(node_timeout, query_node(node)).await.unwrap_or(Err(PeerError::TimedOut.into())) {
+        let why = match query_any_listener(connectors, node, node_timeout).await {
             Ok(cluster) => return Ok(cluster),
             Err(why) => why,
         };
@@ -125,8 +135,36 @@ pub fn log_dir_owner(config: &NodeConfig) -> Result<Option<LogDirOwner>, StartEr
     ottla_storage::log_dir_owner(&RealDisk, &log_dirs)
 }
 
-async fn query_node(node: &Endpoint) -> Result<Cluster, QueryError> {
-    let mut connection = Connection::open(node, Arc::from("ottla")).await?;
+/// Tries both connectors if necessary, because `node` may be a broker listener or a controller listener.
+async fn query_any_listener(connectors: &Connectors, node: &Endpoint, limit: Duration) -> Result<Cluster, QueryError> {
+    let Connectors { brokers, controllers } = connectors;
+    if !brokers.is_usable() {
+        return query_with_timeout(controllers, node, limit).await;
+    }
+    let first = match query_with_timeout(brokers, node, limit).await {
+        Ok(cluster) => return Ok(cluster),
+        Err(error) => error,
+    };
+    let is_plaintext = [brokers, controllers].iter().all(|it| it.protocol() == SecurityProtocol::Plaintext);
+    let is_down = matches!(&first, QueryError::Peer(PeerError::Unreachable(error))
+        if matches!(error.failure, ConnectionFailure::Resolve | ConnectionFailure::Connect));
+    // An impostor must not get a second attempt without TLS, which could even reveal a password.
+    let is_rejected = matches!(&first, QueryError::Peer(error) if error.is_rejection());
+    let is_downgrade = is_rejected && brokers.tls().is_some() && controllers.tls().is_none();
+    if is_plaintext || is_down || is_downgrade {
+        return Err(first);
+    }
+    query_with_timeout(controllers, node, limit).await.map_err(|second| {
+        if first.to_string() == second.to_string() { first } else { QueryError::Both(first.into(), second.into()) }
+    })
+}
+
+async fn query_with_timeout(connector: &Connector, node: &Endpoint, limit: Duration) -> Result<Cluster, QueryError> {
+    timeout(limit, Box::pin(query_node(connector, node))).await.unwrap_or(Err(PeerError::TimedOut.into()))
+}
+
+async fn query_node(connector: &Connector, node: &Endpoint) -> Result<Cluster, QueryError> {
+    let mut connection = Connection::open(connector, node, Arc::from("ottla")).await?;
     let is_remote = !connection.is_local().map_err(PeerError::Broken)?;
     let mut cluster = if connection.supports(ApiKey::BrokerRegistration) {
         query_controller(&mut connection, node).await?

@@ -18,8 +18,11 @@ mod random;
 mod ready;
 pub mod registry;
 mod retry;
+mod security;
 pub mod workers;
 
 pub use listen::ListenError;
 pub use node::{NodeError, PreparedNode, RunningNode, cores};
+pub use own_address::own_names;
 pub use ready::{Addresses, BoundListener, local_address};
+pub use security::{Security, SecurityError};

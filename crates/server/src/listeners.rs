@@ -53,7 +53,13 @@ pub(crate) async fn bind(config: &mut NodeConfig) -> Result<Bound, ListenError> 
             (ListenerType::Broker, &mut bound.brokers)
         };
         sockets.extend(ports.sockets.into_iter().map(|socket| (Arc::clone(&name), socket)));
-        bound.addresses.push(BoundListener { name, listener_type, addresses: ports.addresses, advertised: None });
+        bound.addresses.push(BoundListener {
+            name,
+            listener_type,
+            protocol: listener.protocol,
+            addresses: ports.addresses,
+            advertised: None,
+        });
     }
     if !config.is_controller || !bound.controllers.is_empty() {
         advertise(config).await;
@@ -71,6 +77,14 @@ pub(crate) async fn bind(config: &mut NodeConfig) -> Result<Bound, ListenError> 
 /// client connected to. In a cluster, all nodes must report the same address for a given broker, and that address must
 /// be reachable from other machines.
 async fn advertise(config: &mut NodeConfig) {
+    // The other voters know this node by its entry in a static quorum, and its certificate names that host.
+    let voters = &config.quorum.voters;
+    if let Some((_, own)) = voters.iter().find(|(id, _)| *id == config.node_id).filter(|_| voters.len() > 1) {
+        let listeners = config.listeners.iter_mut().filter(|it| it.is_controller && it.is_wildcard());
+        for listener in listeners.filter(|listener| listener.port == own.port) {
+            listener.advertised.get_or_insert_with(|| (own.host.clone(), own.port));
+        }
+    }
     let needs_address = config.listeners.iter().any(|it| it.advertised.is_none() && it.is_wildcard());
     let own = if needs_address { wait_for_own_address(config).await } else { None };
     for listener in config.listeners.iter_mut().filter(|listener| listener.advertised.is_none()) {
@@ -165,6 +179,17 @@ mod tests {
         ])
         .await;
         assert_eq!(config.quorum.bootstrap, []);
+    }
+
+    #[tokio::test]
+    async fn static_voter_advertises_its_entry_in_the_quorum() {
+        let properties = [
+            ("controller.quorum.voters", "1@own.invalid:9093,2@other.invalid:9093"),
+            ("listeners", "PLAINTEXT://localhost:9092,CONTROLLER://:9093"),
+        ];
+        let mut config = NodeConfig::from_properties(properties.map(|(k, v)| (k.into(), v.into())).into()).unwrap();
+        advertise(&mut config).await;
+        assert_eq!(config.listeners[1].advertised, Some(("own.invalid".to_owned(), 9093)));
     }
 
     #[tokio::test]

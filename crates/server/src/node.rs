@@ -26,10 +26,11 @@ use crate::listen::{self, ListenError};
 use crate::listeners::{self, Bound, Sockets};
 use crate::net::{Limits, Net};
 use crate::observe::{Counters, EventObserver};
-use crate::peers::{Endpoints, Peers};
+use crate::peers::{Connectors, Endpoints, Peers};
 use crate::random;
 use crate::ready::Addresses;
 use crate::registry::{self, Registry};
+use crate::security::{Security, SecurityError};
 
 /// How long connections may take to drain during shutdown.
 const CONNECTION_DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -51,6 +52,9 @@ pub enum NodeError {
     /// A port could not be bound.
     #[error(transparent)]
     Listen(#[from] ListenError),
+    /// A security setting cannot be applied.
+    #[error(transparent)]
+    Security(#[from] SecurityError),
     /// The cluster to join could not be discovered.
     #[error(transparent)]
     Join(#[from] JoinError),
@@ -82,18 +86,20 @@ pub enum NodeError {
 pub struct PreparedNode {
     config: NodeConfig,
     clock: Clock,
+    security: Arc<Security>,
     bound: Bound,
     http: Option<listen::Bound>,
     registry: Option<listen::Bound>,
 }
 
 impl PreparedNode {
-    /// Binds the ports.
+    /// Loads the security settings, and then binds the ports.
     ///
     /// # Errors
-    /// [`NodeError::Listen`].
+    /// [`NodeError::Security`] or [`NodeError::Listen`].
     pub async fn bind(mut config: NodeConfig) -> Result<Self, NodeError> {
         let clock = Clock::start();
+        let security = Security::start(&mut config, clock)?;
         let bound = listeners::bind(&mut config).await?;
         let http = match &mut config.http_listener {
             Some((host, port)) => {
@@ -104,7 +110,7 @@ impl PreparedNode {
             None => None,
         };
         let registry = bind_registry(&mut config.registry).await?;
-        Ok(Self { config, clock, bound, http, registry })
+        Ok(Self { config, clock, security, bound, http, registry })
     }
 
     /// Returns the node's configuration, with the ports that were actually bound.
@@ -132,10 +138,10 @@ impl PreparedNode {
     /// # Errors
     /// [`NodeError`].
     pub async fn start(self, routes: impl FnOnce(NodeView) -> Router) -> Result<RunningNode, NodeError> {
-        let Self { mut config, clock, bound, http, registry: registry_port } = self;
+        let Self { mut config, clock, security, bound, http, registry: registry_port } = self;
         let Bound { addresses: listeners, brokers, controllers } = bound;
         if config.cluster_id.is_empty() && log_dir_owner(&config)?.is_none() {
-            config.cluster_id = cluster_to_join(&config).await?;
+            config.cluster_id = Box::pin(cluster_to_join(&config, &security.connectors)).await?;
         }
         let descriptors = Descriptors::from_process_limit();
         let storage = Arc::new(open_log_dirs(&config, &descriptors)?);
@@ -151,6 +157,8 @@ impl PreparedNode {
             listeners,
             http: http.as_ref().map(|bound| bound.addresses.clone()).unwrap_or_default(),
             registry: registry_port.as_ref().map(|bound| bound.addresses.clone()).unwrap_or_default(),
+            http_protocol: config.security.http.protocol,
+            registry_protocol: config.security.registry.protocol,
             node_id: config.node_id.get(),
             cluster_id: config.cluster_id.clone(),
         };
@@ -164,29 +172,31 @@ impl PreparedNode {
             Box::new(EventObserver::new(Arc::clone(&counters))),
             storage,
             clock,
-            Peers::new(&format!("ottla-{}", addresses.node_id), Handle::current()),
+            Peers::new(&format!("ottla-{}", addresses.node_id), security.connectors.clone(), Handle::current()),
             cores(),
             &Handle::current(),
         );
         let state = driver.state();
-        let net = Net::new(Arc::clone(&driver), clock, limits);
-        let endpoints = Endpoints::new(&config, &addresses);
+        security.attach(&driver, &config.cluster_id);
+        let net = Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config);
+        let endpoints = Endpoints::new(&config, &addresses, security.connectors.clone());
         let registry = Registry::start(&driver, &config, endpoints.clone(), cores());
-        if let Some(bound) = registry_port {
+        if let Some((bound, port)) = registry_port.zip(security.registry.clone()) {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
             registry::serve(
                 bound.sockets,
+                port,
                 Arc::clone(&registry),
                 allowed_hosts,
                 descriptors.shares.registry_connections,
             );
         }
-        if let Some(bound) = http {
+        if let Some((bound, port)) = http.zip(security.http.clone()) {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
             let lag = LagMonitor::start(Arc::clone(&driver), endpoints.clone(), config.groups.lag_interval_ms);
             let view = NodeView { config, addresses: addresses.clone(), endpoints, lag, driver: Arc::clone(&driver) };
-            let pages = HttpState::new(&view, Arc::clone(&net), counters, descriptors, registry);
-            http::serve(bound.sockets, pages, routes(view), allowed_hosts);
+            let pages = HttpState::new(&view, Arc::clone(&net), counters, descriptors, registry, security);
+            http::serve(bound.sockets, port, pages, routes(view), allowed_hosts);
         }
         tokio::spawn(serve_when_ready(Arc::clone(&net), state.clone(), brokers));
         driver.step([Input::Start(scan)]);
@@ -332,7 +342,7 @@ async fn bind_registry(config: &mut RegistryConfig) -> Result<Option<listen::Bou
 /// Returns the id of the existing cluster to join, or an empty string if this node should create a cluster. Only a
 /// controller creates one. Fails on a controller whose static quorum has several voters, because such a quorum needs a
 /// configured cluster id.
-async fn cluster_to_join(config: &NodeConfig) -> Result<String, NodeError> {
+async fn cluster_to_join(config: &NodeConfig, connectors: &Connectors) -> Result<String, NodeError> {
     if config.is_controller && config.quorum.voters.len() > 1 {
         return Err(NodeError::NoClusterId(proposed_id(config)));
     }
@@ -344,7 +354,9 @@ async fn cluster_to_join(config: &NodeConfig) -> Result<String, NodeError> {
     if controllers.is_empty() {
         return Ok(String::new());
     }
-    Ok(find_cluster(&controllers, NO_CONTROLLER_ADVICE).await?.id)
+    // These endpoints are known to be controller listeners.
+    let connectors = Connectors { brokers: connectors.controllers.clone(), ..connectors.clone() };
+    Ok(find_cluster(&connectors, &controllers, NO_CONTROLLER_ADVICE).await?.id)
 }
 
 /// Derives a cluster id from the voter set, so that every voter's error message suggests the same id.
@@ -391,6 +403,9 @@ fn limits(config: &NodeConfig, shares: Shares) -> Limits {
         max_idle: config
             .connections_max_idle_ms
             .map_or(NO_IDLE_TIMEOUT, |ms| Duration::from_millis(ms).min(NO_IDLE_TIMEOUT)),
+        max_unauthenticated_frame_bytes: config.security.sasl_max_receive_bytes.min(config.socket_request_max_bytes)
+            as usize,
+        authentication_timeout_ms: config.security.authentication_timeout_ms,
         max_page_partitions: config.max_request_partition_size_limit,
         max_connections: config.max_connections.min(count(shares.client_connections)),
         max_total_connections: count(shares.client_connections + shares.controller_connections),

@@ -1,13 +1,38 @@
 //! Determines the address at which other nodes can reach this machine.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 
 use dns_lookup::AddrInfoHints;
+use ottla_engine::config::NodeConfig;
 use ottla_engine::peer::Endpoint;
 
 /// A reserved documentation address (RFC 5737). It is never assigned, so the route to it is the default route.
 const DEFAULT_ROUTE_PROBE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), 9);
+
+/// Returns the host names and IP addresses that a node's certificate needs: loopback, this machine's name and routable
+/// addresses, and every host that the node binds or advertises. A lookup that fails adds nothing.
+pub async fn own_names(config: &NodeConfig) -> BTreeSet<String> {
+    let mut names = BTreeSet::from(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
+    names.extend(host_name().ok());
+    let controllers: Vec<_> = config.quorum.endpoints().cloned().collect();
+    let routable = [own_address(&controllers).await.ok().flatten(), route_to(DEFAULT_ROUTE_PROBE)];
+    names.extend(routable.into_iter().flatten().map(|ip| ip.to_string()));
+    for (host, _) in config.listeners.iter().filter_map(|listener| listener.advertised.as_ref()) {
+        names.extend(if host.is_empty() { canonical_host_name().await.ok() } else { Some(host.clone()) });
+    }
+    let http = config.http_listener.iter().chain(&config.registry.listener).map(|(host, _)| host);
+    let mut bound: BTreeSet<String> = config.listeners.iter().map(|it| &it.host).chain(http).cloned().collect();
+    bound.retain(|host| !host.is_empty() && !host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()));
+    for host in bound {
+        // The ready file and the banner show the bound addresses rather than the name.
+        let addresses = tokio::net::lookup_host((host.as_str(), 0)).await.into_iter().flatten();
+        names.extend(addresses.map(|address| address.ip().to_string()));
+        names.insert(host);
+    }
+    names
+}
 
 /// Finds the first of `peers` that has a non-loopback route, and returns the source address of that route. If there is
 /// no such peer, uses the default route instead. Returns `None` if there is no default route either.

@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
 
+use ottla_access::SecurityProtocol;
 use ottla_engine::api::ListenerType;
 use serde_json::{Value, json};
 
@@ -16,6 +17,8 @@ pub struct BoundListener {
     pub name: Arc<str>,
     /// Whether this is a broker or controller listener.
     pub listener_type: ListenerType,
+    /// The listener's security protocol.
+    pub protocol: SecurityProtocol,
     /// The bound addresses. There is at least one, and all have the same port.
     pub addresses: Vec<SocketAddr>,
     /// The advertised host and port. If `None`, each client is given the address that it connected to.
@@ -31,6 +34,10 @@ pub struct Addresses {
     pub http: Vec<SocketAddr>,
     /// The schema registry; empty if this node does not serve it.
     pub registry: Vec<SocketAddr>,
+    /// The security protocol of the HTTP endpoint. With TLS, its scheme is `https`.
+    pub http_protocol: SecurityProtocol,
+    /// The security protocol of the schema registry.
+    pub registry_protocol: SecurityProtocol,
     /// `node.id`.
     pub node_id: i32,
     /// The cluster's id.
@@ -54,12 +61,6 @@ impl Addresses {
         self.listeners.iter().filter(|listener| listener.listener_type == ListenerType::Controller)
     }
 
-    /// The addresses that are reachable from other machines.
-    pub fn non_loopback(&self) -> impl Iterator<Item = SocketAddr> {
-        let all = self.listeners.iter().flat_map(|listener| &listener.addresses).chain(&self.registry);
-        all.filter(|address| !address.ip().is_loopback()).copied()
-    }
-
     fn to_json(&self) -> Value {
         let on_this_machine = |addresses: &[SocketAddr]| addresses.first().map(|address| local_address(*address));
         let listeners: serde_json::Map<String, Value> = self
@@ -67,11 +68,20 @@ impl Addresses {
             .iter()
             .map(|listener| (listener.name.to_string(), json!(on_this_machine(&listener.addresses))))
             .collect();
+        let protocols: serde_json::Map<String, Value> = self
+            .listeners
+            .iter()
+            .map(|listener| (listener.name.to_string(), json!(listener.protocol.name())))
+            .collect();
         json!({
             "kafka": self.kafka().map(local_address),
+            "kafka_protocol": self.for_clients().next().map(|listener| listener.protocol.name()),
             "listeners": listeners,
+            "listener_protocols": protocols,
             "http": on_this_machine(&self.http),
+            "http_protocol": self.http_protocol.name(),
             "registry": on_this_machine(&self.registry),
+            "registry_protocol": self.registry_protocol.name(),
             "pid": std::process::id(),
             "node_id": self.node_id,
             "cluster_id": self.cluster_id,

@@ -10,7 +10,7 @@ use anyhow::Result;
 
 use crate::process::Run as _;
 use crate::steps::{Step, Suite};
-use crate::tools::{self, CC, CHROMIUM, CLANG, CXX, GO, JAVA, KCAT, MAVEN, NODE, POSTGRES, PYTHON, Tool, XZ};
+use crate::tools::{self, CC, CHROMIUM, CLANG, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PYTHON, Tool, XZ};
 use crate::workspace::Workspace;
 use crate::{codegen, web};
 
@@ -39,6 +39,8 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("conformance", "real clients, compared with Apache Kafka", conformance).needs(CLIENT_TOOLS),
         Step::new("registry", "the schema registry, with Python's serializers and the commands", registry)
             .needs(&[CC, PYTHON]),
+        Step::new("security", "TLS, SASL and ACLs, with Java, librdkafka and the commands", security)
+            .needs(&[CC, JAVA, MAVEN, NODE, OPENSSL, PYTHON]),
         Step::new("fuzz", "the fuzz corpus, and 5 s of fuzzing per target", |workspace| fuzz(workspace, "5"))
             .needs(&[CXX])
             .prebuild(|workspace| Some(workspace.command("fuzz/run", &["--build"]))),
@@ -56,6 +58,8 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(&[CC, JAVA, MAVEN, PYTHON]),
         Step::new("registry", "the schema registry, with serializers in four languages", soak_registry)
             .needs(&[CC, GO, JAVA, MAVEN, NODE, PYTHON]),
+        Step::new("security", "TLS, SASL and ACLs with all clients, and secured clusters under load", soak_security)
+            .needs(&[CC, GO, JAVA, MAVEN, NODE, OPENSSL, PYTHON]),
         Step::new("pipeline", "examples/pipeline, with Kafka Streams and with Flink", pipeline)
             .needs(&[CC, JAVA, MAVEN, POSTGRES, PYTHON]),
         Step::new("client", "the client library and commands on Apache Kafka, and in mixed groups", client)
@@ -143,7 +147,7 @@ fn conformance(workspace: &Workspace) -> Result<()> {
         workspace,
         &[
             ("run", &[]),
-            ("run", &["--nodes", "3", "--only", "wire/*", "--only", "tools/*"]),
+            ("run", &["--nodes", "3", "--only", "wire/*", "--only", "tools/*", "--only", "security/*"]),
             ("cluster", &[]),
             ("cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "30"]),
             ("exactly-once", &["copier"]),
@@ -164,6 +168,14 @@ fn registry(workspace: &Workspace) -> Result<()> {
 
 fn soak_registry(workspace: &Workspace) -> Result<()> {
     run_conformance(workspace, &[("registry", &[])])
+}
+
+fn security(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("security", &["--clients", "java,confluent-kafka,ottla"])])
+}
+
+fn soak_security(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("security", &[])])
 }
 
 fn exactly_once(workspace: &Workspace) -> Result<()> {

@@ -29,6 +29,15 @@ const FIXTURE: [&str; 4] = [
     "seq 21 30 | sed 's/.*/user-&:&/' | ottla produce orders --key-sep :",
 ];
 
+/// The examples of these commands run on one node, which sees each change at once. It has an authorizer.
+const SECURITY_COMMANDS: [&str; 3] = ["ottla acl", "ottla quota", "ottla user"];
+const AUTHORIZER: [&str; 4] = [
+    "--set",
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "--set",
+    "super.users=User:ANONYMOUS",
+];
+
 #[test]
 fn help_examples_run() {
     let is_client_command = |page: &HelpPage| page.subcommands().count() == 0 && page.text.contains("--bootstrap");
@@ -47,8 +56,10 @@ fn run_page(page: &HelpPage) {
     let examples: Vec<&str> = page.section("Examples:").collect();
     assert!(examples.iter().any(|example| example.contains(&page.command)), "`{}` has no example", page.command);
     let is_local = ["ottla profile", "ottla completion"].iter().any(|prefix| page.command.starts_with(prefix));
-    let (dir, cluster) = (TempDir::new("examples"), (!is_local).then(|| Cluster::own(3)));
-    let fixture = FIXTURE.into_iter().filter(|_| !is_local);
+    let is_security = SECURITY_COMMANDS.iter().any(|prefix| page.command.starts_with(prefix));
+    let start = || if is_security { Cluster::own_with(1, &AUTHORIZER) } else { Cluster::own(3) };
+    let (dir, cluster) = (TempDir::new("examples"), (!is_local).then(start));
+    let fixture = FIXTURE.into_iter().filter(|_| !is_local && !is_security);
     fixture.chain(examples).for_each(|example| run(example, &dir, cluster.as_ref()));
 }
 

@@ -58,7 +58,8 @@ fn invalid_properties_are_rejected_before_connecting() {
     let rejected = |property| run(&["topic", "list", "-b", &closed_port(), "-X", property]).failure(2);
     assert!(rejected("linger.sm=1").contains("did you mean \"linger.ms\"?"));
     assert!(rejected("acks=2").contains("acks must be"));
-    assert!(rejected("security.protocol=SSL").contains("security.protocol"));
+    assert!(rejected("security.protocol=TLS").contains("security.protocol"));
+    assert!(rejected("ssl.truststore.locaton=a").contains("ssl.truststore.locaton"));
 }
 
 #[test]

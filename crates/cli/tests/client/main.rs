@@ -37,4 +37,5 @@ mod produce;
 mod producer;
 mod profile;
 mod schema;
+mod security;
 mod terminal;

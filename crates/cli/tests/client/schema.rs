@@ -124,7 +124,7 @@ fn registry_urls_fail_over_and_may_have_a_path() {
     it.run(&format!("schema register ./order.avsc -s s --registry {UNREACHABLE},{url}/contexts/.c")).success();
     assert_eq!(it.run("schema list -o name").success(), ":.c:s\n");
     assert!(it.run(&format!("schema list --registry {UNREACHABLE}")).failure(5).contains(UNREACHABLE));
-    assert!(it.run("schema list --registry https://a").failure(2).contains("not supported yet"));
+    assert!(it.run("schema list --registry ftp://a").failure(2).contains("expected a URL"));
 }
 
 #[test]

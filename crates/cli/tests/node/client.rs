@@ -1,6 +1,6 @@
 //! A minimal Kafka client for the tests, over a blocking socket.
 
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::ops::RangeInclusive;
 
@@ -19,8 +19,8 @@ use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, Records, batch
 use super::process::TEST_TIMEOUT;
 
 /// One connection to a node.
-pub(crate) struct Client {
-    pub(crate) stream: TcpStream,
+pub(crate) struct Client<S = TcpStream> {
+    pub(crate) stream: S,
     correlation_id: i32,
 }
 
@@ -38,7 +38,17 @@ impl Client {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(TEST_TIMEOUT))?;
         stream.set_write_timeout(Some(TEST_TIMEOUT))?;
-        Ok(Self { stream, correlation_id: 0 })
+        Ok(Self::over(stream))
+    }
+
+    pub(crate) fn half_close(&self) {
+        let _ = self.stream.shutdown(Shutdown::Write);
+    }
+}
+
+impl<S: Read + Write> Client<S> {
+    pub(crate) const fn over(stream: S) -> Self {
+        Self { stream, correlation_id: 0 }
     }
 
     /// Sends a request without waiting for the response.
@@ -139,13 +149,11 @@ impl Client {
                 Ok(0) => return total,
                 Ok(n) => total += n,
                 Err(error) if error.kind() == io::ErrorKind::ConnectionReset => return total,
+                // TLS reports this if the node closes the socket without a `close_notify` alert.
+                Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return total,
                 Err(error) => panic!("the node neither responded nor closed the connection: {error}"),
             }
         }
-    }
-
-    pub(crate) fn half_close(&self) {
-        let _ = self.stream.shutdown(Shutdown::Write);
     }
 }
 

@@ -25,6 +25,8 @@ mod producer;
 mod quorum;
 mod reference;
 mod registry;
+mod secure;
+mod security;
 mod signals;
 mod sim;
 mod startup;

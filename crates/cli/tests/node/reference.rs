@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Instant, SystemTime};
 
 use ottla_engine::api::ListenerType::{Broker, Controller};
 use ottla_engine::config::{CLIENT_METRICS, ConfigKey, GROUP, Status, Validator, broker, topic};
 use ottla_protocol::api::ApiKey;
+use ottla_tls::generate::Authority;
 
 use super::client::{Client, batch};
 use super::help::HelpPage;
@@ -159,9 +160,19 @@ Every node serves these metrics at `/metrics` on its HTTP port, in the Prometheu
 
 #[test]
 fn metrics_reference_is_current() {
-    let node = Node::start(&["--ephemeral", "--set", "ottla.group.lag.interval.ms=1000"]);
-    // The page takes each metric's labels from a sample. Create a group with lag, so that the group metrics have
-    // samples.
+    // The page takes each metric's labels from a sample. Add a TLS listener and a group with lag, so that their metrics
+    // have samples.
+    let validity = SystemTime::now() - TEST_TIMEOUT..SystemTime::now() + 100 * TEST_TIMEOUT;
+    let issued = Authority::new("CA").unwrap().issue("node", &["localhost".to_owned()], validity).unwrap();
+    let settings = [
+        "ottla.group.lag.interval.ms=1000".to_owned(),
+        "listeners=PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0".to_owned(),
+        "ottla.http.security.protocol=PLAINTEXT".to_owned(),
+        format!("ssl.keystore.key={}", issued.key_pem),
+        format!("ssl.keystore.certificate.chain={}", issued.certificate_pem),
+    ];
+    let args: Vec<&str> = settings.iter().flat_map(|setting| ["--set", setting]).chain(["--ephemeral"]).collect();
+    let node = Node::start(&args);
     let mut client = Client::connect(node.kafka);
     client.create_topic("target", &[]);
     client.produce("target", batch(&["a", "b"])).unwrap().unwrap();

@@ -103,6 +103,14 @@ impl Consumer {
         true
     }
 
+    pub(super) fn handle_lookup_error(&mut self, error: ErrorCode) {
+        // The commits would otherwise wait for a coordinator until they time out.
+        if error == ErrorCode::GroupAuthorizationFailed {
+            self.fail_commits(error);
+        }
+        self.report_group_error(error);
+    }
+
     pub(super) fn report_group_error(&mut self, error: ErrorCode) {
         if !error.is_retriable() {
             self.events.push_back(ConsumerEvent::Error { partition: None, error });

@@ -231,7 +231,7 @@ impl Consumer {
                     Ok(discovered) => self
                         .events
                         .extend(discovered.map(|coordinator| ConsumerEvent::CoordinatorFound { coordinator })),
-                    Err(error) => self.report_group_error(error),
+                    Err(error) => self.handle_lookup_error(error),
                 },
                 Request::Membership(number) => self.handle_membership_response(number, response),
                 // A failed leave is not retried: the session timeout removes the member anyway.

@@ -13,7 +13,6 @@
 
 mod connection;
 mod discovery;
-mod throttle;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -317,7 +316,7 @@ impl<T> Network<T> {
         };
         let response = decode_response(request.api, request.version, frame).map(|(_, body)| body);
         if let (Ok(body), Some(connection)) = (&response, self.connections.get_mut(&peer)) {
-            connection.throttle(throttle::throttle_time_ms(body), now_us);
+            connection.throttle(body.throttle_time_ms(), now_us);
         }
         match (request.purpose, response) {
             (Purpose::Versions, Ok(ResponseBody::ApiVersions(response))) if response.error_code == 0 => {

@@ -20,6 +20,7 @@
 //! # Ok(()) }
 //! ```
 
+mod acls;
 mod calls;
 mod cluster;
 mod configs;
@@ -29,10 +30,12 @@ mod logs;
 mod metadata;
 mod operation;
 mod partitions;
+mod quotas;
 mod request;
 mod routing;
 mod topics;
 mod transactions;
+mod users;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,6 +55,7 @@ pub use self::partitions::{Election, Reassignment};
 pub use self::request::Request;
 pub use self::topics::{CreatedTopic, NewTopic};
 pub use self::transactions::{ProducerState, TransactionDescription, TransactionListing};
+pub use self::users::ScramUser;
 use crate::builder::Builder;
 use crate::driver::{self, Driver};
 use crate::error::{Error, Result};
@@ -70,16 +74,18 @@ impl AdminBuilder {
     /// # Errors
     /// Fails if the configuration is invalid, or outside a tokio runtime.
     pub fn build(self) -> Result<Admin> {
-        let config = self.finish()?;
+        let (config, connector) = self.finish()?;
         config.validate()?;
         let core = client_core::Admin::new(config.client.clone(), driver::seed()?)?;
-        Ok(Admin { driver: Arc::new(Driver::spawn(Calls::new(core), &config.client)?), config: Arc::new(config) })
+        let driver = Driver::spawn(Calls::new(core), &config.client, connector)?;
+        Ok(Admin { driver: Arc::new(driver), config: Arc::new(config) })
     }
 
     /// Creates the client, and waits until a broker has responded.
     ///
     /// # Errors
-    /// Like [`Self::build`], and [`Error::Connection`] as soon as every bootstrap address has failed once.
+    /// Like [`Self::build`], and [`Error::Connection`] as soon as every bootstrap address has failed once, or
+    /// authentication or a certificate check has failed.
     pub async fn connect(self) -> Result<Admin> {
         let admin = self.build()?;
         admin.driver.bootstrap().await.map(|()| admin)

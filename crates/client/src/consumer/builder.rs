@@ -86,14 +86,15 @@ impl ConsumerBuilder {
     /// # Errors
     /// Fails if the configuration is invalid, or outside a tokio runtime.
     pub fn build(self) -> Result<Consumer> {
-        Consumer::start(self.finish()?)
+        let (config, connector) = self.finish()?;
+        Consumer::start(config, connector)
     }
 
     /// Creates the consumer, and waits until a broker has responded.
     ///
     /// # Errors
     /// Like [`Self::build`], and [`Error::Connection`](crate::Error::Connection) as soon as every bootstrap address has
-    /// failed once.
+    /// failed once, or authentication or a certificate check has failed.
     pub async fn connect(self) -> Result<Consumer> {
         let consumer = self.build()?;
         consumer.driver.bootstrap().await.map(|()| consumer)

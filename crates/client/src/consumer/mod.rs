@@ -22,7 +22,7 @@ use self::state::State;
 use crate::builder::Builder;
 use crate::driver::{self, Driver};
 use crate::error::{Error, Result};
-use crate::transport::ConnectionError;
+use crate::transport::{ConnectionError, Connector};
 
 type RebalanceCallback = Box<dyn FnMut(&mut Consumer, &Rebalance) + Send>;
 
@@ -173,9 +173,9 @@ impl Consumer {
         self.close_with(client_core::Consumer::close_and_leave).await
     }
 
-    fn start(config: ConsumerConfig) -> Result<Self> {
+    fn start(config: ConsumerConfig, connector: Connector) -> Result<Self> {
         let core = client_core::Consumer::new(config.clone(), driver::seed()?)?;
-        Ok(Self { driver: Driver::spawn(State::new(core), &config.client)?, config, on_rebalance: None })
+        Ok(Self { driver: Driver::spawn(State::new(core), &config.client, connector)?, config, on_rebalance: None })
     }
 
     async fn close_with(mut self, close: fn(&mut client_core::Consumer, Now)) -> Result<()> {

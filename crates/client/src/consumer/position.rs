@@ -58,7 +58,7 @@ impl Consumer {
     /// that offset up, waits for it. Cancel-safe.
     ///
     /// # Errors
-    /// Fails if the partition is not assigned or needs a seek, or if the lookup takes longer than
+    /// Fails if the partition is not assigned or needs a seek, or if the lookup is not authorized or takes longer than
     /// `default.api.timeout.ms`.
     pub async fn position(&mut self, partition: &TopicPartition) -> Result<Offset> {
         let position = self.driver.until(|state, _| {
@@ -67,7 +67,7 @@ impl Consumer {
             } else if state.core.awaits_seek(partition) {
                 Some(Err(ConsumeError::NoPosition { partition: partition.clone() }))
             } else {
-                state.core.position(partition).map(Ok)
+                state.core.position(partition).map(Ok).or_else(|| state.take_denial(partition).map(Err))
             }
         });
         let timeout = Duration::from_millis(self.config.default_api_timeout_ms.into());

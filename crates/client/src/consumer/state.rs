@@ -55,6 +55,18 @@ impl State {
         }
     }
 
+    /// Removes and returns an authorization failure that keeps the consumer from finding the partition's position.
+    pub(super) fn take_denial(&mut self, partition: &TopicPartition) -> Option<ConsumeError> {
+        let is_denial = |error: &ConsumeError| {
+            let is_other_topic = matches!(error, ConsumeError::Topic { topic, .. } if *topic != partition.topic);
+            matches!(error.code(), Some(ErrorCode::TopicAuthorizationFailed | ErrorCode::GroupAuthorizationFailed))
+                && error.partition().is_none_or(|it| it == partition)
+                && !is_other_topic
+        };
+        let index = self.notices.iter().position(|notice| notice.as_ref().is_err_and(is_denial))?;
+        self.notices.remove(index)?.err()
+    }
+
     /// Drops the notices about partitions whose positions the application has replaced.
     pub(super) fn drop_notices(&mut self, is_outdated: impl Fn(&TopicPartition) -> bool) {
         self.notices.retain(|notice| match notice {

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
+use std::mem;
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -12,7 +13,9 @@ use tokio::io::{AsyncReadExt as _, AsyncWrite as _};
 use tokio::time::{Sleep, sleep};
 
 use super::frames::{FrameReader, NotKafka};
-use crate::transport::{self, ConnectionError, ConnectionFailure, Stream};
+use super::reauthentication::Reauthentication;
+use crate::transport::sasl::{self, Session};
+use crate::transport::{ConnectionError, ConnectionFailure, Connector, Stream};
 
 /// The maximum number of chunks per write. A request of 1 MiB with batches of 16 KiB has about 128 chunks.
 const WRITE_CHUNKS_MAX: usize = 256;
@@ -20,14 +23,22 @@ const WRITE_CHUNKS_MAX: usize = 256;
 type Result<T> = std::result::Result<T, ConnectionError>;
 
 enum Socket {
+    /// Connecting, or finding out why the broker has closed the connection.
     Connecting(Pin<Box<dyn Future<Output = Result<Stream>> + Send>>),
     Open(Stream),
 }
 
 pub(super) struct Connection {
     pub(super) address: Address,
+    connector: Connector,
     socket: Socket,
     reader: FrameReader,
+    /// The numbers of the client's requests and responses. They do not include those of SASL.
+    request_count: u64,
+    response_count: u64,
+    reauthentication: Option<Reauthentication>,
+    /// The requests that wait until `reauthentication` has finished.
+    held: Vec<Frame>,
     unwritten: VecDeque<Bytes>,
     unwritten_bytes: usize,
     /// The size of `unwritten` up to the end of its last Produce request.
@@ -41,12 +52,17 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub(super) fn open(address: Address, write_timeout: Duration) -> Self {
-        let target = address.clone();
+    pub(super) fn open(connector: Connector, address: Address, write_timeout: Duration) -> Self {
+        let (opener, target) = (connector.clone(), address.clone());
         Self {
             address,
-            socket: Socket::Connecting(Box::pin(async move { transport::connect(&target).await })),
+            connector,
+            socket: Socket::Connecting(Box::pin(async move { opener.connect(&target).await })),
             reader: FrameReader::default(),
+            request_count: 0,
+            response_count: 0,
+            reauthentication: None,
+            held: Vec::new(),
             unwritten: VecDeque::new(),
             unwritten_bytes: 0,
             unwritten_produce_bytes: 0,
@@ -57,6 +73,75 @@ impl Connection {
     }
 
     pub(super) fn send(&mut self, frame: Frame) {
+        self.request_count += 1;
+        if self.reauthentication.is_some() || !self.held.is_empty() || self.due_session().is_some() {
+            self.held.push(frame);
+        } else {
+            self.queue(frame);
+        }
+    }
+
+    pub(super) const fn close(&mut self) {
+        self.is_closing = true;
+    }
+
+    pub(super) fn has_unwritten_records(&self) -> bool {
+        self.unwritten_produce_bytes > 0 || self.held.iter().any(Frame::is_produce)
+    }
+
+    pub(super) const fn has_responded(&self) -> bool {
+        self.reader.has_seen_frame()
+    }
+
+    /// Returns whether the client has not authenticated, and the broker has responded to nothing but ApiVersions.
+    pub(super) fn may_need_sasl(&self) -> bool {
+        self.response_count == 1 && self.request_count > 1 && !self.connector.protocol().uses_sasl()
+    }
+
+    pub(super) fn unwritten_bytes(&self) -> usize {
+        self.unwritten_bytes + self.held.iter().map(Frame::size_bytes).sum::<usize>()
+    }
+
+    /// Makes all possible progress, and passes the frames that have arrived to `receive`. Completes when the
+    /// connection has ended, which is an error unless the client closed it.
+    pub(super) fn poll(&mut self, cx: &mut Context<'_>, mut receive: impl FnMut(Bytes)) -> Poll<Result<()>> {
+        if self.is_closing {
+            return self.poll_open(cx, &mut receive).map(|_| Ok(()));
+        }
+        loop {
+            if let Socket::Connecting(connecting) = &mut self.socket {
+                self.socket = Socket::Open(ready!(connecting.as_mut().poll(cx))?);
+            }
+            let Err(error) = ready!(self.poll_open(cx, &mut receive)) else { return Poll::Ready(Ok(())) };
+            self.connector.reload_after(&error);
+            if !self.has_responded() {
+                return Poll::Ready(Err(self.connector.explain_first_failure(error)));
+            }
+            if error.failure != ConnectionFailure::Lost || !self.may_need_sasl() {
+                return Poll::Ready(Err(error));
+            }
+            let connector = self.connector.clone();
+            self.socket = Socket::Connecting(Box::pin(async move { Err(connector.explain_early_close(error).await) }));
+        }
+    }
+
+    /// Completes with an error, or when a closing connection has written everything.
+    fn poll_open(&mut self, cx: &mut Context<'_>, receive: &mut impl FnMut(Bytes)) -> Poll<Result<()>> {
+        loop {
+            self.advance_reauthentication(cx)?;
+            if self.poll_write_in_time(cx)?.is_ready() && self.is_closing {
+                return Poll::Ready(Ok(()));
+            }
+            // A closing connection reads only to finish a re-authentication that its last requests wait for.
+            if self.is_closing && self.held.is_empty() {
+                return Poll::Pending;
+            }
+            let response = ready!(self.poll_read(cx, receive))?;
+            self.handle_sasl_response(response)?;
+        }
+    }
+
+    fn queue(&mut self, frame: Frame) {
         self.unwritten_bytes += frame.size_bytes();
         if frame.is_produce() {
             self.unwritten_produce_bytes = self.unwritten_bytes;
@@ -64,35 +149,34 @@ impl Connection {
         self.unwritten.extend(frame.into_chunks());
     }
 
-    pub(super) const fn close(&mut self) {
-        self.is_closing = true;
+    fn due_session(&self) -> Option<&Session> {
+        let Socket::Open(stream) = &self.socket else { return None };
+        stream.session.as_deref().filter(|session| session.is_due())
     }
 
-    pub(super) const fn has_unwritten_records(&self) -> bool {
-        self.unwritten_produce_bytes > 0
-    }
-
-    pub(super) const fn has_responded(&self) -> bool {
-        self.reader.has_seen_frame()
-    }
-
-    pub(super) const fn unwritten_bytes(&self) -> usize {
-        self.unwritten_bytes
-    }
-
-    /// Makes all possible progress, and passes the frames that have arrived to `receive`. Completes when the
-    /// connection has ended, which is an error unless the client closed it.
-    pub(super) fn poll(&mut self, cx: &mut Context<'_>, receive: impl FnMut(Bytes)) -> Poll<Result<()>> {
-        if self.is_closing {
-            return self.poll_write_in_time(cx).map(|_| Ok(()));
+    /// Starts a re-authentication if requests wait for one, and queues its next request behind all earlier frames.
+    fn advance_reauthentication(&mut self, cx: &mut Context<'_>) -> Result<()> {
+        if self.reauthentication.is_none() && !self.held.is_empty() {
+            self.reauthentication = self.due_session().map(Reauthentication::start);
         }
-        if let Socket::Connecting(connecting) = &mut self.socket {
-            self.socket = Socket::Open(ready!(connecting.as_mut().poll(cx))?);
+        if let Some(reauthentication) = &mut self.reauthentication
+            && let Poll::Ready(request) = reauthentication.poll_request(cx)?
+        {
+            self.unwritten_bytes += request.len();
+            self.unwritten.push_back(request);
         }
-        if let Poll::Ready(Err(error)) = self.poll_write_in_time(cx) {
-            return Poll::Ready(Err(error));
+        Ok(())
+    }
+
+    fn handle_sasl_response(&mut self, response: Bytes) -> Result<()> {
+        let (Some(reauthentication), Socket::Open(stream)) = (&mut self.reauthentication, &mut self.socket) else {
+            return Ok(());
+        };
+        if let Some(session) = reauthentication.handle_response(response)? {
+            (stream.session, self.reauthentication) = (Some(Box::new(session)), None);
+            mem::take(&mut self.held).into_iter().for_each(|frame| self.queue(frame));
         }
-        self.poll_read(cx, receive)
+        Ok(())
     }
 
     fn poll_write_in_time(&mut self, cx: &mut Context<'_>) -> Poll<Result<()>> {
@@ -127,26 +211,33 @@ impl Connection {
                 self.unwritten.pop_front();
             }
         }
-        Pin::new(stream).poll_flush(cx)
+        ready!(Pin::new(stream).poll_flush(cx))?;
+        // Held requests count as a blocked write, so that the write timeout also limits a re-authentication.
+        if self.held.is_empty() { Poll::Ready(Ok(())) } else { Poll::Pending }
     }
 
-    fn poll_read(&mut self, cx: &mut Context<'_>, mut receive: impl FnMut(Bytes)) -> Poll<Result<()>> {
+    /// Passes responses to `receive`, until one belongs to the re-authentication. Returns that one.
+    fn poll_read(&mut self, cx: &mut Context<'_>, receive: &mut impl FnMut(Bytes)) -> Poll<Result<Bytes>> {
         let Socket::Open(stream) = &mut self.socket else { return Poll::Pending };
         let failed = |failure| ConnectionError::new(self.address.clone(), failure);
         loop {
+            while let Some(frame) = self.reader.next_frame().map_err(|NotKafka| failed(ConnectionFailure::NotKafka))? {
+                if self.reauthentication.is_some() && sasl::is_response(&frame) {
+                    return Poll::Ready(Ok(frame));
+                }
+                self.response_count += 1;
+                receive(frame);
+            }
             let read = ready!(pin!(stream.read_buf(self.reader.buffer())).poll(cx));
             match read {
                 Ok(0) => return Poll::Ready(Err(failed(ConnectionFailure::Lost))),
                 Ok(_) => {}
                 Err(cause) => return Poll::Ready(Err(self.lost(cause))),
             }
-            while let Some(frame) = self.reader.next_frame().map_err(|NotKafka| failed(ConnectionFailure::NotKafka))? {
-                receive(frame);
-            }
         }
     }
 
     fn lost(&self, cause: io::Error) -> ConnectionError {
-        ConnectionError::with_cause(self.address.clone(), ConnectionFailure::Lost, cause)
+        ConnectionError::broken(self.address.clone(), cause)
     }
 }

@@ -7,6 +7,7 @@
 mod clock;
 mod connection;
 mod frames;
+mod reauthentication;
 mod status;
 mod task;
 
@@ -24,7 +25,7 @@ use self::clock::Clock;
 pub(crate) use self::status::Status;
 use self::task::Task;
 use crate::error::{Error, Result};
-use crate::transport::ConnectionError;
+use crate::transport::{ConnectionError, Connector};
 
 /// A sans-IO client, together with the state that connects its events to the application's futures.
 pub(crate) trait Machine: Send + 'static {
@@ -68,7 +69,7 @@ struct State<M> {
 
 impl<M: Machine> Driver<M> {
     /// Starts the background task on the current runtime.
-    pub(crate) fn spawn(mut machine: M, config: &ClientConfig) -> Result<Self> {
+    pub(crate) fn spawn(mut machine: M, config: &ClientConfig, connector: Connector) -> Result<Self> {
         let runtime = Handle::try_current()
             .map_err(|_| Error::Environment("a client must be created inside a tokio runtime".into()))?;
         let mut clock = Clock::new();
@@ -83,7 +84,8 @@ impl<M: Machine> Driver<M> {
             waiters: Vec::new(),
             is_stopped: false,
         }));
-        let mut task = Task::new(Arc::clone(&state), Duration::from_millis(config.request_timeout_ms.into()));
+        let write_timeout = Duration::from_millis(config.request_timeout_ms.into());
+        let mut task = Task::new(Arc::clone(&state), connector, write_timeout);
         runtime.spawn(poll_fn(move |cx| task.poll(cx)));
         Ok(Self { state })
     }
@@ -118,7 +120,8 @@ impl<M: Machine> Driver<M> {
         })
     }
 
-    /// Waits until a broker has responded. Fails as soon as every bootstrap address has failed once.
+    /// Waits until a broker has responded. Fails as soon as every bootstrap address has failed once, or a security
+    /// handshake is rejected.
     pub(crate) async fn bootstrap(&self) -> Result<()> {
         Ok(poll_fn(|cx| self.poll_state(cx, |state| state.status.bootstrap_result())).await??)
     }

@@ -14,7 +14,8 @@ pub(crate) struct Status {
     /// How often Produce requests were dropped, because their connection ended before they were written.
     pub(crate) dropped_count: u64,
     bootstrap_servers: Vec<Address>,
-    has_response: bool,
+    /// Whether a broker has responded, and has not turned out to require authentication that the client lacks.
+    pub(super) is_admitted: bool,
     failure_count: u64,
     /// The last failure of each address that has not responded since, oldest first. Each is paired with the number of
     /// failures that preceded it.
@@ -27,7 +28,7 @@ impl Status {
             unwritten_bytes: 0,
             dropped_count: 0,
             bootstrap_servers,
-            has_response: false,
+            is_admitted: false,
             failure_count: 0,
             failures: Vec::new(),
         }
@@ -38,7 +39,8 @@ impl Status {
         self.failure_count
     }
 
-    /// Returns the latest failure of an address that has not responded since.
+    /// Returns the latest failure of an address that has not responded since. A rejection takes precedence, because it
+    /// needs the user's attention.
     pub(crate) fn connection_error(&self) -> Option<ConnectionError> {
         self.connection_error_since(0)
     }
@@ -46,7 +48,8 @@ impl Status {
     /// Like [`Self::connection_error`], but ignores old failures. `since` is an earlier value of
     /// [`Self::failure_count`], and only failures that occurred after that value was read count.
     pub(crate) fn connection_error_since(&self, since: u64) -> Option<ConnectionError> {
-        self.failures.last().filter(|(number, _)| *number >= since).map(|(_, error)| error.clone())
+        let recent = self.failures.iter().filter(|(number, _)| *number >= since);
+        recent.max_by_key(|(number, error)| (error.is_rejection(), *number)).map(|(_, error)| error.clone())
     }
 
     /// Returns the address's last failure, unless it is old. For `since`, see [`Self::connection_error_since`].
@@ -65,19 +68,27 @@ impl Status {
         first.filter(|_| failures.all(|failure| failure.is_some()))
     }
 
-    /// Returns `None` until a broker has responded or every bootstrap address has failed.
+    /// Returns `None` until a broker has responded, a handshake is rejected or every bootstrap address has failed.
     pub(super) fn bootstrap_result(&self) -> Option<Result<(), ConnectionError>> {
-        if self.has_response { Some(Ok(())) } else { self.failure_of_all([].into_iter(), 0).cloned().map(Err) }
+        if self.is_admitted {
+            return Some(Ok(()));
+        }
+        let rejection = self.connection_error().filter(ConnectionError::is_rejection);
+        rejection.or_else(|| self.failure_of_all([].into_iter(), 0).cloned()).map(Err)
     }
 
     /// Records the first response on a connection.
     pub(super) fn record_response(&mut self, address: &Address) {
-        self.has_response = true;
         self.failures.retain(|(_, error)| error.address != *address);
     }
 
     pub(super) fn record_failure(&mut self, error: ConnectionError) {
-        tracing::debug!(%error, "connection failed");
+        // A client that retries in the background would otherwise hide a wrong password. Warn once per address.
+        if error.is_rejection() && !self.failure_of(&error.address, 0).is_some_and(ConnectionError::is_rejection) {
+            tracing::warn!(%error, "connection failed");
+        } else {
+            tracing::debug!(%error, "connection failed");
+        }
         self.failures.retain(|(_, earlier)| earlier.address != error.address);
         if self.failures.len() == FAILURES_MAX {
             self.failures.remove(0);

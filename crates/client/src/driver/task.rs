@@ -14,7 +14,7 @@ use tokio::time::{Instant, Sleep, sleep};
 
 use super::connection::Connection;
 use super::{Machine, State};
-use crate::transport::{ConnectionError, ConnectionFailure};
+use crate::transport::{ConnectionError, ConnectionFailure, Connector};
 
 /// A deadline this close is treated as reached, because tokio's timer would delay it by up to a millisecond.
 const DEADLINE_SLACK_US: u64 = 10;
@@ -23,6 +23,8 @@ const DEADLINE_SLACK_US: u64 = 10;
 enum Report {
     Input(Input),
     Responded(Address),
+    /// A broker serves the client, as far as the client can tell.
+    Admitted,
     Failed(ConnectionError),
     /// A connection has ended before a Produce request was written.
     DroppedRecords,
@@ -30,6 +32,8 @@ enum Report {
 
 pub(super) struct Task<M: Machine> {
     state: Arc<Mutex<State<M>>>,
+    connector: Connector,
+    has_reported_admission: bool,
     connections: BTreeMap<ConnectionId, Connection>,
     reports: Vec<Report>,
     timer: Pin<Box<Sleep>>,
@@ -44,9 +48,17 @@ struct Work {
 }
 
 impl<M: Machine> Task<M> {
-    pub(super) fn new(state: Arc<Mutex<State<M>>>, write_timeout: Duration) -> Self {
+    pub(super) fn new(state: Arc<Mutex<State<M>>>, connector: Connector, write_timeout: Duration) -> Self {
         let timer = Box::pin(sleep(Duration::ZERO));
-        Self { state, connections: BTreeMap::new(), reports: Vec::new(), timer, write_timeout }
+        Self {
+            state,
+            connector,
+            has_reported_admission: false,
+            connections: BTreeMap::new(),
+            reports: Vec::new(),
+            timer,
+            write_timeout,
+        }
     }
 
     /// Runs rounds until nothing is left to do. Tokio's cooperative budget ends the loop on a busy connection.
@@ -77,6 +89,7 @@ impl<M: Machine> Task<M> {
             match report {
                 Report::Input(input) => state.machine.core().step(now, input),
                 Report::Responded(address) => state.status.record_response(&address),
+                Report::Admitted => state.status.is_admitted = true,
                 Report::Failed(error) => state.status.record_failure(error),
                 Report::DroppedRecords => state.status.dropped_count += 1,
             }
@@ -100,7 +113,8 @@ impl<M: Machine> Task<M> {
     fn execute(&mut self, effect: Effect) {
         match effect {
             Effect::Connect { connection, host, port } => {
-                self.connections.insert(connection, Connection::open(Address { host, port }, self.write_timeout));
+                let opened = Connection::open(self.connector.clone(), Address { host, port }, self.write_timeout);
+                self.connections.insert(connection, opened);
             }
             // The connection is missing if it has failed and the client does not know that yet.
             Effect::Send { connection, frame } => {
@@ -128,6 +142,15 @@ impl<M: Machine> Task<M> {
             let poll = connection.poll(cx, |frame| reports.push(Report::Input(Input::Frame { connection: id, frame })));
             if connection.has_responded() && !had_responded {
                 reports.push(Report::Responded(connection.address.clone()));
+            }
+            // A SASL listener responds to ApiVersions even without authentication, so wait for the outcome of the next
+            // request. The client sends that request, if any, in the round after the response.
+            let is_admitted = match &poll {
+                Poll::Pending => had_responded && !connection.may_need_sasl(),
+                Poll::Ready(end) => connection.has_responded() && !end.as_ref().is_err_and(|it| it.is_rejection()),
+            };
+            if is_admitted && !mem::replace(&mut self.has_reported_admission, true) {
+                reports.push(Report::Admitted);
             }
             let Poll::Ready(result) = poll else { return true };
             reports.extend(result.err().map(Report::Failed));

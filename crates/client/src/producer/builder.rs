@@ -78,14 +78,14 @@ impl ProducerBuilder {
     /// # Errors
     /// Fails if the configuration is invalid, or outside a tokio runtime.
     pub fn build(self) -> Result<Producer> {
-        let config = self.finish()?;
+        let (config, connector) = self.finish()?;
         // Reject such a long linger, because a batch that never fills would expire before it is sent.
         if config.linger_ms >= config.delivery_timeout_ms {
             return Err(ConfigError::Inconsistent("linger.ms must be less than delivery.timeout.ms.").into());
         }
         let core = client_core::Producer::new(config.clone(), driver::seed()?)?;
         Ok(Producer {
-            driver: Arc::new(Driver::spawn(State::new(core), &config.client)?),
+            driver: Arc::new(Driver::spawn(State::new(core), &config.client, connector)?),
             config: Arc::new(config),
             line: Arc::default(),
             seen_failures: AtomicU64::new(0),
@@ -96,7 +96,7 @@ impl ProducerBuilder {
     ///
     /// # Errors
     /// Like [`Self::build`], and [`Error::Connection`](crate::Error::Connection) as soon as every bootstrap address
-    /// has failed once.
+    /// has failed once, or authentication or a certificate check has failed.
     pub async fn connect(self) -> Result<Producer> {
         let producer = self.build()?;
         producer.driver.bootstrap().await.map(|()| producer)

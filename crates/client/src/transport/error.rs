@@ -1,11 +1,15 @@
-//! Connection failures.
+//! Connection failures, and invalid security settings.
 
 use std::sync::Arc;
 use std::{fmt, io};
 
-use ottla_client_core::Address;
+use ottla_client_core::{Address, ConfigError};
+use ottla_sasl::SaslConfigError;
+use ottla_tls::TlsError;
+use ottla_tls::rustls::{self, AlertDescription, CertificateError};
 
-/// A connection could not be set up, or has broken. The message includes the operating system's error.
+/// A connection could not be set up, or has broken. The message includes the cause, and the property to
+/// check if a setting may be wrong.
 #[derive(Debug, Clone, thiserror::Error)]
 pub struct ConnectionError {
     /// The address, as it was configured or advertised.
@@ -13,6 +17,8 @@ pub struct ConnectionError {
     /// The step that failed.
     pub failure: ConnectionFailure,
     cause: Option<Arc<io::Error>>,
+    hint: Option<&'static str>,
+    is_rejection: bool,
 }
 
 /// The step at which a connection failed.
@@ -29,18 +35,58 @@ pub enum ConnectionFailure {
     TimedOut,
     /// The other end sent bytes that are not a Kafka response.
     NotKafka,
+    /// The TLS handshake failed.
+    Tls,
+    /// SASL authentication failed, or the listener requires it and the client is not configured for it.
+    Authentication,
 }
 
 impl ConnectionError {
     pub(crate) const fn new(address: Address, failure: ConnectionFailure) -> Self {
-        Self { address, failure, cause: None }
+        Self { address, failure, cause: None, hint: None, is_rejection: false }
     }
 
     pub(crate) fn with_cause(address: Address, failure: ConnectionFailure, cause: io::Error) -> Self {
-        Self { address, failure, cause: Some(Arc::new(cause)) }
+        Self { cause: Some(Arc::new(cause)), ..Self::new(address, failure) }
     }
 
-    /// Returns the operating system's error, if there was one.
+    /// Classifies the failure of a read or write. With TLS 1.3, the rejection of a client certificate arrives only
+    /// after the client has finished its handshake.
+    pub(crate) fn broken(address: Address, cause: io::Error) -> Self {
+        if tls_error(&cause).and_then(certificate_hint).is_some() {
+            Self::tls(address, cause)
+        } else {
+            Self::with_cause(address, ConnectionFailure::Lost, cause)
+        }
+    }
+
+    pub(super) fn tls(address: Address, cause: io::Error) -> Self {
+        let hint = tls_error(&cause).and_then(certificate_hint);
+        Self { is_rejection: hint.is_some(), ..Self::with_cause(address, ConnectionFailure::Tls, cause) }
+            .with_hint(hint.or(Some("if the listener does not use TLS, change security.protocol")))
+    }
+
+    pub(super) fn authentication(address: Address, reason: String) -> Self {
+        let cause = io::Error::other(reason);
+        Self { is_rejection: true, ..Self::with_cause(address, ConnectionFailure::Authentication, cause) }
+    }
+
+    pub(super) fn with_rejection(self, is_rejection: bool) -> Self {
+        Self { is_rejection, ..self }
+    }
+
+    pub(super) fn with_hint(self, hint: Option<&'static str>) -> Self {
+        Self { hint, ..self }
+    }
+
+    /// Returns whether authentication or a certificate check has failed. Connecting again is then unlikely to help
+    /// until a setting, a credential or a certificate changes.
+    #[must_use]
+    pub const fn is_rejection(&self) -> bool {
+        self.is_rejection
+    }
+
+    /// Returns the underlying error, usually the operating system's, if there was one.
     #[must_use]
     pub fn io_error(&self) -> Option<&io::Error> {
         self.cause.as_deref()
@@ -63,7 +109,73 @@ impl fmt::Display for ConnectionError {
             ConnectionFailure::Lost => write!(f, "lost the connection to {address}"),
             ConnectionFailure::TimedOut => write!(f, "{address} did not respond in time"),
             ConnectionFailure::NotKafka => write!(f, "{address} does not speak the plaintext Kafka protocol"),
+            ConnectionFailure::Tls => write!(f, "the TLS handshake with {address} failed"),
+            ConnectionFailure::Authentication => write!(f, "cannot authenticate to {address}"),
         }?;
-        self.io_error().map_or(Ok(()), |cause| write!(f, ": {cause}"))
+        self.io_error().map_or(Ok(()), |cause| write!(f, ": {cause}"))?;
+        self.hint.map_or(Ok(()), |hint| write!(f, "; {hint}"))
+    }
+}
+
+fn tls_error(error: &io::Error) -> Option<&rustls::Error> {
+    error.get_ref()?.downcast_ref()
+}
+
+/// Returns what to check, if one end has rejected the other's certificate or TLS parameters.
+#[allow(clippy::wildcard_enum_match_arm, reason = "the other errors are not caused by a setting")]
+fn certificate_hint(error: &rustls::Error) -> Option<&'static str> {
+    use AlertDescription as Alert;
+    use CertificateError as Certificate;
+    use rustls::Error::{AlertReceived, InvalidCertificate, PeerIncompatible};
+    Some(match error {
+        InvalidCertificate(Certificate::NotValidForName | Certificate::NotValidForNameContext { .. }) => {
+            "connect to a host name that the certificate lists, or see ssl.endpoint.identification.algorithm"
+        }
+        InvalidCertificate(Certificate::UnknownIssuer | Certificate::BadSignature) => {
+            "the server's certificate is not trusted: set ssl.truststore.location to the certificate of its CA"
+        }
+        InvalidCertificate(_) => "check the server's certificate, this machine's clock and ssl.truststore.location",
+        AlertReceived(
+            Alert::CertificateRequired
+            | Alert::BadCertificate
+            | Alert::UnsupportedCertificate
+            | Alert::CertificateExpired
+            | Alert::CertificateRevoked
+            | Alert::CertificateUnknown
+            | Alert::UnknownCA
+            | Alert::DecryptError
+            | Alert::AccessDenied,
+        ) => "the server requires a valid client certificate from a CA that it trusts: check ssl.keystore.location",
+        AlertReceived(Alert::HandshakeFailure | Alert::ProtocolVersion | Alert::InsufficientSecurity)
+        | PeerIncompatible(_) => "check ssl.enabled.protocols, ssl.cipher.suites and ssl.keystore.location",
+        _ => return None,
+    })
+}
+
+/// A security property is unknown, unsupported or invalid, or names a file that cannot be used.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{key}: {message}")]
+pub struct SecurityConfigError {
+    /// The property at fault.
+    pub key: String,
+    /// What is wrong. It never contains a secret.
+    pub message: String,
+}
+
+impl From<TlsError> for SecurityConfigError {
+    fn from(error: TlsError) -> Self {
+        Self { key: error.key, message: error.message }
+    }
+}
+
+impl From<SaslConfigError> for SecurityConfigError {
+    fn from(error: SaslConfigError) -> Self {
+        Self { key: error.key, message: error.message }
+    }
+}
+
+impl From<SecurityConfigError> for ConfigError {
+    fn from(error: SecurityConfigError) -> Self {
+        Self::Security { key: error.key, message: error.message }
     }
 }

@@ -1,36 +1,45 @@
 //! Sets up connections to brokers.
 //!
-//! Every outgoing connection of a client or of an Ottla node is opened by [`connect`], and is used only as a [`Stream`]
-//! of bytes. Encryption and authentication therefore belong here and nowhere else.
+//! Every outgoing connection of a client or of an Ottla node is opened by a [`Connector`], and is used only as a
+//! [`Stream`] of bytes. Encryption and authentication therefore belong here and nowhere else.
 
+mod connector;
 mod error;
+pub mod http;
+mod login;
+pub(crate) mod sasl;
+mod stream;
 
-use std::io::{self, IoSlice};
+use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use ottla_client_core::Address;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use ottla_tls::ClientTls;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
 
-pub use self::error::{ConnectionError, ConnectionFailure};
+pub use self::connector::Connector;
+pub use self::error::{ConnectionError, ConnectionFailure, SecurityConfigError};
+pub use self::stream::Stream;
 
 /// How long to wait for a connection attempt before also trying the host's next IP address (RFC 8305).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
-/// Resolves the host name, and connects to the first of its IP addresses that accepts. The caller sets the timeout.
-///
-/// # Errors
-/// [`ConnectionFailure::Resolve`] or [`ConnectionFailure::Connect`].
-pub async fn connect(address: &Address) -> Result<Stream, ConnectionError> {
+/// Resolves the host name, connects to the first of its IP addresses that accepts, and performs the TLS handshake.
+async fn open(address: &Address, tls: Option<&ClientTls>) -> Result<Stream, ConnectionError> {
     let failed = |failure| move |cause| ConnectionError::with_cause(address.clone(), failure, cause);
     let resolved = lookup_host((address.host.as_str(), address.port)).await;
     let candidates: Vec<_> = resolved.map_err(failed(ConnectionFailure::Resolve))?.collect();
-    connect_to_any(&candidates).await.map(Stream).map_err(failed(ConnectionFailure::Connect))
+    let socket = connect_to_any(&candidates).await.map_err(failed(ConnectionFailure::Connect))?;
+    let Some(tls) = tls else { return Ok(Stream::plaintext(socket)) };
+    let name =
+        ottla_tls::server_name(&address.host).map_err(io::Error::other).map_err(failed(ConnectionFailure::Tls))?;
+    // Boxed, because the state of a TLS connection is large and every caller's future would include it.
+    let handshake = Box::pin(TlsConnector::from(tls.config()).connect(name, socket));
+    handshake.await.map(Stream::tls).map_err(|cause| ConnectionError::tls(address.clone(), cause))
 }
 
 async fn connect_to_any(candidates: &[SocketAddr]) -> io::Result<TcpStream> {
@@ -49,64 +58,6 @@ async fn connect_to_any(candidates: &[SocketAddr]) -> io::Result<TcpStream> {
     // Requests are batched before they are written, so Nagle's algorithm would only add latency.
     socket.set_nodelay(true)?;
     Ok(socket)
-}
-
-/// A connection that is ready for Kafka requests. Flush it after writing.
-#[derive(Debug)]
-pub struct Stream(TcpStream);
-
-impl Stream {
-    /// Returns the address of this end.
-    ///
-    /// # Errors
-    /// Fails if the connection has broken.
-    pub fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.0.local_addr()
-    }
-
-    /// Returns the address of the broker's end.
-    ///
-    /// # Errors
-    /// Fails if the connection has broken.
-    pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        self.0.peer_addr()
-    }
-
-    fn socket(self: Pin<&mut Self>) -> Pin<&mut TcpStream> {
-        Pin::new(&mut self.get_mut().0)
-    }
-}
-
-impl AsyncRead for Stream {
-    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        self.socket().poll_read(cx, buffer)
-    }
-}
-
-impl AsyncWrite for Stream {
-    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.socket().poll_write(cx, bytes)
-    }
-
-    fn poll_write_vectored(
-        self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        slices: &[IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        self.socket().poll_write_vectored(cx, slices)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.0.is_write_vectored()
-    }
-
-    fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.socket().poll_flush(cx)
-    }
-
-    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.socket().poll_shutdown(cx)
-    }
 }
 
 #[cfg(test)]

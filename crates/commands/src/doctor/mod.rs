@@ -5,16 +5,14 @@
 
 mod probe;
 
-use std::time::Duration;
-
 use clap::Args;
 use futures_util::future::join_all;
 use ottla_client::{Address, AdminConfig};
 use ottla_protocol::messages::metadata_response::MetadataResponseBroker;
 use serde::Serialize;
 
-use self::probe::{Failure, Reached, Step};
-use crate::connection::ClientKind;
+use self::probe::{Failure, Probe, Reached, Step};
+use crate::connection::BOOTSTRAP_SERVERS;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
@@ -47,33 +45,28 @@ struct Item<'a> {
 }
 
 pub(crate) async fn run(cx: &Context) -> Result<()> {
-    let mut config = AdminConfig::default();
-    for (key, value) in cx.properties(ClientKind::Admin)? {
-        config.set(&key, &value).map_err(ottla_client::Error::Config)?;
-    }
+    let (probe, mut config) = (Probe::new(cx)?, AdminConfig::default());
+    config.set(BOOTSTRAP_SERVERS, cx.connection()?.bootstrap()).map_err(ottla_client::Error::Config)?;
     let progress = cx.progress("Checking", None);
     progress.set_message("the bootstrap addresses");
-    let mut hops = check_bootstrap(&config, cx.timeout()).await;
+    let mut hops = check_bootstrap(&probe, &config.client.bootstrap_servers).await;
     if let Some(first) = hops.iter().find_map(|hop| hop.result.as_ref().ok()) {
         progress.set_message("the advertised addresses");
         let mut brokers: Vec<_> = first.metadata.brokers.iter().collect();
         brokers.sort_by_key(|broker| broker.node_id);
-        let checks = brokers.into_iter().map(|broker| check_broker(&config, broker, first, cx.timeout()));
+        let checks = brokers.into_iter().map(|broker| check_broker(&probe, broker, first));
         let advertised = join_all(checks).await;
         hops.extend(advertised);
     }
     drop(progress);
-    let printed = cx.print(&report(&hops));
+    let printed = cx.print(&report(&probe, &hops));
     diagnose(&hops).map_or(printed, Err)
 }
 
-async fn check_bootstrap(config: &AdminConfig, timeout: Duration) -> Vec<Hop> {
-    let check = async |address: &Address| Hop {
-        broker_id: None,
-        address: address.clone(),
-        result: probe::reach(config, address, timeout).await,
-    };
-    let mut hops = join_all(config.client.bootstrap_servers.iter().map(check)).await;
+async fn check_bootstrap(probe: &Probe, addresses: &[Address]) -> Vec<Hop> {
+    let check =
+        async |address: &Address| Hop { broker_id: None, address: address.clone(), result: probe.reach(address).await };
+    let mut hops = join_all(addresses.iter().map(check)).await;
     let cluster_id = hops.iter().find_map(|hop| hop.result.as_ref().ok()).map(Reached::cluster_id);
     for hop in &mut hops {
         if let (Ok(reached), Some(cluster_id)) = (&hop.result, &cluster_id)
@@ -85,16 +78,11 @@ async fn check_bootstrap(config: &AdminConfig, timeout: Duration) -> Vec<Hop> {
     hops
 }
 
-async fn check_broker(
-    config: &AdminConfig,
-    broker: &MetadataResponseBroker,
-    first: &Reached,
-    timeout: Duration,
-) -> Hop {
+async fn check_broker(probe: &Probe, broker: &MetadataResponseBroker, first: &Reached) -> Hop {
     // Replace an out-of-range port with 0. Connecting to port 0 always fails, so the TCP step reports the problem.
     let address = Address { host: broker.host.clone(), port: broker.port.try_into().unwrap_or(0) };
     let check = async {
-        let reached = probe::reach(config, &address, timeout).await?;
+        let reached = probe.reach(&address).await?;
         reached.check_cluster(&first.cluster_id())?;
         reached.check_broker_id(broker.node_id).await?;
         Ok(reached)
@@ -103,7 +91,7 @@ async fn check_broker(
     Hop { broker_id: Some(broker.node_id), address, result }
 }
 
-fn report(hops: &[Hop]) -> Report {
+fn report(probe: &Probe, hops: &[Hop]) -> Report {
     let items = hops.iter().map(|hop| Item {
         broker_id: hop.broker_id,
         address: hop.address.to_string(),
@@ -114,15 +102,17 @@ fn report(hops: &[Hop]) -> Report {
     let row = |hop: &Hop| {
         let role = hop.broker_id.map_or_else(|| "bootstrap".to_owned(), |id| format!("broker {id}"));
         let failed = hop.result.as_ref().err().map(|failure| failure.step);
-        let [resolve, connect, protocol, metadata, identity] = Step::ALL.map(|step| match failed {
+        let [resolve, connect, tls, sasl, protocol, metadata, identity] = Step::ALL.map(|step| match failed {
             Some(failed) if step == failed => Cell::from("FAILED").bad(),
             Some(failed) if step > failed => "".into(),
+            Some(_) | None if !probe.takes(step) => "".into(),
             Some(_) | None => Cell::from("ok").good(),
         });
         let round_trip = hop.result.as_ref().ok().map(|reached| Cell::duration(reached.round_trip)).into();
-        [hop.address.to_string().into(), role.into(), resolve, connect, protocol, metadata, identity, round_trip]
+        let address = hop.address.to_string().into();
+        [address, role.into(), resolve, connect, tls, sasl, protocol, metadata, identity, round_trip]
     };
-    let header = ["ADDRESS", "ROLE", "DNS", "TCP", "KAFKA", "METADATA", "IDENTITY", "ROUND-TRIP"];
+    let header = ["ADDRESS", "ROLE", "DNS", "TCP", "TLS", "SASL", "KAFKA", "METADATA", "IDENTITY", "ROUND-TRIP"];
     let report = Report::new("ConnectionCheck", items).table(Table::new(header, hops.iter().map(row)));
     match hops.first().map(|hop| &hop.result) {
         Some(Ok(reached)) if hops.iter().all(|hop| hop.result.is_ok()) => {
@@ -140,6 +130,8 @@ fn diagnose(hops: &[Hop]) -> Option<Error> {
     let problem = match failure.step {
         Step::Dns => "does not resolve on this machine",
         Step::Tcp => "does not accept connections from this machine",
+        Step::Tls => "does not complete a TLS handshake with this client",
+        Step::Sasl => "does not accept this client's login",
         Step::Kafka => "does not respond like a Kafka broker",
         Step::Metadata => "does not return the cluster's metadata",
         Step::Identity if broker_id.is_some() => "leads to another broker",
@@ -150,8 +142,12 @@ fn diagnose(hops: &[Hop]) -> Option<Error> {
         None => format!("the bootstrap address {address} {problem}"),
     };
     let hint = match (broker_id, failure.step) {
-        (_, Step::Kafka) => "check that this is the port for Kafka clients, and that it does not expect TLS".to_owned(),
-        (_, Step::Metadata) => "check that this is a broker listener, not a controller's, and needs no SASL".to_owned(),
+        (_, Step::Tls) => "check security.protocol and the ssl.* properties against this listener".to_owned(),
+        (_, Step::Sasl) => "check security.protocol, sasl.mechanism and the credentials".to_owned(),
+        (_, Step::Kafka) => "check that this is the port for Kafka clients; for TLS, set security.protocol".to_owned(),
+        (_, Step::Metadata) => {
+            "check that this is a broker listener, not a controller's; for SASL, set security.protocol".to_owned()
+        }
         (None, Step::Dns) => "check the host name".to_owned(),
         (None, Step::Tcp) => "check the port, and that the broker is running and listens on this interface".to_owned(),
         (None, Step::Identity) => "list the brokers of only one cluster".to_owned(),

@@ -3,11 +3,15 @@
 use std::fmt::Display;
 use std::time::{Duration, Instant};
 
-use ottla_client::{Address, Admin, AdminBuilder, AdminConfig, ConnectionFailure, ErrorCode, Target, transport};
+use ottla_client::transport::Connector;
+use ottla_client::{Address, Admin, AdminBuilder, ConnectionError, ConnectionFailure, ErrorCode, Target};
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::{DescribeConfigsRequest, MetadataRequest, MetadataResponse};
 use serde::Serialize;
 
+use crate::connection::{ClientKind, connector, tls_connector};
+use crate::context::Context;
+use crate::error::Result;
 use crate::units::format_duration;
 
 /// The resource type `BROKER` in DescribeConfigs.
@@ -18,6 +22,8 @@ const BROKER_RESOURCE: i8 = 4;
 pub(super) enum Step {
     Dns,
     Tcp,
+    Tls,
+    Sasl,
     /// The ApiVersions exchange.
     Kafka,
     Metadata,
@@ -26,15 +32,30 @@ pub(super) enum Step {
 }
 
 impl Step {
-    pub(super) const ALL: [Self; 5] = [Self::Dns, Self::Tcp, Self::Kafka, Self::Metadata, Self::Identity];
+    pub(super) const ALL: [Self; 7] =
+        [Self::Dns, Self::Tcp, Self::Tls, Self::Sasl, Self::Kafka, Self::Metadata, Self::Identity];
 
     fn failed(self, cause: impl Display) -> Failure {
         Failure { step: self, cause: cause.to_string() }
     }
 
-    async fn run<T, E: Display>(self, limit: Duration, work: impl Future<Output = Result<T, E>>) -> Result<T, Failure> {
+    /// Blames a failure on this step, unless it belongs to another. For example, TLS 1.3 reports a rejected client
+    /// certificate only after the handshake.
+    async fn run<T, E: Into<ottla_client::Error>>(
+        self,
+        limit: Duration,
+        work: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, Failure> {
         match tokio::time::timeout(limit, work).await {
-            Ok(result) => result.map_err(|error| self.failed(error)),
+            Ok(result) => result.map_err(Into::into).map_err(|error| {
+                let step = match error.connection_error() {
+                    Some(ConnectionError { failure: ConnectionFailure::Resolve, .. }) => Self::Dns,
+                    Some(ConnectionError { failure: ConnectionFailure::Tls, .. }) => Self::Tls,
+                    Some(ConnectionError { failure: ConnectionFailure::Authentication, .. }) => Self::Sasl,
+                    Some(_) | None => self,
+                };
+                step.failed(error)
+            }),
             Err(_) => Err(self.failed(format_args!("no response within {}", format_duration(limit)))),
         }
     }
@@ -55,26 +76,56 @@ pub(super) struct Reached {
     pub(super) round_trip: Duration,
 }
 
-/// Takes the steps up to [`Step::Metadata`], each within `timeout`.
-pub(super) async fn reach(config: &AdminConfig, address: &Address, timeout: Duration) -> Result<Reached, Failure> {
-    // Open a plain TCP connection first, because the admin client reports the same timeout for an unreachable host and
-    // for an unresponsive server.
-    let connect = async {
-        match transport::connect(address).await {
-            Err(error) if error.failure == ConnectionFailure::Resolve => Ok(Err(Step::Dns.failed(error))),
-            connected => connected.map(|_| Ok(())),
+/// The client's settings.
+#[derive(Debug)]
+pub(super) struct Probe {
+    builder: AdminBuilder,
+    /// A connector for each layer that the client uses, which includes the layers before it. The layers are tried one
+    /// by one, because the admin client reports the same timeout for all of them.
+    layers: Vec<(Step, Connector)>,
+    /// The limit for each step.
+    timeout: Duration,
+}
+
+impl Probe {
+    pub(super) fn new(cx: &Context) -> Result<Self> {
+        let properties = cx.connection()?.effective();
+        let complete = connector(&properties)?;
+        let mut layers = vec![(Step::Tcp, Connector::default())];
+        if complete.protocol().uses_tls() {
+            layers.push((Step::Tls, tls_connector(properties)?));
         }
-    };
-    Step::Tcp.run(timeout, connect).await??;
-    let builder = AdminBuilder::from_config(config.clone()).set("bootstrap.servers", address.to_string());
-    let admin = Step::Kafka.run(timeout, builder.connect()).await?;
-    let sent_at = Instant::now();
-    let request = MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
-    let metadata = Step::Metadata.run(timeout, admin.call(Target::Any, request)).await?;
-    if metadata.brokers.is_empty() {
-        return Err(Step::Metadata.failed("the metadata lists no brokers for this listener"));
+        if complete.protocol().uses_sasl() {
+            layers.push((Step::Sasl, complete));
+        }
+        Ok(Self {
+            builder: Admin::builder("").set_all(cx.properties(ClientKind::Admin)?),
+            layers,
+            timeout: cx.timeout(),
+        })
     }
-    Ok(Reached { admin, metadata, round_trip: sent_at.elapsed() })
+
+    /// Returns whether the client's `security.protocol` includes `step`.
+    pub(super) fn takes(&self, step: Step) -> bool {
+        !matches!(step, Step::Tls | Step::Sasl) || self.layers.iter().any(|(layer, _)| *layer == step)
+    }
+
+    /// Takes the steps up to [`Step::Metadata`].
+    pub(super) async fn reach(&self, address: &Address) -> Result<Reached, Failure> {
+        let timeout = self.timeout;
+        for (step, connector) in &self.layers {
+            step.run(timeout, Box::pin(connector.connect(address))).await?;
+        }
+        let builder = self.builder.clone().set("bootstrap.servers", address.to_string());
+        let admin = Step::Kafka.run(timeout, builder.connect()).await?;
+        let sent_at = Instant::now();
+        let request = MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
+        let metadata = Step::Metadata.run(timeout, admin.call(Target::Any, request)).await?;
+        if metadata.brokers.is_empty() {
+            return Err(Step::Metadata.failed("the metadata lists no brokers for this listener"));
+        }
+        Ok(Reached { admin, metadata, round_trip: sent_at.elapsed() })
+    }
 }
 
 impl Reached {

@@ -1,6 +1,6 @@
 //! Translates the client library's errors.
 
-use ottla_client::{ConnectionError, Error as ClientError, ProduceError};
+use ottla_client::{ConnectionError, ConnectionFailure, Error as ClientError, ProduceError};
 use ottla_protocol::ErrorCode;
 
 use super::{Error, Exit};
@@ -8,6 +8,10 @@ use super::{Error, Exit};
 impl From<ClientError> for Error {
     #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors have nothing to add to their message")]
     fn from(error: ClientError) -> Self {
+        // A timeout is only the symptom if the broker and the client do not accept each other.
+        if let Some(connection) = error.connection_error().filter(|it| is_security_failure(it)) {
+            return connection.into();
+        }
         let exit = match &error {
             ClientError::Connection(connection) => return connection.into(),
             ClientError::Config(_) | ClientError::InvalidArgument(_) => Exit::Usage,
@@ -22,16 +26,27 @@ impl From<ClientError> for Error {
         match (error.connection_error(), exit) {
             (Some(_), _) => converted.hint(DOCTOR_HINT),
             (None, Exit::TimedOut) => converted.hint("`ottla cluster health`, or a longer --timeout"),
+            (None, Exit::NotAuthorized) if error.code() != Some(ErrorCode::PolicyViolation) => converted.hint(ACL_HINT),
+            (None, _) if error.code() == Some(ErrorCode::SecurityDisabled) => converted.hint(AUTHORIZER_HINT),
             (None, _) => converted,
         }
     }
 }
 
 const DOCTOR_HINT: &str = "`ottla doctor` checks the connection to every broker";
+const ACL_HINT: &str = "an administrator can find the missing permission with `ottla acl check`";
+const AUTHORIZER_HINT: &str =
+    "set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer on every node";
+
+/// Returns whether the server was reached, but the TLS handshake or the login failed.
+pub(crate) const fn is_security_failure(error: &ConnectionError) -> bool {
+    matches!(error.failure, ConnectionFailure::Tls | ConnectionFailure::Authentication)
+}
 
 impl From<&ConnectionError> for Error {
     fn from(error: &ConnectionError) -> Self {
-        Self::new(Exit::CannotConnect, as_message(&error.to_string())).hint(DOCTOR_HINT)
+        let exit = if is_security_failure(error) { Exit::Authentication } else { Exit::CannotConnect };
+        Self::new(exit, as_message(&error.to_string())).hint(DOCTOR_HINT)
     }
 }
 
@@ -66,6 +81,7 @@ const fn exit_for(code: ErrorCode) -> Exit {
         | E::InvalidRegularExpression
         | E::InvalidSessionTimeout
         | E::InvalidTransactionTimeout
+        | E::UnacceptableCredential
         | E::OffsetOutOfRange => Exit::Usage,
         E::UnknownTopicOrPartition
         | E::UnknownTopicId
@@ -97,9 +113,11 @@ const fn exit_for(code: ErrorCode) -> Exit {
         | E::InvalidTxnState
         | E::InvalidProducerEpoch
         | E::ProducerFenced => Exit::Conflict,
-        E::UnsupportedVersion | E::UnsupportedCompressionType | E::UnsupportedAssignor | E::TopicDeletionDisabled => {
-            Exit::Unsupported
-        }
+        E::UnsupportedVersion
+        | E::UnsupportedCompressionType
+        | E::UnsupportedAssignor
+        | E::TopicDeletionDisabled
+        | E::SecurityDisabled => Exit::Unsupported,
         _ => Exit::Failure,
     }
 }
@@ -130,6 +148,7 @@ mod tests {
             (E::UnsupportedCompressionType, 12),
             (E::UnsupportedAssignor, 12),
             (E::TopicDeletionDisabled, 12),
+            (E::SecurityDisabled, 12),
         ] {
             assert_eq!((exit_for(code) as u8, Error::from(code).exit_code()), (exit_code, exit_code), "{code:?}");
         }

@@ -8,6 +8,7 @@ use std::io;
 use ottla_protocol::ErrorCode;
 use serde_json::json;
 
+pub(crate) use self::client::is_security_failure;
 use crate::interrupt::Signal;
 use crate::output::{BAD, Format, HEADING, JSON_VERSION, printable_lines, write_diagnostic};
 

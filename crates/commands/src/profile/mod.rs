@@ -8,7 +8,8 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 pub(crate) use self::store::Profiles;
-use crate::connection::{BOOTSTRAP_SERVERS, BOOTSTRAP_VARIABLE, Properties, value_of};
+pub use self::store::format_properties;
+use crate::connection::{BOOTSTRAP_SERVERS, BOOTSTRAP_VARIABLE, Properties, masked, value_of};
 use crate::context::Context;
 use crate::error::{Error, Result};
 use crate::help::examples;
@@ -67,6 +68,7 @@ struct Profile {
     name: String,
     is_current: bool,
     path: String,
+    /// Secrets are masked.
     properties: BTreeMap<String, String>,
 }
 
@@ -102,8 +104,38 @@ pub(crate) fn run(args: ProfileArgs, cx: &Context) -> Result<()> {
     cx.print(&report)
 }
 
+/// Saves client properties as the profile `name`, and replaces any profile of that name. Only the user can read the
+/// file. Returns whether the profile became the current one, which happens only if there was none.
+///
+/// # Errors
+/// The name is invalid, or the profile's directory cannot be read or written.
+pub fn save(name: &str, properties: &[(String, String)]) -> Result<bool, String> {
+    let save = || -> Result<bool> {
+        let profiles = Profiles::locate()?;
+        profiles.write(name, &properties.iter().cloned().collect())?;
+        let is_first = profiles.current()?.is_none();
+        if is_first {
+            profiles.set_current(Some(name))?;
+        }
+        Ok(is_first)
+    };
+    save().map_err(|error| error.to_string())
+}
+
+/// Returns the properties of the profile `name`, including secrets, or `None` if there is no such profile.
+///
+/// # Errors
+/// The name is invalid, or the profile cannot be read.
+pub fn read(name: &str) -> Result<Option<Vec<(String, String)>>, String> {
+    let read = || -> Result<Option<Properties>> {
+        let profiles = Profiles::locate()?;
+        profiles.path(name)?.exists().then(|| profiles.read(name)).transpose()
+    };
+    read().map_err(|error| error.to_string())
+}
+
 fn load(profiles: &Profiles, name: &str) -> Result<Profile> {
-    let properties = profiles.read(name)?.into_iter().collect();
+    let properties = profiles.read(name)?.iter().map(|(key, value)| (key.clone(), masked(key, value))).collect();
     let is_current = profiles.current()?.as_deref() == Some(name);
     let path = profiles.path(name)?.display().to_string();
     Ok(Profile { name: name.to_owned(), is_current, path, properties })
@@ -131,9 +163,16 @@ fn set(profiles: &Profiles, name: &str, changes: Properties, unset: &[String]) -
     let exists = profiles.names()?.iter().any(|existing| existing == name);
     let mut properties = if exists { profiles.read(name)? } else { Properties::new() };
     properties.retain(|(key, _)| !unset.contains(key));
-    properties.extend(changes);
+    properties.extend(changes.into_iter().map(with_absolute_path));
     if value_of(&properties, BOOTSTRAP_SERVERS).is_none() {
         return Err(Error::usage("a profile needs the address of a broker").hint("add -b HOST:PORT"));
     }
     profiles.write(name, &properties.into_iter().collect())
+}
+
+/// Resolves the path of an existing key or certificate file, because the profile is used from any directory.
+fn with_absolute_path((key, value): (String, String)) -> (String, String) {
+    let path = key.ends_with(".location").then(|| std::path::absolute(&value).ok()).flatten();
+    let absolute = path.filter(|path| path.exists()).and_then(|path| path.into_os_string().into_string().ok());
+    (key, absolute.unwrap_or(value))
 }

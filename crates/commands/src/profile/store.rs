@@ -55,8 +55,7 @@ impl Profiles {
     }
 
     pub(super) fn write(&self, name: &str, properties: &BTreeMap<String, String>) -> Result<()> {
-        let line = |(key, value): (&String, &String)| format!("{key}={}\n", escape(value));
-        self.replace(&self.path(name)?, &properties.iter().map(line).collect::<String>())
+        self.replace(&self.path(name)?, &format_properties(&Vec::from_iter(properties.clone())))
     }
 
     pub(super) fn delete(&self, name: &str) -> Result<()> {
@@ -97,6 +96,13 @@ impl Profiles {
         };
         write().map_err(|error| Error::file("write", path, &error))
     }
+}
+
+/// Returns the text of a properties file. The keys must not need escaping.
+#[must_use]
+pub fn format_properties(properties: &[(String, String)]) -> String {
+    let line = |(key, value): &(String, String)| format!("{key}={}\n", escape(value));
+    properties.iter().map(line).collect()
 }
 
 fn is_name(name: &str) -> bool {

@@ -1,24 +1,21 @@
-//! HTTP/1.1 requests to the first of several equivalent servers that responds.
+//! HTTP/1.1 requests, with or without TLS, to the first of several equivalent servers that responds.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full, Limited};
-use hyper::client::conn::http1::{self, SendRequest};
 use hyper::{Method, Request, StatusCode, header};
-use hyper_util::rt::TokioIo;
-use tokio::net::TcpStream;
+use ottla_client::transport::http::{self, Sender};
 use tokio::time::{Instant, timeout};
 
 use super::Url;
-use crate::error::{Error, Exit, Result};
+use super::security::Security;
+use crate::error::{Error, Exit, Result, is_security_failure};
 use crate::units::format_duration;
 
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 /// Enough for the list of a million subjects.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
-
-type Sender = SendRequest<Full<Bytes>>;
 
 #[derive(Debug)]
 pub(super) struct Response {
@@ -30,6 +27,7 @@ pub(super) struct Response {
 pub(super) struct HttpClient {
     /// Never empty. The first server is the one that responded last.
     urls: Vec<Url>,
+    security: Security,
     /// The limit for one request, including its attempts on all servers.
     timeout: Duration,
     /// An idle connection to the first server.
@@ -40,14 +38,16 @@ pub(super) struct HttpClient {
 enum Failure {
     /// The request was not sent.
     Connect(String),
+    /// The TLS handshake failed, so the request was not sent.
+    Tls(String),
     /// The server may have executed the request.
     Exchange(String),
     TimedOut(Duration),
 }
 
 impl HttpClient {
-    pub(super) const fn new(urls: Vec<Url>, timeout: Duration) -> Self {
-        Self { urls, timeout, idle: None }
+    pub(super) const fn new(urls: Vec<Url>, security: Security, timeout: Duration) -> Self {
+        Self { urls, security, timeout, idle: None }
     }
 
     /// Sends a request to each server in turn, until one responds. Cancel safe.
@@ -58,13 +58,18 @@ impl HttpClient {
         for untried in (1..=self.urls.len()).rev() {
             // Each server gets a share of the time, so that one that hangs does not keep the others from being tried.
             let share = self.timeout.saturating_sub(started_at.elapsed()) / u32::try_from(untried).unwrap_or(u32::MAX);
-            let failure = match self.attempt(method, path, body, share).await {
+            let request = self.request(method, path, body).await?;
+            let failure = match self.attempt(&request, share).await {
                 Ok(response) => return Ok(response),
                 Err(failure) => failure,
             };
-            let may_be_executed = !matches!(failure, Failure::Connect(_));
+            let may_be_executed = !matches!(failure, Failure::Connect(_) | Failure::Tls(_));
             let reason = match failure {
                 Failure::Connect(reason) | Failure::Exchange(reason) => reason,
+                Failure::Tls(reason) => {
+                    exit = Exit::Authentication;
+                    reason
+                }
                 Failure::TimedOut(limit) => {
                     exit = Exit::TimedOut;
                     format!("no response within {}", format_duration(limit))
@@ -76,19 +81,35 @@ impl HttpClient {
             }
             self.urls.rotate_left(1);
         }
+        if exit == Exit::Authentication {
+            let error = Error::new(exit, "cannot establish TLS with the schema registry");
+            return Err(error
+                .why(reasons.join("; "))
+                .hint("check the URL's scheme, and schema.registry.ssl.* or ssl.*"));
+        }
         Err(Error::new(exit, "no schema registry is reachable")
             .why(reasons.join("; "))
             .hint("check that the registry is running, or name it with --registry URL"))
     }
 
-    async fn attempt(
-        &mut self,
-        method: &Method,
-        path: &str,
-        body: &Bytes,
-        limit: Duration,
-    ) -> Result<Response, Failure> {
-        let (url, started_at) = (&self.urls[0], Instant::now());
+    /// Builds a request to the first server.
+    async fn request(&self, method: &Method, path: &str, body: &Bytes) -> Result<Request<Full<Bytes>>> {
+        let url = &self.urls[0];
+        let mut request = Request::builder()
+            .method(method.clone())
+            .uri(format!("{}{path}", url.prefix))
+            .header(header::HOST, url.address.to_string())
+            .header(header::ACCEPT, MEDIA_TYPE)
+            .header(header::CONTENT_TYPE, MEDIA_TYPE);
+        if let Some(authorization) = self.security.authorization(url).await? {
+            request = request.header(header::AUTHORIZATION, authorization);
+        }
+        let invalid = |error| Error::usage("cannot build the request to the schema registry").why(error);
+        request.body(Full::new(body.clone())).map_err(invalid)
+    }
+
+    async fn attempt(&mut self, request: &Request<Full<Bytes>>, limit: Duration) -> Result<Response, Failure> {
+        let (url, method, path, started_at) = (&self.urls[0], request.method(), request.uri().path(), Instant::now());
         tracing::debug!(%url, %method, path, "Sending a request to the schema registry");
         // The server may have closed an idle connection, so a failure on it is retried on a new one.
         let mut idle = self.idle.take().filter(|_| *method != Method::DELETE);
@@ -96,10 +117,10 @@ impl HttpClient {
             let is_reused = idle.is_some();
             let mut sender = match idle.take() {
                 Some(sender) => sender,
-                None => connect(url, limit.saturating_sub(started_at.elapsed())).await.map_err(Failure::Connect)?,
+                None => connect(url, &self.security, limit.saturating_sub(started_at.elapsed())).await?,
             };
             let remaining = limit.saturating_sub(started_at.elapsed());
-            let result = timeout(remaining, exchange(&mut sender, url, method, path, body)).await;
+            let result = timeout(remaining, exchange(&mut sender, request.clone())).await;
             match result.map_err(|_| Failure::TimedOut(limit))? {
                 Ok(response) => {
                     self.idle = Some(sender);
@@ -112,32 +133,19 @@ impl HttpClient {
     }
 }
 
-async fn connect(url: &Url, limit: Duration) -> Result<Sender, String> {
-    let connected = timeout(limit, TcpStream::connect(url.authority.clone())).await;
-    let connected = connected.map_err(|_| format!("no connection within {}", format_duration(limit)))?;
-    let stream = connected.map_err(|error| error.to_string())?;
-    stream.set_nodelay(true).map_err(|error| error.to_string())?;
-    let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
-    // The task ends when the sender is dropped. Its errors reach the request that they affect.
-    tokio::spawn(connection);
-    Ok(sender)
+async fn connect(url: &Url, security: &Security, limit: Duration) -> Result<Sender, Failure> {
+    let tls = security.transport.tls().filter(|_| url.is_https).map(|tls| &**tls);
+    match timeout(limit, http::connect(&url.address, tls)).await {
+        Ok(Ok(sender)) => Ok(sender),
+        Ok(Err(error)) => {
+            let reason = error.io_error().map_or_else(|| error.to_string(), ToString::to_string);
+            Err(if is_security_failure(&error) { Failure::Tls(reason) } else { Failure::Connect(reason) })
+        }
+        Err(_) => Err(Failure::Connect(format!("no connection within {}", format_duration(limit)))),
+    }
 }
 
-async fn exchange(
-    sender: &mut Sender,
-    url: &Url,
-    method: &Method,
-    path: &str,
-    body: &Bytes,
-) -> Result<Response, String> {
-    let request = Request::builder()
-        .method(method.clone())
-        .uri(format!("{}{path}", url.prefix))
-        .header(header::HOST, url.authority.as_str())
-        .header(header::ACCEPT, MEDIA_TYPE)
-        .header(header::CONTENT_TYPE, MEDIA_TYPE)
-        .body(Full::new(body.clone()))
-        .map_err(|error| error.to_string())?;
+async fn exchange(sender: &mut Sender, request: Request<Full<Bytes>>) -> Result<Response, String> {
     sender.ready().await.map_err(|error| error.to_string())?;
     let (head, body) = sender.send_request(request).await.map_err(|error| error.to_string())?.into_parts();
     let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;

@@ -3,12 +3,14 @@
 mod http;
 mod model;
 mod references;
+mod security;
 mod url;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hyper::Method;
+use hyper::{Method, StatusCode};
 use ottla_schema::limits::excerpt;
 use ottla_schema::wire::SchemaKey;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -18,7 +20,10 @@ use serde_json::json;
 
 use self::http::{HttpClient, Response};
 pub(crate) use self::model::{Definition, Entry, Incompatibility, Reference, SubjectVersion, Verdict, Version};
+pub(crate) use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, USER_INFO};
+use self::security::{SASL_INHERIT, Security};
 pub(crate) use self::url::Url;
+use crate::connection::connector;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 
@@ -38,13 +43,24 @@ impl Registry {
     /// Returns a client for the registry that the user chose. `timeout` limits each request.
     pub(crate) fn locate(cx: &Context, timeout: Duration) -> Result<Self> {
         let connection = cx.connection()?;
-        Self::new(&connection.registry().map_or_else(|| Url::defaults(connection.bootstrap()), str::to_owned), timeout)
+        let properties = connection.effective();
+        if let Some(urls) = connection.registry() {
+            return Self::new(urls, Location::Explicit, &properties, timeout);
+        }
+        let scheme = if connector(&properties)?.protocol().uses_tls() { "https" } else { "http" };
+        Self::new(&Url::defaults(scheme, connection.bootstrap()), Location::Brokers, &properties, timeout)
     }
 
-    /// `urls` is comma-separated.
-    pub(crate) fn new(urls: &str, timeout: Duration) -> Result<Self> {
+    /// `urls` is comma-separated. `properties` are those of the Kafka client, together with those of the registry.
+    pub(crate) fn new(
+        urls: &str,
+        location: Location,
+        properties: &BTreeMap<String, String>,
+        timeout: Duration,
+    ) -> Result<Self> {
         let urls = Url::parse_list(urls).map_err(|why| Error::usage("invalid schema registry URL").why(why))?;
-        Ok(Self(HttpClient::new(urls, timeout)))
+        let security = Security::new(&urls, location, properties)?;
+        Ok(Self(HttpClient::new(urls, security, timeout)))
     }
 
     /// Returns a live version, by default the latest.
@@ -163,13 +179,16 @@ fn rejection(response: &Response) -> Error {
         message: String,
     }
     let status = response.status;
-    let Ok(Body { error_code, message }) = serde_json::from_slice::<Body>(&response.body) else {
+    let body = serde_json::from_slice::<Body>(&response.body);
+    // A proxy in front of the registry may send these in any format.
+    if let Some(error) = access_error(status) {
+        return error.why(body.map_or_else(|_| format!("HTTP {status}"), |body| body.message));
+    }
+    let Ok(Body { error_code, message }) = body else {
         let why = format!("HTTP {status}: {}", excerpt(&String::from_utf8_lossy(&response.body)));
         return unexpected_response().why(why);
     };
     let exit = match (status.as_u16(), error_code) {
-        (401, _) => Exit::Authentication,
-        (403, _) => Exit::NotAuthorized,
         // A plain 404 means an unknown route, as with a wrong path in the URL.
         (404, 404) => return unexpected_response().why(message),
         (404, _) => Exit::NotFound,
@@ -181,4 +200,19 @@ fn rejection(response: &Response) -> Error {
         _ => Exit::Failure,
     };
     Error::new(exit, format!("{} (registry error {error_code})", message.trim_end_matches('.')))
+}
+
+fn access_error(status: StatusCode) -> Option<Error> {
+    match status {
+        StatusCode::UNAUTHORIZED => Some(
+            Error::new(Exit::Authentication, "the schema registry requires valid credentials")
+                .hint(format!("set {USER_INFO}=USER:PASSWORD"))
+                .hint(format!("set {CREDENTIALS_SOURCE}={SASL_INHERIT} to use the login of the Kafka connection")),
+        ),
+        StatusCode::FORBIDDEN => Some(
+            Error::new(Exit::NotAuthorized, "the schema registry denies this operation to this user")
+                .hint("Ottla's registry uses the cluster's ACLs, which `ottla acl check` explains"),
+        ),
+        _ => None,
+    }
 }

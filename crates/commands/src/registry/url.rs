@@ -3,15 +3,21 @@
 use std::fmt;
 
 use hyper::Uri;
+use ottla_client::Address;
+use percent_encoding::percent_decode_str;
+
+use super::security::Basic;
 
 const DEFAULT_PORT: u16 = 8081;
 const HTTP_PORT: u16 = 80;
+const HTTPS_PORT: u16 = 443;
 
-/// The base URL of one registry server.
+/// The base URL of one registry server. `Display` omits the credentials.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Url {
-    /// `HOST:PORT`.
-    pub(super) authority: String,
+    pub(super) is_https: bool,
+    pub(super) credentials: Option<Basic>,
+    pub(super) address: Address,
     /// The path that precedes every request's path. It has no final slash.
     pub(super) prefix: String,
 }
@@ -23,10 +29,11 @@ impl Url {
     }
 
     /// Returns the URLs of the default port on each host of a `bootstrap.servers` list.
-    pub(super) fn defaults(bootstrap: &str) -> String {
+    pub(super) fn defaults(scheme: &str, bootstrap: &str) -> String {
         let mut urls = Vec::new();
         for address in bootstrap.split(',').map(str::trim) {
-            let url = format!("http://{}:{DEFAULT_PORT}", address.rsplit_once(':').map_or(address, |(host, _)| host));
+            let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+            let url = format!("{scheme}://{host}:{DEFAULT_PORT}");
             if !urls.contains(&url) {
                 urls.push(url);
             }
@@ -37,24 +44,27 @@ impl Url {
     fn parse(text: &str) -> Result<Self, String> {
         let invalid = || format!("expected a URL such as http://localhost:{DEFAULT_PORT}");
         let uri: Uri = text.parse().map_err(|_| invalid())?;
-        let authority = match (uri.scheme_str(), uri.authority()) {
-            (Some("https"), _) => return Err("https is not supported yet, because the client has no TLS".to_owned()),
-            (Some("http"), Some(authority)) if uri.query().is_none() && !authority.host().is_empty() => authority,
+        let (is_https, default_port) = match uri.scheme_str() {
+            Some("http") => (false, HTTP_PORT),
+            Some("https") => (true, HTTPS_PORT),
             _ => return Err(invalid()),
         };
-        if authority.as_str().contains('@') {
-            return Err("authentication is not supported yet".to_owned());
-        }
-        let has_port = authority.as_str() != authority.host();
-        let port = if has_port { authority.port_u16().ok_or_else(invalid)? } else { HTTP_PORT };
-        let prefix = uri.path().trim_end_matches('/').to_owned();
-        Ok(Self { authority: format!("{}:{port}", authority.host()), prefix })
+        let authority =
+            uri.authority().filter(|it| uri.query().is_none() && !it.host().is_empty()).ok_or_else(invalid)?;
+        let (credentials, host_and_port) = match authority.as_str().rsplit_once('@') {
+            Some((user_info, rest)) => (Some(Basic::new(Vec::from_iter(percent_decode_str(user_info)))), rest),
+            None => (None, authority.as_str()),
+        };
+        let has_port = host_and_port != authority.host();
+        let port = if has_port { authority.port_u16().ok_or_else(invalid)? } else { default_port };
+        let address = Address { host: authority.host().trim_matches(['[', ']']).into(), port };
+        Ok(Self { is_https, credentials, address, prefix: uri.path().trim_end_matches('/').to_owned() })
     }
 }
 
 impl fmt::Display for Url {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "http://{}{}", self.authority, self.prefix)
+        write!(f, "{}://{}{}", if self.is_https { "https" } else { "http" }, self.address, self.prefix)
     }
 }
 
@@ -66,13 +76,19 @@ mod tests {
     fn urls_keep_their_prefix_and_get_a_port() {
         let urls = Url::parse_list("http://a, http://[::1]:2/apis/v7/").unwrap();
         assert_eq!(urls.iter().map(Url::to_string).collect::<Vec<_>>(), ["http://a:80", "http://[::1]:2/apis/v7"]);
-        for text in ["", "a:8081", "http://a,", "https://a", "http://u:p@a", "http://a:65536", "http://a/?b"] {
+        for text in ["", "a:8081", "http://a,", "ftp://a", "http://a:65536", "http://a/?b"] {
             assert!(Url::parse_list(text).is_err(), "{text}");
         }
     }
 
     #[test]
+    fn credentials_are_decoded_and_never_displayed() {
+        let url = Url::parse("https://u:p%40ss@a").unwrap();
+        assert_eq!((url.to_string(), url.credentials), ("https://a:443".to_owned(), Some(Basic::new("u:p@ss"))));
+    }
+
+    #[test]
     fn each_bootstrap_host_gives_one_default_url() {
-        assert_eq!(Url::defaults("a:9092,[::1]:9092,a:9093"), "http://a:8081,http://[::1]:8081");
+        assert_eq!(Url::defaults("http", "a:9092,[::1]:9092,a:9093"), "http://a:8081,http://[::1]:8081");
     }
 }

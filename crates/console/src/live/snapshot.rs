@@ -8,7 +8,7 @@ use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::NodeId;
 use ottla_server::http::NodeView;
 use ottla_server::lag::Measurement;
-use ottla_server::peers::{Connection, PeerError};
+use ottla_server::peers::{Connection, Connector, PeerError};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -51,8 +51,9 @@ impl ClusterSnapshot {
         let metadata = Arc::new(Metadata::read(node).await);
         let endpoints =
             metadata.brokers.iter().filter_map(|(&id, broker)| Some((id, node.endpoints.for_broker(id, broker)?)));
-        let brokers: JoinSet<_> =
-            endpoints.map(|(id, endpoint)| query_broker(id, endpoint, Arc::clone(&metadata))).collect();
+        let brokers: JoinSet<_> = endpoints
+            .map(|(id, to)| query_broker(id, node.endpoints.connector(&to).clone(), to, Arc::clone(&metadata)))
+            .collect();
         let (quorum, lag) = tokio::join!(query_quorum(node), node.lag.measure());
         let quorum = quorum.unwrap_or_else(|| {
             let configured = node.config.quorum.voters.iter().map(|(id, _)| id.get());
@@ -76,10 +77,15 @@ impl ClusterSnapshot {
     }
 }
 
-async fn query_broker(broker: NodeId, endpoint: Endpoint, metadata: Arc<Metadata>) -> (NodeId, BrokerStatus) {
+async fn query_broker(
+    broker: NodeId,
+    connector: Connector,
+    endpoint: Endpoint,
+    metadata: Arc<Metadata>,
+) -> (NodeId, BrokerStatus) {
     let mut status = BrokerStatus::default();
     let requests = async {
-        let mut connection = Connection::open(&endpoint, CLIENT_ID.into()).await?;
+        let mut connection = Connection::open(&connector, &endpoint, CLIENT_ID.into()).await?;
         status.is_reachable = true;
         status.offsets = offsets::query(&mut connection, broker, &metadata).await?;
         Ok(())
@@ -92,7 +98,9 @@ async fn query_broker(broker: NodeId, endpoint: Endpoint, metadata: Arc<Metadata
 /// controller-only node therefore queries all controllers.
 async fn query_quorum(node: &NodeView) -> Option<Quorum> {
     let others = node.config.quorum.endpoints().filter(|_| !node.config.is_broker).cloned();
-    let mut queries: JoinSet<_> = node.endpoints.own().into_iter().chain(others).map(describe_quorum).collect();
+    let others = others.map(|to| describe_quorum(node.endpoints.controller_connector().clone(), to));
+    let own = node.endpoints.own().map(|to| describe_quorum(node.endpoints.connector(&to).clone(), to));
+    let mut queries: JoinSet<_> = own.into_iter().chain(others).collect();
     loop {
         if let Ok(Some(quorum)) = queries.join_next().await? {
             return Some(quorum);
@@ -100,10 +108,11 @@ async fn query_quorum(node: &NodeView) -> Option<Quorum> {
     }
 }
 
-async fn describe_quorum(endpoint: Endpoint) -> Option<Quorum> {
-    let response =
-        with_timeout(&endpoint, async { Connection::open(&endpoint, CLIENT_ID.into()).await?.describe_quorum().await })
-            .await?;
+async fn describe_quorum(connector: Connector, endpoint: Endpoint) -> Option<Quorum> {
+    let response = with_timeout(&endpoint, async {
+        Connection::open(&connector, &endpoint, CLIENT_ID.into()).await?.describe_quorum().await
+    })
+    .await?;
     let quorum = response.topics.first()?.partitions.first().filter(|quorum| quorum.error_code == 0)?;
     let voters = quorum.current_voters.iter().map(|voter| voter.replica_id).collect();
     Some(Quorum { leader: Some(quorum.leader_id), voters })

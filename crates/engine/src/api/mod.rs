@@ -1,20 +1,25 @@
 //! One descriptor for each supported Kafka API.
 //!
-//! A descriptor has two halves. A row in [`table`] gives the API's listeners and its route. An [`Api`] implementation
-//! in [`descriptors`] defines a request's cost, how it is split, and its error response. The table generates one enum
-//! per route, and the route's handler matches on that enum exhaustively. A row without an implementation or without a
-//! handler therefore fails to compile.
+//! A descriptor has three parts. A row in [`table`] gives the API's listeners and its route. An [`Api`] implementation
+//! in [`descriptors`] defines a request's cost, how it is split, and its error response. An [`Authorize`]
+//! implementation in [`permissions`] declares the permissions that it needs. The table generates one enum per route,
+//! and the route's handler matches on that enum exhaustively. A row without both implementations or without a handler
+//! therefore fails to compile.
 
 mod descriptors;
 mod error;
+mod inter_node;
 mod listener;
 mod lists;
 mod parts;
+mod permissions;
 mod split;
 mod table;
 
+use alloc::boxed::Box;
 use core::fmt::Debug;
 
+use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 pub(crate) use descriptors::{
@@ -24,23 +29,29 @@ pub(crate) use descriptors::{
     single_group_offsets, sync_error_response, to_batched_group, too_many_configs, txn_offset_commit_error,
 };
 pub(crate) use error::{ApiError, truncate_message};
+pub use inter_node::{is_inter_broker_request, is_inter_node_denial};
 pub use listener::ListenerType;
 pub(crate) use lists::push_unique;
+pub(crate) use permissions::{Amendment, Check};
 pub use split::{ENTRIES_PER_STEP, RequestParts, Split, exceeds_step, split_request};
 pub(crate) use table::{ControllerBody, GroupBody, MetadataBody, QuorumBody, ReplicaBody, Route, TransactionBody};
 
 use parts::{Plan, SplitOptions};
+use permissions::Authorize;
 
 /// Pairs a request type with its response type. Implemented by the [`table`].
 pub(crate) trait Request: Clone + Debug + Default + Send + Into<RequestBody> + 'static {
-    type Response: Debug + Send + Into<ResponseBody>;
+    type Response: Debug + Send + Into<ResponseBody> + 'static;
 
     /// Returns `None` if `body` is a response of another API.
     fn downcast_response(body: ResponseBody) -> Option<Self::Response>;
+
+    /// Like [`Self::downcast_response`], by reference.
+    fn response_mut(body: &mut ResponseBody) -> Option<&mut Self::Response>;
 }
 
 /// The properties of an API that do not depend on the node's state.
-pub(crate) trait Api: Request {
+pub(crate) trait Api: Authorize {
     /// How the work for one request is bounded. One engine step blocks all other requests.
     const SIZE: Size<Self>;
 
@@ -77,6 +88,7 @@ trait Descriptor {
     fn step_limit(&self) -> usize;
     fn error_body(&self, version: i16, error: &ApiError) -> ResponseBody;
     fn normalize(&mut self);
+    fn authorize(&mut self, check: &mut Check<'_>) -> Result<Option<Amendment>, Box<ResponseBody>>;
     /// Decides how to serve a request that exceeds the step limit. May leave the request empty.
     fn plan(&mut self, options: SplitOptions) -> Plan;
 }
@@ -101,6 +113,10 @@ impl<A: Api> Descriptor for A {
         Api::normalize(self);
     }
 
+    fn authorize(&mut self, check: &mut Check<'_>) -> Result<Option<Amendment>, Box<ResponseBody>> {
+        permissions::authorize(self, check)
+    }
+
     fn plan(&mut self, options: SplitOptions) -> Plan {
         match A::SIZE {
             Size::Small | Size::Atomic { .. } => Plan::reject(self, options, &descriptors::too_many_changes()),
@@ -114,6 +130,22 @@ pub(crate) fn error_response(body: &RequestBody, version: i16, error: &ApiError)
     Some(table::descriptor(body)?.error_body(version, error))
 }
 
+/// Builds the response to a request that is not valid in the connection's current SASL state. Returns `None` if the
+/// API is not supported.
+#[must_use]
+pub fn illegal_sasl_state(body: &RequestBody, version: i16) -> Option<ResponseBody> {
+    error_response(body, version, &ErrorCode::IllegalSaslState.into())
+}
+
+/// Checks a request's permissions, and removes its denied entries. Fails with the response if nothing may be served.
+///
+/// # Panics
+///
+/// Panics if the API has no route.
+pub(crate) fn authorize(body: &mut RequestBody, check: &mut Check<'_>) -> Result<Option<Amendment>, Box<ResponseBody>> {
+    table::descriptor_mut(body).expect("an API with a route has a descriptor").authorize(check)
+}
+
 /// Returns the cost of a request, in entries.
 #[cfg(test)]
 pub(crate) fn entries(body: &RequestBody) -> usize {
@@ -124,7 +156,6 @@ pub(crate) fn entries(body: &RequestBody) -> usize {
 mod tests {
     use alloc::format;
 
-    use ottla_protocol::ErrorCode;
     use ottla_protocol::frame::encode_response;
 
     use super::*;

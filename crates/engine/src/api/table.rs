@@ -73,6 +73,10 @@ macro_rules! apis {
             fn downcast_response(body: ResponseBody) -> Option<Self::Response> {
                 if let ResponseBody::$api(response) = body { Some(response) } else { None }
             }
+
+            fn response_mut(body: &mut ResponseBody) -> Option<&mut Self::Response> {
+                if let ResponseBody::$api(response) = body { Some(response) } else { None }
+            }
         })*)*
 
         pub(super) const fn descriptor(body: &RequestBody) -> Option<&dyn Descriptor> {
@@ -118,6 +122,10 @@ apis! {
         DescribeConfigs(DescribeConfigsRequest -> DescribeConfigsResponse) on Broker;
         ListConfigResources(ListConfigResourcesRequest -> ListConfigResourcesResponse) on Broker;
         FindCoordinator(FindCoordinatorRequest -> FindCoordinatorResponse) on Broker;
+        DescribeAcls(DescribeAclsRequest -> DescribeAclsResponse) on Broker, Controller;
+        DescribeUserScramCredentials(DescribeUserScramCredentialsRequest -> DescribeUserScramCredentialsResponse)
+            on Broker;
+        DescribeClientQuotas(DescribeClientQuotasRequest -> DescribeClientQuotasResponse) on Broker;
     }
     /// Served by the group coordinator.
     Groups(owned GroupBody) {
@@ -162,6 +170,11 @@ apis! {
         DescribeQuorum(DescribeQuorumRequest -> DescribeQuorumResponse) on Broker, Controller;
         AddRaftVoter(AddRaftVoterRequest -> AddRaftVoterResponse) on Broker, Controller;
         RemoveRaftVoter(RemoveRaftVoterRequest -> RemoveRaftVoterResponse) on Broker, Controller;
+        CreateAcls(CreateAclsRequest -> CreateAclsResponse) on Broker, Controller;
+        DeleteAcls(DeleteAclsRequest -> DeleteAclsResponse) on Broker, Controller;
+        AlterUserScramCredentials(AlterUserScramCredentialsRequest -> AlterUserScramCredentialsResponse)
+            on Broker, Controller;
+        AlterClientQuotas(AlterClientQuotasRequest -> AlterClientQuotasResponse) on Broker, Controller;
         UpdateRaftVoter(UpdateRaftVoterRequest -> UpdateRaftVoterResponse) on Controller;
         BrokerRegistration(BrokerRegistrationRequest -> BrokerRegistrationResponse) on Controller;
         BrokerHeartbeat(BrokerHeartbeatRequest -> BrokerHeartbeatResponse) on Controller;
@@ -176,6 +189,11 @@ apis! {
         BeginQuorumEpoch(BeginQuorumEpochRequest -> BeginQuorumEpochResponse) on Controller;
         EndQuorumEpoch(EndQuorumEpochRequest -> EndQuorumEpochResponse) on Controller;
         FetchSnapshot(FetchSnapshotRequest -> FetchSnapshotResponse) on Controller;
+    }
+    /// Served by the driver while a connection authenticates. At any other time, these requests are an error.
+    Authentication(opaque) {
+        SaslHandshake(SaslHandshakeRequest -> SaslHandshakeResponse) on Broker, Controller;
+        SaslAuthenticate(SaslAuthenticateRequest -> SaslAuthenticateResponse) on Broker, Controller;
     }
     /// Unwrapped, and then routed like the request inside.
     Envelope(opaque) {

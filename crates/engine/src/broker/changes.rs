@@ -10,19 +10,21 @@ use ottla_protocol::log::{DiskJob, LogId};
 use super::Broker;
 use super::lifecycle::BrokerState;
 use crate::context::Context;
-use crate::effect::Effect;
+use crate::effect::{Effect, SecurityChange};
 use crate::event::{Cause, EventKind};
 use crate::metadata::{self, Change, HostedPartition};
 use crate::replica::Replica;
 
 impl Broker {
-    /// Applies one metadata change. Changes are ignored until the broker is registered. Nothing is missed, because the
-    /// broker reads the whole image once it is registered.
+    /// Applies one metadata change. Changes to replicas are ignored until the broker is registered. Nothing is missed,
+    /// because the broker reads the whole image once it is registered.
     pub(crate) fn apply(&mut self, change: Change, cx: &mut Context<'_>) {
-        if matches!(self.state, BrokerState::New | BrokerState::Starting | BrokerState::Registering) {
-            return;
-        }
         match change {
+            Change::QuotasChanged => {
+                cx.effects.push(Effect::SecurityChanged(SecurityChange::Quotas(cx.image.security.quotas().clone())));
+            }
+            Change::UserDeleted(user) => cx.effects.push(Effect::SecurityChanged(SecurityChange::UserDeleted(user))),
+            _ if matches!(self.state, BrokerState::New | BrokerState::Starting | BrokerState::Registering) => {}
             Change::PartitionsAdded(partitions) => {
                 for hosted in partitions {
                     self.open(&hosted, cx);

@@ -66,7 +66,8 @@ impl Broker {
         let config = &self.properties;
         let listener = |listener: &Listener| {
             let (host, port) = listener.endpoint();
-            broker_registration_request::Listener { name: listener.name.clone(), host, port, ..Default::default() }
+            let (name, security_protocol) = (listener.name.clone(), listener.protocol.code());
+            broker_registration_request::Listener { name, host, port, security_protocol, ..Default::default() }
         };
         let feature = |feature: &Feature| broker_registration_request::Feature {
             name: feature.name.to_string(),

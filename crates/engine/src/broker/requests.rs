@@ -43,7 +43,9 @@ impl Broker {
                 let Request { version, body, .. } = *request;
                 self.channel.forward(ControllerRequest { from, cause, version, body });
             }
-            Route::Quorum | Route::Envelope => unreachable!("broker listeners have no API on the {route:?} route"),
+            Route::Quorum | Route::Authentication | Route::Envelope => {
+                unreachable!("the node serves the {route:?} route")
+            }
         }
     }
 

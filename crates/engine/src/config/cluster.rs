@@ -2,7 +2,7 @@
 
 use alloc::borrow::ToOwned as _;
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::NodeId;
@@ -67,7 +67,7 @@ pub struct RebalanceConfig {
 /// Settings for replica fetchers and ISR maintenance.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ReplicationConfig {
-    /// `inter.broker.listener.name`: the listener used for connections between brokers.
+    /// The listener used for connections between brokers: `inter.broker.listener.name`, or its default.
     pub listener: String,
     /// `replica.lag.time.max.ms`.
     pub lag_time_max_ms: i64,
@@ -107,7 +107,7 @@ impl Reader<'_> {
         let bootstrap = self.list(BOOTSTRAP);
         let server = |text: &String| {
             let (host, port) = host_and_port(text).ok_or_else(|| {
-                config_error(
+                ConfigError::new(
                     BOOTSTRAP,
                     format!("'{text}' is invalid; expected host:port, for example controller-1:9093"),
                 )
@@ -121,20 +121,20 @@ impl Reader<'_> {
                 "node {node_id} has the controller role but is not a voter; add {node_id}@host:port, or use \
                  controller.quorum.bootstrap.servers"
             );
-            return Err(config_error(VOTERS, message));
+            return Err(ConfigError::new(VOTERS, message));
         }
         let has_others = voters.len() > 1 || bootstrap.len() > 1;
         if is_controller && has_others && !listeners.iter().any(|listener| listener.is_controller) {
             let message = "a quorum of several controllers requires a controller listener; add CONTROLLER://:9093";
-            return Err(config_error("listeners", message.to_owned()));
+            return Err(ConfigError::new("listeners", message.to_owned()));
         }
         if !is_controller && is_voter {
             let message = format!("node {node_id} is listed as a voter, but process.roles does not include controller");
-            return Err(config_error(VOTERS, message));
+            return Err(ConfigError::new(VOTERS, message));
         }
         if !is_controller && voters.is_empty() && bootstrap.is_empty() {
             let message = "required on a broker-only node; list the controllers as host:port, separated by commas";
-            return Err(config_error(BOOTSTRAP, message.to_owned()));
+            return Err(ConfigError::new(BOOTSTRAP, message.to_owned()));
         }
         Ok(QuorumConfig {
             voters,
@@ -164,10 +164,10 @@ impl Reader<'_> {
         }
     }
 
-    pub(super) fn replication(&self) -> ReplicationConfig {
+    pub(super) fn replication(&self, listener: String) -> ReplicationConfig {
         let int = |name| i32::try_from(self.integer(name)).unwrap_or(i32::MAX);
         ReplicationConfig {
-            listener: self.text("inter.broker.listener.name").unwrap_or_else(|| "PLAINTEXT".to_owned()).to_uppercase(),
+            listener,
             lag_time_max_ms: self.integer("replica.lag.time.max.ms"),
             fetch_max_bytes: int("replica.fetch.max.bytes"),
             fetch_response_max_bytes: int("replica.fetch.response.max.bytes"),
@@ -187,13 +187,9 @@ fn voter(text: &str) -> Result<(NodeId, Endpoint), ConfigError> {
         Some((NodeId::new(id.trim().parse().ok().filter(|id| *id >= 0)?), Endpoint { host, port }))
     });
     parsed.ok_or_else(|| {
-        config_error(
+        ConfigError::new(
             "controller.quorum.voters",
             format!("'{text}' is invalid; expected id@host:port, for example 1@controller-1:9093"),
         )
     })
-}
-
-fn config_error(key: &str, message: String) -> ConfigError {
-    ConfigError { key: key.to_string(), message }
 }

@@ -10,3 +10,9 @@ pub struct ConfigError {
     /// A description of the problem and how to fix it.
     pub message: String,
 }
+
+impl ConfigError {
+    pub(super) fn new(key: &str, message: String) -> Self {
+        Self { key: key.into(), message }
+    }
+}

@@ -2,9 +2,11 @@
 
 use alloc::borrow::ToOwned as _;
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
+
+use ottla_access::SecurityProtocol;
 
 use super::error::ConfigError;
 use super::layers::Properties;
@@ -15,6 +17,7 @@ pub(super) const DEFAULT_LISTENER: &str = "PLAINTEXT://localhost:9092";
 const DEFAULT_CONTROLLER_LISTENER: &str = "CONTROLLER://localhost:9093";
 /// Kafka's default for `listeners`.
 const WILDCARD_LISTENER: &str = "PLAINTEXT://:9092";
+const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 
 /// A configured listener.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +37,8 @@ pub struct Listener {
     pub advertised: Option<(String, u16)>,
     /// Whether this is a controller listener (`controller.listener.names`), which does not serve clients.
     pub is_controller: bool,
+    /// The security protocol, from `listener.security.protocol.map`.
+    pub protocol: SecurityProtocol,
 }
 
 impl Listener {
@@ -82,23 +87,33 @@ fn is_wildcard_host(host: &str) -> bool {
 ///
 /// # Errors
 ///
-/// Fails if a listener is malformed, duplicated or uses an unsupported security protocol, or if an advertised listener
+/// Fails if a listener is malformed, duplicated or has no security protocol, or if an advertised listener
 /// is not in `listeners`.
 pub(super) fn read(properties: &Properties) -> Result<Vec<Listener>, ConfigError> {
     let listeners = properties.get("listeners").map_or(DEFAULT_LISTENER, String::as_str);
-    let controllers = items(properties.get("controller.listener.names").map_or("CONTROLLER", String::as_str));
+    let controllers = controller_names(properties);
+    // As in Kafka, a controller listener defaults to PLAINTEXT only if there is no map and no secured listener.
+    let is_secured = |text: &String| ["SSL:", "SASL_"].iter().any(|prefix| text.to_uppercase().starts_with(prefix));
+    let has_default = protocol_map(properties).is_empty() && !items(listeners).iter().any(is_secured);
     let mut found: Vec<Listener> = Vec::new();
     for text in items(listeners) {
         let (name, host, port) = split(&text).ok_or_else(|| malformed("listeners", &text))?;
-        check_protocol(properties, &name, &controllers)?;
+        let is_controller = controllers.contains(&name);
+        let default = (is_controller && has_default).then_some(SecurityProtocol::Plaintext);
+        let protocol = protocol_of(properties, &name)?.or(default).ok_or_else(|| unmapped(&name))?;
         if found.iter().any(|other| other.name == name) {
-            return Err(config_error("listeners", format!("{name} is defined twice; listener names must be unique")));
+            return Err(ConfigError::new(
+                "listeners",
+                format!("{name} is defined twice; listener names must be unique"),
+            ));
         }
         if port != 0 && found.iter().any(|other| other.port == port && other.host == host) {
-            return Err(config_error("listeners", format!("two listeners use port {port}; give each its own port")));
+            return Err(ConfigError::new(
+                "listeners",
+                format!("two listeners use port {port}; give each its own port"),
+            ));
         }
-        let is_controller = controllers.iter().any(|controller| controller.eq_ignore_ascii_case(&name));
-        found.push(Listener { name, host, port, advertised: None, is_controller });
+        found.push(Listener { name, host, port, advertised: None, is_controller, protocol });
     }
     advertise(properties, &mut found)?;
     Ok(found)
@@ -122,7 +137,7 @@ pub(super) fn check_roles(listeners: &[Listener], is_broker: bool, is_controller
         }
         _ => return Ok(()),
     };
-    Err(config_error("listeners", message))
+    Err(ConfigError::new("listeners", message))
 }
 
 /// Parses `host:port`, `:port` or `[::1]:port`.
@@ -138,10 +153,10 @@ fn advertise(properties: &Properties, listeners: &mut [Listener]) -> Result<(), 
         if !host.is_empty() && is_wildcard_host(&host) {
             let message =
                 format!("clients cannot connect to {text}; specify a host, or omit it to use this machine's name");
-            return Err(config_error("advertised.listeners", message));
+            return Err(ConfigError::new("advertised.listeners", message));
         }
         let Some(listener) = listeners.iter_mut().find(|listener| listener.name == name) else {
-            return Err(config_error(
+            return Err(ConfigError::new(
                 "advertised.listeners",
                 format!("{name} is advertised but not defined in listeners"),
             ));
@@ -159,38 +174,50 @@ fn split(text: &str) -> Option<(String, String, u16)> {
     is_name.then(|| (name.to_ascii_uppercase(), host, port))
 }
 
-fn check_protocol(properties: &Properties, name: &str, controllers: &[String]) -> Result<(), ConfigError> {
-    let map = items(properties.get("listener.security.protocol.map").map_or("", String::as_str));
-    let mapped = map.iter().find_map(|item| {
-        let (listener, protocol) = item.split_once(':')?;
-        listener.eq_ignore_ascii_case(name).then(|| protocol.to_ascii_uppercase())
-    });
-    let is_controller = controllers.iter().any(|controller| controller.eq_ignore_ascii_case(name));
-    let protocol = match mapped {
-        Some(protocol) => protocol,
-        None if map.is_empty() && is_controller => "PLAINTEXT".to_owned(),
-        None => name.to_owned(),
-    };
-    match protocol.as_str() {
-        "PLAINTEXT" => Ok(()),
-        "SSL" | "SASL_PLAINTEXT" | "SASL_SSL" => {
-            Err(config_error("listeners", format!("{name} uses {protocol}, but only PLAINTEXT is supported so far")))
-        }
-        _ => Err(config_error(
-            "listener.security.protocol.map",
-            format!("the listener {name} has no security protocol; add {name}:PLAINTEXT"),
-        )),
+impl super::NodeConfig {
+    /// Returns the name of the listener through which this node connects to controllers.
+    #[must_use]
+    pub fn controller_listener_name(&self) -> String {
+        controller_names(&self.properties).into_iter().next().unwrap_or_default()
     }
 }
 
+/// Returns `controller.listener.names`, in upper case.
+pub(super) fn controller_names(properties: &Properties) -> Vec<String> {
+    items(&properties.get("controller.listener.names").map_or("CONTROLLER", String::as_str).to_ascii_uppercase())
+}
+
+/// Returns the listener and protocol names in `listener.security.protocol.map`, in upper case.
+pub(super) fn protocol_map(properties: &Properties) -> Vec<(String, String)> {
+    let map = items(&properties.get(PROTOCOL_MAP).map_or("", String::as_str).to_ascii_uppercase());
+    let pairs = map.iter().filter_map(|item| item.split_once(':'));
+    pairs.map(|(name, protocol)| (name.trim().to_owned(), protocol.trim().to_owned())).collect()
+}
+
+/// Returns the protocol that the listener `name` is mapped to or named after, if any.
+///
+/// # Errors
+///
+/// Fails if the listener is mapped to an unknown protocol.
+pub(super) fn protocol_of(properties: &Properties, name: &str) -> Result<Option<SecurityProtocol>, ConfigError> {
+    let named = |name: &str| SecurityProtocol::ALL.iter().copied().find(|protocol| protocol.name() == name);
+    match protocol_map(properties).iter().find(|(listener, _)| listener == name) {
+        Some((_, protocol)) => named(protocol).map(Some).ok_or_else(|| unmapped(name)),
+        None => Ok(named(name)),
+    }
+}
+
+pub(super) fn unmapped(name: &str) -> ConfigError {
+    let message = format!(
+        "the listener {name} has no security protocol; add {name}:PLAINTEXT, or SSL, SASL_PLAINTEXT or SASL_SSL"
+    );
+    ConfigError::new(PROTOCOL_MAP, message)
+}
+
 fn malformed(key: &str, text: &str) -> ConfigError {
-    config_error(key, format!("'{text}' is invalid; expected NAME://host:port, for example PLAINTEXT://:9092"))
+    ConfigError::new(key, format!("'{text}' is invalid; expected NAME://host:port, for example PLAINTEXT://:9092"))
 }
 
-fn config_error(key: &str, message: String) -> ConfigError {
-    ConfigError { key: key.to_string(), message }
-}
-
-fn items(text: &str) -> Vec<String> {
+pub(super) fn items(text: &str) -> Vec<String> {
     text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
 }

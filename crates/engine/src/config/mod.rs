@@ -17,8 +17,11 @@ mod key;
 mod layers;
 mod listener;
 mod node;
+mod outbound;
 mod registry;
 mod schema_validation;
+mod security;
+mod security_keys;
 pub mod topic;
 mod transactions;
 mod value;
@@ -36,6 +39,8 @@ pub use layers::{ConfigMap, ElectionConfig, LayerValue, Layers, Properties, Sour
 pub use listener::Listener;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
 pub use registry::RegistryConfig;
+pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
+pub use security_keys::is_security_property;
 pub use transactions::TransactionsConfig;
 pub use value::ConfigValue;
 

@@ -4,6 +4,7 @@ use alloc::borrow::ToOwned as _;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt;
 
 use ottla_protocol::ids::NodeId;
 
@@ -16,6 +17,8 @@ use super::key::Status;
 use super::layers::{ConfigMap, Layers, Properties};
 use super::listener::{self, Listener};
 use super::registry::RegistryConfig;
+use super::security::SecurityConfig;
+use super::security_keys::{self, is_security_property};
 use super::transactions::TransactionsConfig;
 use super::value::ConfigValue;
 use super::{GROUP, broker, names, topic};
@@ -36,8 +39,14 @@ pub fn check_properties(properties: &Properties) -> PropertyReport {
     let mut report = PropertyReport::default();
     for (name, value) in properties {
         let error = |message: String| ConfigError { key: name.clone(), message };
-        let Some(key) = broker::find(name) else {
-            report.warnings.push(error(unknown(name)));
+        let unprefixed = security_keys::unprefixed(name);
+        let Some(key) = broker::find(unprefixed) else {
+            if is_security_property(name) && !broker::is_not_applicable(unprefixed) {
+                let message = "is not a security property that Ottla supports, and ignoring it could be unsafe";
+                report.errors.push(error(format!("{name} {message}; correct or remove it")));
+            } else {
+                report.warnings.push(error(unknown(name)));
+            }
             continue;
         };
         match (key.check(value), key.check_supported(value), key.status) {
@@ -81,8 +90,8 @@ pub struct MetadataLogConfig {
     pub segment_ms: i64,
 }
 
-/// The configuration of a node.
-#[derive(Debug, Clone, PartialEq)]
+/// The configuration of a node. `Debug` omits the values of `properties`, which include secrets.
+#[derive(Clone, PartialEq)]
 pub struct NodeConfig {
     /// `node.id`.
     pub node_id: NodeId,
@@ -171,8 +180,21 @@ pub struct NodeConfig {
     pub transactions: TransactionsConfig,
     /// Schema registry settings.
     pub registry: RegistryConfig,
+    /// Authentication, authorization and quota settings.
+    pub security: SecurityConfig,
     /// The unparsed static properties, used by DescribeConfigs and as a layer of topic defaults.
     pub properties: Properties,
+}
+
+impl fmt::Debug for NodeConfig {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NodeConfig")
+            .field("node_id", &self.node_id)
+            .field("listeners", &self.listeners)
+            .field("security", &self.security)
+            .field("properties", &self.properties.keys())
+            .finish_non_exhaustive()
+    }
 }
 
 impl Default for NodeConfig {
@@ -213,6 +235,7 @@ impl NodeConfig {
         if !errors.is_empty() {
             return Err(errors);
         }
+        let security = reader.security(&listeners, &quorum).map_err(|error| Vec::from([error]))?;
         let log_dirs = reader.log_dirs();
         Ok(Self {
             node_id,
@@ -222,7 +245,7 @@ impl NodeConfig {
             is_controller,
             quorum,
             lifecycle: reader.lifecycle(),
-            replication: reader.replication(),
+            replication: reader.replication(security.to_brokers.listener.clone()),
             leader_rebalance: reader.leader_rebalance(),
             unclean_recovery_timeout_ms: reader.integer("ottla.unclean.recovery.timeout.ms"),
             rack: reader.text("broker.rack"),
@@ -259,6 +282,7 @@ impl NodeConfig {
             groups: reader.groups(),
             transactions: reader.transactions(),
             registry,
+            security,
             properties,
         })
     }
@@ -276,7 +300,7 @@ impl Reader<'_> {
     }
 
     /// Returns whether the property is set explicitly in any layer.
-    fn is_set(&self, name: &str) -> bool {
+    pub(super) fn is_set(&self, name: &str) -> bool {
         let Layers { broker, cluster, properties } = self.layers;
         [broker, cluster, properties].iter().any(|layer| layer.contains_key(name))
     }

@@ -1,3 +1,5 @@
+mod security;
+
 use alloc::borrow::ToOwned as _;
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -126,21 +128,16 @@ fn properties_are_validated_individually() {
         ("num.partitons", "3"),
         ("num.partitions", "0"),
         ("transaction.two.phase.commit.enable", "true"),
-        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+        ("authorizer.class.name", STANDARD_AUTHORIZER),
         ("num.io.threads", "16"),
         ("log.cleaner.io.max.bytes.per.second", "1000000"),
         ("principal.builder.class", "com.example.Builder"),
     ]));
     let keys = |errors: &[ConfigError]| errors.iter().map(|error| error.key.clone()).collect::<Vec<_>>();
-    assert_eq!(keys(&report.errors), ["authorizer.class.name", "num.partitions"]);
+    assert_eq!(keys(&report.errors), ["num.partitions", "principal.builder.class"]);
     assert_eq!(
         keys(&report.warnings),
-        [
-            "log.cleaner.io.max.bytes.per.second",
-            "num.partitons",
-            "principal.builder.class",
-            "transaction.two.phase.commit.enable"
-        ]
+        ["log.cleaner.io.max.bytes.per.second", "num.partitons", "transaction.two.phase.commit.enable"]
     );
 }
 
@@ -214,8 +211,7 @@ fn extreme_values_keep_their_meaning() {
 #[test]
 fn invalid_node_configs_are_rejected() {
     for (pairs, key) in [
-        (&[("listeners", "SSL://:9093")][..], "listeners"),
-        (&[("listeners", "9092")], "listeners"),
+        (&[("listeners", "9092")][..], "listeners"),
         (&[("listeners", "EXTERNAL://:9092")], "listener.security.protocol.map"),
         (&[("listeners", "PLAINTEXT://:1,PLAINTEXT://:2")], "listeners"),
         (&[("listeners", "CONTROLLER://:1")], "listeners"),

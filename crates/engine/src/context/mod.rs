@@ -9,6 +9,7 @@ use alloc::boxed::Box;
 use ottla_protocol::log::Ticket;
 use ottla_protocol::messages::ResponseBody;
 
+use crate::authorization::Access;
 use crate::config::NodeConfig;
 use crate::effect::{Effect, Effects, Response};
 use crate::event::Events;
@@ -47,7 +48,12 @@ pub(crate) struct Context<'a> {
 
 impl Context<'_> {
     /// Completes a request. Does nothing if it is already complete or its client has disconnected.
-    pub(crate) fn complete(&mut self, request: RequestId, response: Response) {
+    pub(crate) fn complete(&mut self, request: RequestId, mut response: Response) {
+        match &mut response {
+            Response::Body(body) => self.amend(request, body),
+            Response::Silent if self.requests.has_amendment(request) => response = denied_without_acks(),
+            Response::Silent | Response::Close(_) => {}
+        }
         if self.requests.close(request) {
             self.effects.push(Effect::Respond(request, response));
         } else {
@@ -55,7 +61,20 @@ impl Context<'_> {
         }
     }
 
+    /// Adds the errors for a request's denied entries to its response, and removes what the client may not see.
+    pub(crate) fn amend(&mut self, request: RequestId, body: &mut ResponseBody) {
+        if let Some((origin, amendment)) = self.requests.take_amendment(request) {
+            let access = Access::of(&origin, self.config, self.image);
+            amendment.apply(body, access.expect("the authorizer's settings cannot change while the node runs"));
+        }
+    }
+
     pub(crate) fn respond(&mut self, request: RequestId, body: ResponseBody) {
         self.complete(request, Response::Body(Box::new(body)));
     }
+}
+
+/// Closes the connection, which is the only way to report an error to a producer with `acks=0`.
+pub(crate) fn denied_without_acks() -> Response {
+    Response::Close("a Produce request with acks=0 was not authorized".into())
 }

@@ -2,11 +2,13 @@
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::sync::Arc;
 
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
+use crate::api::Amendment;
 use crate::effect::Response;
-use crate::input::RequestId;
+use crate::input::{Origin, RequestId};
 use crate::peer::CallId;
 
 /// The ids of local requests start here, far above the ids that a driver assigns.
@@ -31,6 +33,8 @@ pub(crate) struct Requests {
     local: BTreeMap<RequestId, CallId>,
     local_messages: VecDeque<LocalMessage>,
     local_count: u64,
+    /// The changes that authorization requires in the responses to these requests, and the requests' senders.
+    amendments: BTreeMap<RequestId, (Arc<Origin>, Amendment)>,
 }
 
 impl Requests {
@@ -44,7 +48,20 @@ impl Requests {
 
     /// Removes a request that was completed or whose client disconnected. Returns `false` if it was already removed.
     pub(crate) fn close(&mut self, id: RequestId) -> bool {
+        self.amendments.remove(&id);
         self.open.remove(&id) || self.from_peers.remove(&id)
+    }
+
+    pub(crate) fn amend_later(&mut self, id: RequestId, origin: Arc<Origin>, amendment: Amendment) {
+        self.amendments.insert(id, (origin, amendment));
+    }
+
+    pub(super) fn take_amendment(&mut self, id: RequestId) -> Option<(Arc<Origin>, Amendment)> {
+        self.amendments.remove(&id)
+    }
+
+    pub(super) fn has_amendment(&self, id: RequestId) -> bool {
+        self.amendments.contains_key(&id)
     }
 
     /// Sends a request to this node's own broker.

@@ -43,6 +43,7 @@ impl Controller {
         } else {
             self.finalize_unknown_features();
         }
+        self.bootstrap_credentials();
         self.register_controller(&Self::registration_request(&self.config, incarnation_id));
         append(self, raft)?;
         self.begin_sessions(now.mono, raft.log_end_offset());

@@ -18,7 +18,7 @@ use super::features::MIN_INSYNC_REPLICAS;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::config::{
     CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, Source, Status,
-    UpdateMode, broker, is_reconfigurable, topic,
+    UpdateMode, broker, is_reconfigurable, is_security_property, topic,
 };
 use crate::metadata::{ConfigResource, ResourceType, names};
 
@@ -373,6 +373,12 @@ fn check_client_metrics(name: &str, value: &str) -> Outcome {
 /// resources. A value that is out of range also fails with `INVALID_REQUEST`.
 fn check_broker_value(name: &str, value: &str) -> Outcome {
     let reject = |message| ApiError::new(ErrorCode::InvalidConfig, message);
+    if is_security_property(name) {
+        return Err(reject(format!(
+            "{name} cannot be updated dynamically: set it in server.properties and restart the node. To rotate a \
+             certificate, replace its file, which the node reloads by itself."
+        )));
+    }
     // Kafka stores unknown names for plugins to read. Ottla has no plugins, so it rejects them to catch typos.
     let unknown = || {
         let is_kafka_only = broker::is_not_applicable(name);
@@ -399,7 +405,7 @@ fn split(text: &str) -> Vec<String> {
     text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(ToString::to_string).collect()
 }
 
-fn outcome_to_wire(outcome: Outcome) -> (i16, Option<String>) {
+pub(super) fn outcome_to_wire(outcome: Outcome) -> (i16, Option<String>) {
     match outcome {
         Ok(()) => (ErrorCode::None as i16, None),
         Err(error) => (error.code as i16, Some(error.message)),

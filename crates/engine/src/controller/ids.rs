@@ -1,4 +1,4 @@
-//! Generates topic ids from a seed, because the engine has no source of randomness.
+//! Generates topic and ACL ids from a seed, because the engine has no source of randomness.
 
 use alloc::format;
 

@@ -5,10 +5,12 @@
 //! earlier uncommitted ones. An operation's records normally form one batch and therefore commit atomically. A response
 //! is held until the records that it depends on are committed.
 
+mod acls;
 mod activation;
 mod alter_partition;
 mod auto_replication;
 mod configs;
+mod credentials;
 mod directories;
 mod elections;
 mod feature_updates;
@@ -16,10 +18,12 @@ mod features;
 mod heartbeats;
 mod ids;
 mod leadership;
+mod mutation_quota;
 mod partition_change;
 mod partitions;
 mod placement;
 mod producer_ids;
+mod quotas;
 mod racks;
 mod reassignments;
 mod recovery;
@@ -33,13 +37,17 @@ mod topics;
 mod voters;
 
 use alloc::collections::VecDeque;
+use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_access::quota::Throttler;
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::messages::MetadataRecord;
 use ottla_protocol::messages::voters_record::Voter;
 
+use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::config::{Layers, NodeConfig};
 use crate::metadata::{self, Image, ReplayError};
 use crate::raft::Raft;
@@ -81,6 +89,8 @@ pub(crate) struct Controller {
     sessions: Sessions,
     recoveries: Recoveries,
     voter_changes: VoterChanges,
+    /// How much of the mutation quota each client has used. A new controller starts from zero.
+    mutations: Throttler,
     /// The voter set to write to the log for an upgrade to `kraft.version` 1.
     voters_for_log: Option<Vec<Voter>>,
     /// Whether some partition may have a non-preferred leader.
@@ -99,6 +109,7 @@ impl Controller {
         Self {
             sessions: Sessions::new(config.lifecycle.session_timeout_ms),
             recoveries: Recoveries::new(epoch),
+            mutations: Throttler::new(config.security.controller_quota_burst_seconds.into()),
             image,
             config,
             ids: IdSource::new(seed, epoch),
@@ -150,6 +161,15 @@ impl Controller {
     fn next_offset(&self, operation: Operation) -> Offset {
         let count = u32::try_from(self.records.len()).expect("the records of one operation are in memory");
         operation.base_offset.checked_add(count).expect("the metadata log has fewer than 2^63 records")
+    }
+
+    /// Checks that the current operation may emit `count` more records.
+    fn check_record_limit(&self, count: usize) -> Result<(), ApiError> {
+        if self.records.len() + count <= MAX_RECORDS_PER_OPERATION {
+            return Ok(());
+        }
+        let message = format!("A request may make at most {MAX_RECORDS_PER_OPERATION} changes: split it.");
+        Err(ApiError::new(ErrorCode::PolicyViolation, message))
     }
 
     /// Applies a record to the controller's image and queues it for appending.

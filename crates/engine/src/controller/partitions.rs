@@ -11,13 +11,18 @@ use ottla_protocol::messages::create_partitions_request::{CreatePartitionsReques
 use ottla_protocol::messages::create_partitions_response::{CreatePartitionsResponse, CreatePartitionsTopicResult};
 
 use super::Controller;
+use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::metadata::{CoordinatorTopic, names};
 
 impl Controller {
     /// Handles CreatePartitions. Topics succeed or fail independently, and existing partitions do not change.
-    pub(crate) fn create_partitions(&mut self, request: &CreatePartitionsRequest) -> CreatePartitionsResponse {
+    pub(super) fn create_partitions(
+        &mut self,
+        request: &CreatePartitionsRequest,
+        mut quota: Option<MutationQuota>,
+    ) -> CreatePartitionsResponse {
         let duplicates = names::duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
         let mut budget = MAX_RECORDS_PER_OPERATION;
         let mut reported = BTreeSet::new();
@@ -30,7 +35,7 @@ impl Controller {
                 }
                 Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name."))
             } else {
-                self.add_partitions(topic, request.validate_only, &mut budget, &mut load)
+                self.add_partitions(topic, request.validate_only, &mut budget, &mut load, quota.as_mut())
             };
             let mut result = CreatePartitionsTopicResult { name: topic.name.clone(), ..Default::default() };
             if let Err(error) = outcome {
@@ -39,7 +44,7 @@ impl Controller {
             }
             results.push(result);
         }
-        CreatePartitionsResponse { results, ..Default::default() }
+        CreatePartitionsResponse { results, throttle_time_ms: throttle_time_ms(quota.as_ref()), ..Default::default() }
     }
 
     fn add_partitions(
@@ -48,6 +53,7 @@ impl Controller {
         validate_only: bool,
         budget: &mut usize,
         load: &mut LogDirLoad,
+        quota: Option<&mut MutationQuota>,
     ) -> Result<(), ApiError> {
         let (id, current, factor) = self.existing(&requested.name)?;
         let reject = |message| Err(ApiError::new(ErrorCode::InvalidPartitions, message));
@@ -85,6 +91,7 @@ impl Controller {
             }
             None => self.place(added, i16::try_from(factor).unwrap_or(i16::MAX))?,
         };
+        self.charge(quota, &requested.name, added)?;
         *budget = remaining;
         if !validate_only {
             let first = i32::try_from(current).expect("a topic's partition count fits in an i32");

@@ -153,7 +153,8 @@ impl Controller {
     pub(crate) fn registration_request(config: &NodeConfig, incarnation_id: Uuid) -> ControllerRegistrationRequest {
         let listener = |listener: &Listener| {
             let (host, port) = listener.endpoint();
-            controller_registration_request::Listener { name: listener.name.clone(), host, port, ..Default::default() }
+            let (name, security_protocol) = (listener.name.clone(), listener.protocol.code());
+            controller_registration_request::Listener { name, host, port, security_protocol, ..Default::default() }
         };
         let feature = |feature: &Feature| controller_registration_request::Feature {
             name: feature.name.to_string(),

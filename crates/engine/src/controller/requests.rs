@@ -136,7 +136,7 @@ impl Controller {
         if let Err(error) = raft.check_appends() {
             return request.error_response(&to_api_error(error));
         }
-        let response = self.dispatch(body, request.version, operation, raft);
+        let response = self.dispatch(&request, body, operation, raft);
         let is_for_quorum = self.voters_for_log.is_some();
         if let Some(voters) = self.voters_for_log.take() {
             raft.upgrade_kraft_version(voters, now, effects);
@@ -243,11 +243,22 @@ impl Controller {
         }
     }
 
-    fn dispatch(&mut self, body: ControllerBody<'_>, version: i16, operation: Operation, raft: &Raft) -> ResponseBody {
+    fn dispatch(
+        &mut self,
+        request: &ControllerRequest,
+        body: ControllerBody<'_>,
+        operation: Operation,
+        raft: &Raft,
+    ) -> ResponseBody {
+        let (version, quota) = (request.version, self.mutation_quota(request, operation.now));
         match body {
-            ControllerBody::CreateTopics(r) => self.create_topics(r).into(),
-            ControllerBody::DeleteTopics(r) => self.delete_topics(r, version).into(),
-            ControllerBody::CreatePartitions(r) => self.create_partitions(r).into(),
+            ControllerBody::CreateTopics(r) => self.create_topics(r, quota).into(),
+            ControllerBody::DeleteTopics(r) => self.delete_topics(r, version, quota).into(),
+            ControllerBody::CreatePartitions(r) => self.create_partitions(r, quota).into(),
+            ControllerBody::CreateAcls(r) => self.create_acls(r, version).into(),
+            ControllerBody::DeleteAcls(r) => self.delete_acls(r, version).into(),
+            ControllerBody::AlterUserScramCredentials(r) => self.alter_credentials(r).into(),
+            ControllerBody::AlterClientQuotas(r) => self.alter_quotas(r).into(),
             ControllerBody::IncrementalAlterConfigs(r) => self.incremental_alter_configs(r).into(),
             ControllerBody::AlterConfigs(r) => self.alter_configs(r).into(),
             ControllerBody::BrokerRegistration(r) => self.register_broker(r, operation).into(),

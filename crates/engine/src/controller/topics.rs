@@ -18,6 +18,7 @@ use ottla_protocol::messages::delete_topics_response::{DeletableTopicResult, Del
 use ottla_protocol::messages::{ConfigRecord, RemoveTopicRecord, TopicRecord};
 
 use super::Controller;
+use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::config::{ConfigMap, topic as topic_keys};
@@ -34,7 +35,11 @@ struct NewTopic {
 impl Controller {
     /// Handles CreateTopics (KIP-464, KIP-525, KIP-516). Topics are validated independently, and the valid ones are
     /// created in one batch.
-    pub(crate) fn create_topics(&mut self, request: &CreateTopicsRequest) -> CreateTopicsResponse {
+    pub(super) fn create_topics(
+        &mut self,
+        request: &CreateTopicsRequest,
+        mut quota: Option<MutationQuota>,
+    ) -> CreateTopicsResponse {
         let names = request.topics.iter().map(|topic| topic.name.as_str());
         let duplicates = names::duplicates(names);
         let mut budget = MAX_RECORDS_PER_OPERATION;
@@ -51,7 +56,7 @@ impl Controller {
                 }
                 Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name."))
             } else {
-                self.check_new_topic(topic, &mut budget, &mut checked)
+                self.check_new_topic(topic, &mut budget, &mut checked, quota.as_mut())
             };
             topics.push(match outcome {
                 Ok(new) => {
@@ -67,7 +72,7 @@ impl Controller {
                 Err(error) => error_result(&topic.name, error),
             });
         }
-        CreateTopicsResponse { topics, ..Default::default() }
+        CreateTopicsResponse { topics, throttle_time_ms: throttle_time_ms(quota.as_ref()), ..Default::default() }
     }
 
     fn check_new_topic(
@@ -75,6 +80,7 @@ impl Controller {
         topic: &CreatableTopic,
         budget: &mut usize,
         checked: &mut Option<ConfigMap>,
+        quota: Option<&mut MutationQuota>,
     ) -> Result<NewTopic, ApiError> {
         names::check_new(&topic.name)?;
         self.check_name_available(&topic.name)?;
@@ -86,6 +92,7 @@ impl Controller {
                 format!("Excessively large number of partitions per request: at most {MAX_RECORDS_PER_OPERATION}");
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         };
+        self.charge(quota, &topic.name, assignment.len())?;
         *budget = remaining;
         let id = self.ids.next(|id| self.image.topics.by_id(id).is_some());
         Ok(NewTopic { name: topic.name.clone(), id, assignment, overrides })
@@ -272,7 +279,12 @@ impl Controller {
     }
 
     /// Deletes topics, each by name or by id (KIP-516).
-    pub(crate) fn delete_topics(&mut self, request: &DeleteTopicsRequest, version: i16) -> DeleteTopicsResponse {
+    pub(super) fn delete_topics(
+        &mut self,
+        request: &DeleteTopicsRequest,
+        version: i16,
+        mut quota: Option<MutationQuota>,
+    ) -> DeleteTopicsResponse {
         let by_name = |name: &String| DeleteTopicState { name: Some(name.clone()), ..Default::default() };
         let requested: Vec<DeleteTopicState> =
             if version >= 6 { request.topics.clone() } else { request.topic_names.iter().map(by_name).collect() };
@@ -281,10 +293,10 @@ impl Controller {
             let outcome = if is_repeated {
                 Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name or id."))
             } else {
-                self.check_delete(&state, version)
+                self.check_delete(&state, version).and_then(|id| self.delete(id, quota.as_mut()))
             };
             responses.push(match outcome {
-                Ok(id) => self.delete(id),
+                Ok(result) => result,
                 Err(error) => DeletableTopicResult {
                     name: state.name,
                     topic_id: state.topic_id,
@@ -294,7 +306,7 @@ impl Controller {
                 },
             });
         }
-        DeleteTopicsResponse { responses, ..Default::default() }
+        DeleteTopicsResponse { responses, throttle_time_ms: throttle_time_ms(quota.as_ref()), ..Default::default() }
     }
 
     /// Deduplicates the requested topics, whether or not they exist, and keeps the request order. Each topic comes with
@@ -355,10 +367,12 @@ impl Controller {
         }
     }
 
-    fn delete(&mut self, id: TopicId) -> DeletableTopicResult {
-        let name = self.image.topics.by_id(id).map(|topic| topic.name.to_string());
+    fn delete(&mut self, id: TopicId, quota: Option<&mut MutationQuota>) -> Result<DeletableTopicResult, ApiError> {
+        let topic = self.image.topics.by_id(id).ok_or(ErrorCode::UnknownTopicId)?;
+        let (name, partitions) = (topic.name.to_string(), topic.partitions.len());
+        self.charge(quota, &name, partitions)?;
         self.emit(RemoveTopicRecord { topic_id: id, ..Default::default() });
-        DeletableTopicResult { name, topic_id: id, ..Default::default() }
+        Ok(DeletableTopicResult { name: Some(name), topic_id: id, ..Default::default() })
     }
 }
 

@@ -14,6 +14,8 @@ use super::metadata::MetadataEventKind;
 
 const NO_REPLICA_MOVES: &str = "moving a replica between log directories is not supported; use \"any\" in the plan's \
     log_dirs, or specify the directory that holds the replica";
+const ACLS_NOT_ENFORCED: &str = "the cluster has ACLs, but this node has no authorizer and allows every operation. Set \
+     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and restart the node";
 const VOTER_RECOVERING: &str = "this controller has lost its metadata log. It fetches the log from the other voters \
      and does not vote until it has caught up, so the other voters must form a majority by themselves";
 const VOTERS_DIFFER: &str = "controller.quorum.voters differs from the voters in the metadata log, which take \
@@ -91,6 +93,12 @@ impl EventKind {
                 MetadataEventKind::VoterRecovered { .. } => "voter.recovered",
                 MetadataEventKind::VotersDiffer { .. } => "voters.differ",
                 MetadataEventKind::ConfigChanged { .. } => "config.changed",
+                MetadataEventKind::AclCreated(_) => "acl.created",
+                MetadataEventKind::AclDeleted(_) => "acl.deleted",
+                MetadataEventKind::AclsNotEnforced { .. } => "acl.unenforced",
+                MetadataEventKind::CredentialSet { .. } => "credential.set",
+                MetadataEventKind::CredentialDeleted { .. } => "credential.deleted",
+                MetadataEventKind::QuotaChanged { .. } => "quota.changed",
                 MetadataEventKind::LeaderChanged { to: Some(_), .. } => "leader.elected",
                 MetadataEventKind::LeaderChanged { to: None, .. } => "part.offline",
             },
@@ -148,6 +156,7 @@ impl EventKind {
             Self::Metadata(
                 MetadataEventKind::TopicNotCreated { .. }
                 | MetadataEventKind::MinInsyncReplicasOverridden { .. }
+                | MetadataEventKind::AclsNotEnforced { .. }
                 | MetadataEventKind::ListenersMissing { .. }
                 | MetadataEventKind::ControllerMissing { .. }
                 | MetadataEventKind::VoterRecovering { .. }
@@ -175,6 +184,11 @@ impl EventKind {
                 | MetadataEventKind::TopicDeleted { .. }
                 | MetadataEventKind::TopicResized { .. }
                 | MetadataEventKind::ConfigChanged { .. }
+                | MetadataEventKind::AclCreated(_)
+                | MetadataEventKind::AclDeleted(_)
+                | MetadataEventKind::CredentialSet { .. }
+                | MetadataEventKind::CredentialDeleted { .. }
+                | MetadataEventKind::QuotaChanged { .. }
                 | MetadataEventKind::ControllerElected { .. }
                 | MetadataEventKind::ControllerFound { .. }
                 | MetadataEventKind::VoterRecovered { .. }
@@ -407,6 +421,10 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         | MetadataEventKind::TopicResized { topic, .. } => format!("topic:{topic}"),
         MetadataEventKind::MinInsyncReplicasOverridden { .. } => "BROKER default".to_string(),
         MetadataEventKind::ConfigChanged { resource, .. } => resource.clone(),
+        MetadataEventKind::AclCreated(_) | MetadataEventKind::AclDeleted(_) => "cluster".to_string(),
+        MetadataEventKind::AclsNotEnforced { node } => format!("broker:{node}"),
+        MetadataEventKind::CredentialSet { .. } | MetadataEventKind::CredentialDeleted { .. } => "cluster".to_string(),
+        MetadataEventKind::QuotaChanged { .. } => "cluster".to_string(),
         MetadataEventKind::ListenersMissing { node, .. } => format!("broker:{node}"),
         MetadataEventKind::ControllerUnreachable { node, .. }
         | MetadataEventKind::ControllerMissing { node, .. }
@@ -491,6 +509,20 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
             visit("key", Text(key));
             visit("old", old.as_deref().map_or(Null, Text));
             visit("new", new.as_deref().map_or(Null, Text));
+        }
+        MetadataEventKind::AclCreated(acl) | MetadataEventKind::AclDeleted(acl) => visit("acl", Text(&acl.to_string())),
+        MetadataEventKind::AclsNotEnforced { .. } => visit("reason", Text(ACLS_NOT_ENFORCED)),
+        MetadataEventKind::CredentialSet { user, mechanism }
+        | MetadataEventKind::CredentialDeleted { user, mechanism } => {
+            visit("user", Text(user));
+            visit("mechanism", Text(mechanism.name()));
+        }
+        MetadataEventKind::QuotaChanged { entity, key, old, new } => {
+            visit("entity", Text(entity));
+            visit("key", Text(key));
+            for (name, value) in [("old", old), ("new", new)] {
+                visit(name, value.map(|value| value.to_string()).as_deref().map_or(Null, Text));
+            }
         }
         MetadataEventKind::LeaderChanged { from, to, epoch, .. } => {
             visit("from", from.map_or(Null, |node| Integer(node.get().into())));

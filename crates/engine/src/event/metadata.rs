@@ -3,6 +3,8 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 
+use ottla_access::acl::Acl;
+use ottla_access::scram::ScramMechanism;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
 
@@ -193,6 +195,40 @@ pub enum MetadataEventKind {
         old: Option<String>,
         /// The new value, or `None` if the override was removed. Masked for sensitive keys.
         new: Option<String>,
+    },
+    /// An ACL was created (`acl.created`).
+    AclCreated(Arc<Acl>),
+    /// An ACL was deleted (`acl.deleted`).
+    AclDeleted(Arc<Acl>),
+    /// The cluster has ACLs, but this node has no authorizer (`acl.unenforced`). Reported once after each start.
+    AclsNotEnforced {
+        /// This node.
+        node: NodeId,
+    },
+    /// A SCRAM credential was created or replaced (`credential.set`).
+    CredentialSet {
+        /// The user's name.
+        user: String,
+        /// The credential's mechanism.
+        mechanism: ScramMechanism,
+    },
+    /// A SCRAM credential was deleted (`credential.deleted`).
+    CredentialDeleted {
+        /// The user's name.
+        user: String,
+        /// The credential's mechanism.
+        mechanism: ScramMechanism,
+    },
+    /// A client quota was set or removed (`quota.changed`).
+    QuotaChanged {
+        /// The clients that the quota applies to, such as `user=ann,client-id=<default>`.
+        entity: String,
+        /// The quota's key.
+        key: String,
+        /// The previous value, if any.
+        old: Option<f64>,
+        /// The new value, or `None` if the quota was removed.
+        new: Option<f64>,
     },
     /// A partition has a new leader or became leaderless (`leader.elected`, `part.offline`).
     LeaderChanged {

@@ -17,6 +17,7 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use core::fmt;
 
+use ottla_access::Principal;
 use ottla_protocol::api::ApiKey;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 
@@ -104,6 +105,8 @@ pub struct Caller {
     pub client_id: Option<String>,
     /// The client's address.
     pub peer: Arc<str>,
+    /// The client's principal.
+    pub principal: Principal,
 }
 
 impl Caller {
@@ -115,17 +118,21 @@ impl Caller {
             api: request.body.api_key(),
             client_id: request.client_id.clone(),
             peer: request.origin.peer.clone(),
+            principal: request.origin.principal.clone(),
         }
     }
 }
 
 impl Event {
-    /// Describes the cause, for example `request 7 (CreateTopics by billing, 10.0.0.7:51234)`.
+    /// Describes the cause, for example `request 7 (CreateTopics by billing, 10.0.0.7:51234)`. A client
+    /// that has authenticated is described as `billing as User:alice`.
     #[must_use]
     pub fn describe_cause(&self) -> String {
         let Some(caller) = &self.caller else { return self.cause.to_string() };
         let client = caller.client_id.as_deref().unwrap_or("a client without client.id");
-        format!("{} ({} by {client}, {})", self.cause, caller.api.name(), caller.peer)
+        let is_anonymous = caller.principal == Principal::anonymous();
+        let principal = if is_anonymous { String::new() } else { format!(" as {}", caller.principal) };
+        format!("{} ({} by {client}{principal}, {})", self.cause, caller.api.name(), caller.peer)
     }
 }
 
@@ -261,6 +268,7 @@ mod tests {
             api: ApiKey::CreateTopics,
             client_id: Some("billing".into()),
             peer: "10.0.0.7:51234".into(),
+            principal: Principal::anonymous(),
         };
         let kind = metadata::MetadataEventKind::SnapshotWritten { end_offset: Offset::ZERO };
         let event = MetadataEvent { cause: metadata::Cause::Request(Arc::new(caller)), kind };

@@ -11,6 +11,7 @@
 //!
 //! A parked request does not poll. It counts down its missing bytes as its partitions advance.
 
+mod authorization;
 mod early_followers;
 mod followers;
 mod plan;
@@ -35,6 +36,7 @@ use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::event::Isolation;
 use crate::input::{Request, RequestId};
+use crate::metadata::TopicRef;
 use crate::replica::{Advance, Replicas};
 use crate::time::Mono;
 
@@ -48,6 +50,15 @@ use session::{ResolvedSession, SessionCache, SessionUse};
 enum TopicKey {
     Name(Arc<str>),
     Id(TopicId),
+}
+
+impl TopicKey {
+    fn to_ref(&self) -> TopicRef<'_> {
+        match self {
+            Self::Name(name) => TopicRef::Name(name),
+            Self::Id(id) => TopicRef::Id(*id),
+        }
+    }
 }
 
 /// The fetch parameters for one partition.
@@ -68,6 +79,8 @@ struct PartitionRequest {
 #[derive(Debug)]
 struct Slot {
     request: PartitionRequest,
+    /// The error for a partition that the client may not read.
+    denial: Option<ErrorCode>,
     lookup: Result<PartitionLookup, ErrorCode>,
     /// The log that this partition waits for, if any. A partition waits if the follower has newer metadata than this
     /// node, or if the log is still being opened or truncated. While it waits, the error in `lookup` is not returned.
@@ -163,12 +176,13 @@ impl Fetches {
             .into_iter()
             .map(|partition| Slot {
                 request: partition,
+                denial: None,
                 lookup: Err(ErrorCode::UnknownServerError),
                 awaits: None,
                 read: None,
             })
             .collect();
-        let fetch = Fetch {
+        let mut fetch = Fetch {
             version: request.version,
             listener: request.origin.listener.clone(),
             reader: Reader { client_id: request.client_id.clone(), peer: request.origin.peer.clone() },
@@ -183,6 +197,7 @@ impl Fetches {
             slots,
             stage: Stage::Parked { missing_bytes: 0 },
         };
+        fetch.authorize(&request.origin, cx);
         self.pending.insert(request.id, Box::new(fetch));
         Some(request.id)
     }

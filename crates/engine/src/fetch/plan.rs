@@ -8,10 +8,10 @@ use ottla_protocol::log::{LogId, LogRead, OffsetAndEpoch, StorageError, StorageE
 use ottla_protocol::records::{Compression, TargetCompression};
 
 use super::followers::Follower;
-use super::{Fetch, PartitionRequest, TopicKey, offset_of};
+use super::{Fetch, PartitionRequest, offset_of};
 use crate::context::Context;
 use crate::event::Isolation;
-use crate::metadata::{Image, TopicRef, locate};
+use crate::metadata::{Image, locate};
 use crate::replica::{Replica, Replicas};
 
 /// The first version that supports zstd (KIP-110).
@@ -63,7 +63,7 @@ impl Fetch {
         let mut slots = core::mem::take(&mut self.slots);
         for (index, slot) in slots.iter_mut().enumerate() {
             slot.read = None;
-            slot.lookup = self.look_up(&slot.request, replicas, cx);
+            slot.lookup = slot.denial.map_or_else(|| self.look_up(&slot.request, replicas, cx), Err);
             let error = slot.lookup.as_ref().err();
             slot.awaits = error.and_then(|code| self.awaited_log(&slot.request, *code, replicas));
             let Ok(found) = &slot.lookup else { continue };
@@ -112,11 +112,7 @@ impl Fetch {
         replicas: &Replicas,
         cx: &Context<'_>,
     ) -> Result<PartitionLookup, ErrorCode> {
-        let topic = match &request.topic {
-            TopicKey::Name(name) => TopicRef::Name(name),
-            TopicKey::Id(id) => TopicRef::Id(*id),
-        };
-        let log = locate(cx.image, topic, request.partition)?;
+        let log = locate(cx.image, request.topic.to_ref(), request.partition)?;
         let is_unknown =
             |code| code == ErrorCode::KafkaStorageError && self.version <= LAST_VERSION_WITHOUT_STORAGE_ERROR;
         let replica = self

@@ -17,7 +17,7 @@ use crate::api::push_unique;
 use crate::context::Context;
 use crate::event::{Cause, EventKind, Isolation, PartitionName};
 use crate::input::RequestId;
-use crate::metadata::{LeaderHint, TopicRef, locate};
+use crate::metadata::{LeaderHint, locate};
 
 /// The first version that returns the current leader's endpoint (KIP-951).
 const FIRST_VERSION_WITH_ENDPOINTS: i16 = 16;
@@ -81,8 +81,10 @@ fn partition_data(slot: &Slot, isolation: Isolation) -> PartitionData {
             high_watermark: -1,
             last_stable_offset: -1,
             log_start_offset: -1,
-            // For an unknown topic or partition, Kafka returns an empty list here. For other errors it returns null.
-            aborted_transactions: if matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId) {
+            // For an unknown or denied partition, Kafka returns an empty list here. For other errors it returns null.
+            aborted_transactions: if slot.denial.is_some()
+                || matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)
+            {
                 base.aborted_transactions
             } else {
                 None
@@ -140,11 +142,7 @@ fn with_leader(
     if !is_redirect || version < FIRST_VERSION_WITH_ENDPOINTS {
         return data;
     }
-    let topic = match &request.topic {
-        TopicKey::Name(name) => TopicRef::Name(name),
-        TopicKey::Id(id) => TopicRef::Id(*id),
-    };
-    let hint = locate(cx.image, topic, request.partition)
+    let hint = locate(cx.image, request.topic.to_ref(), request.partition)
         .ok()
         .and_then(|log| LeaderHint::of(cx.image, log, listener.unwrap_or_default()));
     if let Some(hint) = hint {

@@ -20,6 +20,7 @@ use ottla_protocol::messages::fetch_response::PartitionData;
 
 use super::{PartitionRequest, TopicKey};
 use crate::api::MAX_SESSION_PARTITIONS;
+use crate::metadata::names::MAX_NAME_BYTES;
 use crate::random::Random;
 use crate::time::Mono;
 
@@ -132,7 +133,8 @@ impl SessionCache {
 
     /// Creates a session if the cache has capacity. Otherwise the client continues without a session.
     fn create(&mut self, requests: &[PartitionRequest], uses_ids: bool, now: Mono) -> SessionUse {
-        if requests.is_empty() || requests.len() > MAX_SESSION_PARTITIONS || !self.evict_for(requests.len(), now) {
+        let is_too_large = requests.len() > MAX_SESSION_PARTITIONS || has_overlong_name(requests);
+        if requests.is_empty() || is_too_large || !self.evict_for(requests.len(), now) {
             return SessionUse::None;
         }
         let id = loop {
@@ -195,6 +197,7 @@ impl SessionCache {
         }
         if self.partition_count.saturating_add(requests.len()) > MAX_PARTITIONS
             || session.len_with(&requests) > MAX_SESSION_PARTITIONS
+            || has_overlong_name(&requests)
         {
             self.remove(id);
             return Err(ErrorCode::FetchSessionIdNotFound);
@@ -307,6 +310,11 @@ impl Session {
             self.partitions.remove(&position);
         }
     }
+}
+
+/// The cache is bounded by its number of partitions, so it must not hold names that no topic can have.
+fn has_overlong_name(requests: &[PartitionRequest]) -> bool {
+    requests.iter().any(|request| matches!(&request.topic, TopicKey::Name(name) if name.len() > MAX_NAME_BYTES))
 }
 
 fn topic_key(name: &str, id: ottla_protocol::ids::Uuid, uses_ids: bool) -> TopicKey {

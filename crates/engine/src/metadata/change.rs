@@ -1,5 +1,6 @@
 //! The outputs of committed metadata records: changes for the broker to apply.
 
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -80,4 +81,8 @@ pub enum Change {
     TopicConfigChanged(TopicId),
     /// A dynamic broker config changed, which may change the effective configuration of any topic.
     BrokerConfigChanged,
+    /// A client quota was set or removed. Also emitted when the node has caught up, if there are any quotas.
+    QuotasChanged,
+    /// The last SCRAM credential of this user was removed.
+    UserDeleted(String),
 }

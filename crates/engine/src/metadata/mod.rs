@@ -12,6 +12,7 @@ mod locate;
 pub(crate) mod names;
 mod publisher;
 mod releases;
+mod security_events;
 mod snapshot_changes;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -24,6 +25,7 @@ pub use effective::topic_config;
 pub(crate) use features::{
     ELR_VERSION, FEATURES, Feature, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES, TRANSACTION_VERSION,
 };
+pub(crate) use handlers::acls::{acl_filter, require_authorizer};
 pub(crate) use handlers::metadata::topics_by_name;
 pub(crate) use handlers::{View, handle_controller_read_request, handle_read_request};
 pub use image::{Broker, ConfigResource, Image, Partition, ReplayError, ResourceType, Topic};

@@ -9,7 +9,7 @@ use ottla_protocol::ErrorCode;
 use crate::api::ApiError;
 use crate::raft;
 
-const MAX_NAME_BYTES: usize = 249;
+pub(crate) const MAX_NAME_BYTES: usize = 249;
 /// The internal topic that stores committed offsets and group metadata.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The internal topic that stores the state of transactional ids.

@@ -16,9 +16,10 @@ use ottla_protocol::messages::{BrokerRegistrationChangeRecord, ConfigRecord, Met
 use super::change::{Change, HostedPartition};
 use super::image::{ConfigResource, Image, METADATA_VERSION, ResourceType, Topic, type_name};
 use super::releases;
+use super::security_events::security_event;
 use super::snapshot_changes::changes_between;
 use super::{Cause, MetadataEvent, MetadataEventKind};
-use crate::config::broker;
+use crate::config::{NodeConfig, broker};
 use crate::raft::Fatal;
 use crate::raft::batches::{Batch, Content, Control, Entry};
 use crate::raft::snapshot_file::SnapshotId;
@@ -30,6 +31,8 @@ struct PriorState {
     leader: Option<NodeId>,
     is_hosted: bool,
     value: Option<String>,
+    /// The audit event of a security record. A removal record holds only an id, so the event needs the prior image.
+    event: Option<MetadataEventKind>,
 }
 
 /// The changes accumulated from one batch.
@@ -42,6 +45,7 @@ struct BatchDelta {
     changed: Vec<Change>,
     topic_configs: BTreeSet<String>,
     broker_config: bool,
+    quotas: bool,
 }
 
 /// Maintains a node's committed metadata image.
@@ -55,6 +59,8 @@ pub(crate) struct Publisher {
     features_offset: Offset,
     has_caught_up: bool,
     is_new_cluster: bool,
+    /// Whether this node has no authorizer and has not yet warned that it ignores ACLs.
+    must_warn_of_acls: bool,
     changes: Vec<Change>,
     events: Vec<MetadataEvent>,
 }
@@ -69,9 +75,15 @@ impl Publisher {
             features_offset: Offset::new(-1),
             has_caught_up: false,
             is_new_cluster: true,
+            must_warn_of_acls: false,
             changes: Vec::new(),
             events: Vec::new(),
         }
+    }
+
+    /// Creates the publisher of a node with this configuration.
+    pub(crate) fn for_node(config: &NodeConfig) -> Self {
+        Self { must_warn_of_acls: config.security.authorizer.is_none(), ..Self::new(config.node_id) }
     }
 
     /// Returns the committed image.
@@ -123,7 +135,8 @@ impl Publisher {
         // covers.
         self.features_offset = Offset::new(id.end_offset.get() - 1);
         if was_caught_up {
-            self.catch_up()?;
+            self.check()?;
+            self.has_caught_up = true;
             self.changes.extend(changes_between(&before, &self.image, self.node));
         }
         Ok(())
@@ -146,25 +159,24 @@ impl Publisher {
     /// Fails if Ottla does not support the metadata.
     pub(crate) fn catch_up(&mut self) -> Result<(), Fatal> {
         self.check()?;
+        if !self.has_caught_up && !self.image.security.quotas().is_empty() {
+            self.changes.push(Change::QuotasChanged);
+        }
         self.has_caught_up = true;
         Ok(())
     }
 
-    /// Checks that Ottla supports the cluster's `metadata.version` and that there are no ACLs, credentials or quotas.
-    fn check(&self) -> Result<(), Fatal> {
+    /// Checks that Ottla supports the cluster's `metadata.version`, and warns of ACLs that are not enforced.
+    fn check(&mut self) -> Result<(), Fatal> {
         let level = self.image.feature_level(METADATA_VERSION);
         // An empty log has no `metadata.version` yet.
         if level != 0 {
             releases::check(level).map_err(Fatal)?;
         }
-        if let Some((first, count)) = self.image.security.first_with_count() {
-            let more =
-                if count > 1 { format!(" and {} more ACLs, credentials or quotas", count - 1) } else { String::new() };
-            return Err(Fatal(format!(
-                "the cluster has {first}{more}, which Ottla does not support yet and cannot safely ignore. \
-                 Remove them with kafka-configs, kafka-acls or kafka-delegation-tokens against an Apache Kafka \
-                 node (if necessary, start one on this log directory), then restart Ottla."
-            )));
+        // This is not fatal, because it is a normal state while a rolling restart enables the authorizer.
+        if self.must_warn_of_acls && !self.image.security.acls().is_empty() {
+            self.must_warn_of_acls = false;
+            self.report(&Cause::Node, MetadataEventKind::AclsNotEnforced { node: self.node });
         }
         Ok(())
     }
@@ -254,12 +266,15 @@ impl Publisher {
                 let value = resource.and_then(|resource| self.image.configs.get(&resource).get(&r.name).cloned());
                 PriorState { value, ..PriorState::default() }
             }
-            _ => PriorState::default(),
+            _ => PriorState { event: security_event(record, &self.image.security), ..PriorState::default() },
         }
     }
 
     #[expect(clippy::wildcard_enum_match_arm, reason = "other record types emit no changes or events")]
     fn accumulate(&mut self, record: &MetadataRecord, before: PriorState, cause: &Cause, delta: &mut BatchDelta) {
+        if let Some(kind) = before.event.clone() {
+            self.report(cause, kind);
+        }
         match record {
             MetadataRecord::RegisterBrokerRecord(r) => {
                 let (node, epoch) = (NodeId::new(r.broker_id), BrokerEpoch::new(r.broker_epoch));
@@ -289,6 +304,10 @@ impl Publisher {
                 }
             }
             MetadataRecord::ConfigRecord(r) => self.on_config_changed(r, before.value, cause, delta),
+            MetadataRecord::ClientQuotaRecord(_) => delta.quotas = true,
+            MetadataRecord::RemoveUserScramCredentialRecord(r) if !self.image.security.has_user(&r.name) => {
+                delta.changed.push(Change::UserDeleted(r.name.clone()));
+            }
             _ => {}
         }
     }
@@ -369,6 +388,9 @@ impl Publisher {
         }
         if delta.broker_config {
             self.changes.push(Change::BrokerConfigChanged);
+        }
+        if delta.quotas {
+            self.changes.push(Change::QuotasChanged);
         }
     }
 

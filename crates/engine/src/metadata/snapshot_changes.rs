@@ -44,6 +44,11 @@ pub(super) fn changes_between(before: &Image, after: &Image, node: NodeId) -> Ve
     if resources.iter().any(|resource| before.configs.get(resource) != after.configs.get(resource)) {
         changes.push(Change::BrokerConfigChanged);
     }
+    if before.security.quotas() != after.security.quotas() {
+        changes.push(Change::QuotasChanged);
+    }
+    let deleted = before.security.users().filter(|user| !after.security.has_user(user));
+    changes.extend(deleted.map(|user| Change::UserDeleted(user.into())));
     changes
 }
 

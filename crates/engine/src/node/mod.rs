@@ -15,6 +15,7 @@
 //! | `Running` | the broker has stopped and nothing is in flight | `Stopped` | emit `Effect::Stopped` |
 //! | any | the metadata log fails or is inconsistent | `Stopped` | emit `Effect::Fatal` |
 
+mod authorize;
 mod broker_connections;
 mod cluster_listeners;
 mod envelope;
@@ -32,6 +33,7 @@ mod tests;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_access::Principal;
 use ottla_protocol::ids::{BrokerEpoch, Uuid};
 use ottla_protocol::log::LogId;
 
@@ -128,7 +130,7 @@ impl Node {
             seed,
             properties: config.clone(),
             raft: Raft::new(RaftSetup::of(&config, seed)),
-            metadata: Publisher::new(config.node_id),
+            metadata: Publisher::for_node(&config),
             controller: None,
             remote_controller: RemoteController::default(),
             broker_connections: BrokerConnections::default(),
@@ -141,6 +143,8 @@ impl Node {
                 listener: config.replication.listener.as_str().into(),
                 dialled: ("localhost".into(), 0),
                 peer: "localhost".into(),
+                address: [127, 0, 0, 1].into(),
+                principal: Principal::anonymous(),
             }),
             tickets: Tickets::default(),
             timers: Timers::default(),

@@ -22,7 +22,7 @@ use crate::api::ApiError;
 use crate::controller::{ControllerRequest, ControllerResponse, Requester};
 use crate::effect::{Effect, Effects};
 use crate::input::RequestId;
-use crate::metadata::Cause;
+use crate::metadata::{Cause, is_internal};
 use crate::peer::{Call, CallId, Endpoint, Link};
 use crate::time::{Mono, Now};
 
@@ -34,8 +34,9 @@ const TIMEOUT_MS: i64 = 30_000;
 /// How long a client request waits for a controller. This timeout is checked only while the request is queued, so an
 /// attempt in flight can take longer.
 const CLIENT_TIMEOUT_MS: i64 = 30_000;
-/// The serialized anonymous `KafkaPrincipal`: version 0, `User`, `ANONYMOUS`, no delegation token, no tagged fields.
-const ANONYMOUS: &[u8] = b"\0\0\x05User\x0aANONYMOUS\0\0";
+/// Twice the largest metadata batch. A controller closes the connection on a frame above its limit, so without this cap
+/// one client's request would be retried until it timed out, and would block the requests that share its connection.
+const MAX_FORWARDED_BYTES: usize = 16 * 1024 * 1024;
 
 /// A queued or in-flight request.
 #[derive(Debug)]
@@ -91,7 +92,7 @@ impl RemoteController {
     }
 
     /// Sends the queued requests to the controller, if one is known. Returns error responses for the requests that have
-    /// timed out.
+    /// timed out or are too large.
     ///
     /// A controller can fail silently. Heartbeats time out after half of `session_timeout_ms`, so that a retry can
     /// reach the new controller before the session expires.
@@ -107,14 +108,16 @@ impl RemoteController {
             self.controller = controller.cloned();
             self.waiting.extend(core::mem::take(&mut self.sent).into_values());
         }
+        let mut failed = Vec::new();
         if let Some(to) = controller.filter(|_| self.not_before <= now.mono) {
             for waiting in core::mem::take(&mut self.waiting) {
-                let body = match waiting.request.from {
-                    Requester::Client(_) => envelope(&waiting.request),
-                    Requester::Broker(_) | Requester::Node | Requester::Peer(_) | Requester::Forwarded(_) => {
-                        waiting.request.body.clone()
-                    }
-                };
+                let request = &waiting.request;
+                let body = if is_for_client(request) { envelope(request) } else { request.body.clone() };
+                if matches!(&body, RequestBody::Envelope(it) if it.request_data.len() > MAX_FORWARDED_BYTES) {
+                    let message = "The request exceeds the maximum size for the controller (16 MiB): split it.";
+                    failed.extend(request.error_response(&ApiError::new(ErrorCode::PolicyViolation, message)));
+                    continue;
+                }
                 self.last += 1;
                 let link = link_of(&waiting.request);
                 let timeout_ms = if link == Link::Lifecycle { session_timeout_ms / 2 } else { TIMEOUT_MS };
@@ -129,7 +132,8 @@ impl RemoteController {
         );
         let is_overdue = |waiting: &mut PendingRequest| waiting.deadline.is_some_and(|at| at <= now.mono);
         let overdue: Vec<PendingRequest> = self.waiting.extract_if(.., is_overdue).collect();
-        overdue.iter().filter_map(|waiting| waiting.request.error_response(&error)).collect()
+        failed.extend(overdue.iter().filter_map(|waiting| waiting.request.error_response(&error)));
+        failed
     }
 
     /// Handles the controller's response, or the request's failure (`None`). Returns `None` if the request will be
@@ -157,6 +161,17 @@ impl RemoteController {
         let send_at = (is_controller_known && !self.waiting.is_empty()).then_some(self.not_before);
         let deadline = self.waiting.iter().filter_map(|waiting| waiting.deadline).min();
         [send_at, deadline].into_iter().flatten().min()
+    }
+}
+
+/// Returns whether a request is made on a client's behalf, so that the client's permissions and quotas apply. That
+/// includes auto-creating topics, except for the internal ones.
+fn is_for_client(request: &ControllerRequest) -> bool {
+    match (request.from, &request.body, &request.cause) {
+        (Requester::Broker(_), RequestBody::CreateTopics(body), Cause::Request(_)) => {
+            !body.topics.iter().any(|topic| is_internal(&topic.name))
+        }
+        (from, ..) => matches!(from, Requester::Client(_)),
     }
 }
 
@@ -206,7 +221,7 @@ fn envelope(request: &ControllerRequest) -> RequestBody {
     let client_host_address = caller.map_or(Bytes::new(), |caller| address_of(&caller.peer));
     RequestBody::Envelope(EnvelopeRequest {
         request_data,
-        request_principal: Some(Bytes::from_static(ANONYMOUS)),
+        request_principal: caller.and_then(|caller| super::envelope::encode_principal(&caller.principal)),
         client_host_address,
         ..Default::default()
     })

@@ -48,12 +48,29 @@ impl Node {
 
     /// Passes a request to the component named in its API's descriptor. Every request passes through this function, so
     /// checks that apply to all APIs belong here.
-    fn dispatch(&mut self, request: Box<Request>, from: Requester, io: &mut Io<'_>) -> Result<(), Fatal> {
+    fn dispatch(&mut self, mut request: Box<Request>, from: Requester, io: &mut Io<'_>) -> Result<(), Fatal> {
         let api = request.body.api_key();
         // A forwarded request arrives on the controller listener, but is routed as if it had arrived on a broker
         // listener, because that is where the client sent it.
         let listener = if matches!(from, Requester::Peer(_)) { ListenerType::Controller } else { ListenerType::Broker };
-        match (from, Route::of(listener, api)) {
+        let route = Route::of(listener, api);
+        let is_forwardable = route == Some(Route::Controller) || !matches!(from, Requester::Forwarded(_));
+        if route.is_some()
+            && is_forwardable
+            && let Err(response) = self.authorize(&mut request, listener, io)
+        {
+            let response = match (from, response) {
+                (Requester::Forwarded(it), Response::Body(body)) => Response::Body(envelope::wrap(it, *body).into()),
+                (_, response) => response,
+            };
+            self.broker(io).1.complete(request.id, response);
+            return Ok(());
+        }
+        match (from, route) {
+            (Requester::Client(_) | Requester::Peer(_), Some(Route::Authentication)) => {
+                let response = api::illegal_sasl_state(&request.body, request.version);
+                self.broker(io).1.respond(request.id, response.expect("an API with a route has a descriptor"));
+            }
             (Requester::Client(_), Some(_)) if self.broker.is_stopping() => {
                 self.broker(io).1.complete(request.id, Response::Close("the node is stopping".into()));
             }
@@ -68,7 +85,9 @@ impl Node {
                 self.send_to_controller(ControllerRequest { from, cause, version, body }, io);
             }
             (Requester::Peer(_), Some(route)) => return self.serve_peer(route, request, io),
-            (Requester::Forwarded(_), _) => self.broker(io).1.respond(request.id, envelope::unsupported()),
+            (Requester::Forwarded(_), _) => {
+                self.broker(io).1.respond(request.id, envelope::failure(ErrorCode::UnsupportedVersion));
+            }
             // Not normally reached: the driver rejects unsupported APIs first.
             (Requester::Client(_) | Requester::Peer(_), None) => {
                 let reason = format!("{} is not served on this listener", api.name());
@@ -84,12 +103,13 @@ impl Node {
     /// Serves a request on the controller listener that does not need the active controller.
     fn serve_peer(&mut self, route: Route, request: Box<Request>, io: &mut Io<'_>) -> Result<(), Fatal> {
         if Raft::serves(&request.body) {
+            self.raft.set_request_listener(request.id, &request.origin.listener);
             return self.raft.on_request(io.now, request.id, &request.body, io.effects);
         }
         let response = if let RequestBody::Envelope(body) = &request.body {
             match envelope::unwrap(&request, body) {
-                Some((inner, forwarded)) => return self.dispatch(inner, Requester::Forwarded(forwarded), io),
-                None => Some(envelope::unsupported()),
+                Ok((inner, forwarded)) => return self.dispatch(inner, Requester::Forwarded(forwarded), io),
+                Err(code) => Some(envelope::failure(code)),
             }
         } else if route == Route::Metadata {
             let view = View { image: self.metadata.image(), config: &self.properties, request: &request };

@@ -154,6 +154,7 @@ impl Node {
             RaftEvent::CaughtUp => {
                 self.metadata.catch_up()?;
                 self.read_config();
+                self.publish(io);
                 self.check_cluster_listeners(io)?;
                 self.check_configured_voters(io);
                 self.broker.on_caught_up();
@@ -287,14 +288,17 @@ impl Node {
     }
 
     /// Routes a controller response to its requester.
-    fn deliver(&mut self, response: ControllerResponse, io: &mut Io<'_>) {
+    fn deliver(&mut self, mut response: ControllerResponse, io: &mut Io<'_>) {
         let (broker, mut cx) = self.broker(io);
         match response.to {
             Requester::Client(_) | Requester::Broker(_) => broker.on_controller_response(response, &mut cx),
             // The node reads the outcome from the metadata log instead.
             Requester::Node => {}
             Requester::Peer(request) => cx.respond(request, response.body),
-            Requester::Forwarded(forwarded) => cx.respond(forwarded.envelope, envelope::wrap(forwarded, response.body)),
+            Requester::Forwarded(forwarded) => {
+                cx.amend(forwarded.envelope, &mut response.body);
+                cx.respond(forwarded.envelope, envelope::wrap(forwarded, response.body));
+            }
         }
     }
 

@@ -97,7 +97,7 @@ impl Admitter<'_> {
         for partition in topic.partition_data {
             let located = locate(cx.image, named, partition.index);
             let result = if !acks_are_valid {
-                Err(ErrorCode::InvalidRequiredAcks)
+                located.and(Err(ErrorCode::InvalidRequiredAcks))
             } else if is_internal && !admin {
                 Err(ErrorCode::InvalidTopicException)
             } else {

@@ -203,8 +203,7 @@ impl Raft {
             }
             replica.begin_epoch_request = Some(match self.voters.endpoint_of(*key) {
                 Some(to) => {
-                    let name = self.setup.endpoints.first().map(|endpoint| endpoint.name.as_str());
-                    let own = name.zip(self.leader_and_epoch.endpoint.as_ref());
+                    let own = &self.setup.endpoints;
                     let body = messages::build_begin_epoch_request(&self.setup.cluster_id, *key, node, epoch, own);
                     RequestState::Sent(self.calls.send(to, body))
                 }

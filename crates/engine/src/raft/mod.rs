@@ -31,6 +31,7 @@ mod fetches;
 mod follower;
 mod kraft_version;
 mod leader;
+mod listeners;
 mod log;
 mod messages;
 mod observer;
@@ -52,9 +53,10 @@ pub mod voter_changes;
 mod voter_requests;
 pub mod voters;
 
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
@@ -193,6 +195,8 @@ pub struct Raft {
     responses: Vec<(RequestId, ResponseBody)>,
     /// Requests received before the log and the election state were loaded.
     deferred_requests: Vec<(RequestId, RequestBody)>,
+    /// The requests in flight that arrived on another listener than the one that this member connects through.
+    other_listeners: BTreeMap<RequestId, Arc<str>>,
     events: VecDeque<RaftEvent>,
 }
 
@@ -204,7 +208,7 @@ impl Raft {
             log: MetadataLog::new(setup.log, setup.log_dir),
             snapshots: Snapshots::new(setup.log),
             random: Random::stream(setup.seed, "elections"),
-            voters: VoterHistory::new(setup.voters.clone()),
+            voters: VoterHistory::new(setup.voters.clone(), setup.listener.clone()),
             calls: Calls::new(setup.timeouts.request_ms),
             setup,
             role: Role::Starting,
@@ -224,6 +228,7 @@ impl Raft {
             is_shutting_down: false,
             responses: Vec::new(),
             deferred_requests: Vec::new(),
+            other_listeners: BTreeMap::new(),
             events: VecDeque::new(),
         }
     }
@@ -353,7 +358,10 @@ impl Raft {
 
     /// Takes the responses that are ready to send to other members.
     pub fn take_responses(&mut self) -> Vec<(RequestId, ResponseBody)> {
-        if self.pending_state_writes == 0 { core::mem::take(&mut self.responses) } else { Vec::new() }
+        let mut responses =
+            if self.pending_state_writes == 0 { core::mem::take(&mut self.responses) } else { Vec::new() };
+        responses.iter_mut().for_each(|(request, response)| self.translate_endpoints(*request, response));
+        responses
     }
 
     /// Handles a log directory failure. If the directory holds the metadata log, this member can no longer append. The

@@ -12,7 +12,7 @@ use super::{Fatal, Raft, Role};
 use crate::api::QuorumBody;
 use crate::effect::Effects;
 use crate::input::RequestId;
-use crate::peer::CallId;
+use crate::peer::{CallId, Endpoint};
 use crate::time::Now;
 
 /// The largest epoch jump that a request may cause.
@@ -193,7 +193,10 @@ impl Raft {
             None => ErrorCode::UnknownTopicOrPartition,
             Some(reported) if reported.epoch < self.leader_and_epoch.epoch => ErrorCode::FencedLeaderEpoch,
             Some(reported) if self.is_implausible_epoch(reported.epoch) => ErrorCode::InvalidRequest,
-            Some(reported) => {
+            Some(mut reported) => {
+                if let Some(it) = body.leader_endpoints.iter().find(|it| it.name == self.setup.listener) {
+                    reported.endpoint = Some(Endpoint { host: it.host.clone(), port: it.port });
+                }
                 self.maybe_transition(now, reported, effects);
                 ErrorCode::None
             }

@@ -27,7 +27,9 @@ pub struct RaftSetup {
     /// Whether this controller adds itself to the voter set (KIP-1186). Set by `controller.quorum.auto.join.enable`.
     /// Also set if `controller.quorum.voters` lists this controller and at least one other voter.
     pub auto_join: bool,
-    /// This node's controller endpoints.
+    /// The first of `controller.listener.names`, through which this node connects to the voters.
+    pub listener: String,
+    /// This node's controller endpoints, starting with that of `listener`.
     pub endpoints: Vec<voters_record::Endpoint>,
     /// `controller.quorum.voters`: the static voters, used while the log has no voter set.
     pub voters: Vec<Voter>,
@@ -86,12 +88,16 @@ impl RaftSetup {
             key: ReplicaKey { id: *id, directory: Uuid::ZERO },
             endpoint: Some(endpoint.clone()),
         };
+        let listener = config.controller_listener_name();
+        let mut endpoints: Vec<_> = config.listeners.iter().filter(|it| it.is_controller).map(endpoint).collect();
+        endpoints.sort_by_key(|endpoint| endpoint.name != listener);
         Self {
             node: config.node_id,
             cluster_id: config.cluster_id.clone(),
             log: config.metadata_log,
             log_dir: None,
-            endpoints: config.listeners.iter().filter(|listener| listener.is_controller).map(endpoint).collect(),
+            listener,
+            endpoints,
             is_controller: config.is_controller,
             auto_join: config.is_controller && (quorum.auto_join || is_listed),
             voters: voters.iter().map(voter).collect(),

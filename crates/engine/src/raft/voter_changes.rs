@@ -23,7 +23,7 @@ use super::leader::{Leader, Progress};
 use super::peers::ReplicaKey;
 use super::{Raft, RaftEvent, Role, messages, voters};
 use crate::effect::Effects;
-use crate::peer::{self, CallId, Endpoint};
+use crate::peer::{self, CallId};
 use crate::time::{Mono, Now};
 
 /// The name of the Raft feature in ApiVersions.
@@ -205,7 +205,7 @@ impl Raft {
             );
             return Err(VoterChangeError::new(ErrorCode::DuplicateVoter, message));
         }
-        let Some(to) = voter.endpoints.first().map(|e| Endpoint { host: e.host.clone(), port: e.port }) else {
+        let Some(to) = super::listeners::select(&voter.endpoints, &self.setup.listener) else {
             return Err(VoterChangeError::new(
                 ErrorCode::InvalidRequest,
                 "The request must include a listener for the new voter.",

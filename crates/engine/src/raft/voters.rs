@@ -97,11 +97,13 @@ pub(super) struct VoterHistory {
     static_voters: Vec<Voter>,
     /// The voter sets from the snapshot and the log, oldest first.
     in_log: Vec<(Offset, Voters)>,
+    /// The name of the listener through which this member connects to the voters.
+    listener: String,
 }
 
 impl VoterHistory {
-    pub(super) const fn new(static_voters: Vec<Voter>) -> Self {
-        Self { static_voters, in_log: Vec::new() }
+    pub(super) const fn new(static_voters: Vec<Voter>, listener: String) -> Self {
+        Self { static_voters, in_log: Vec::new(), listener }
     }
 
     /// Returns the latest `kraft.version` and voter set in the log.
@@ -148,6 +150,9 @@ impl VoterHistory {
             }
         }
         if has_changed {
+            for (member, entry) in voters.members.iter_mut().zip(voters.record.iter().flat_map(|it| &it.voters)) {
+                member.endpoint = super::listeners::select(&entry.endpoints, &self.listener);
+            }
             self.in_log.push((offset, voters));
         }
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::require_writable;
+use crate::access::Guard;
 use crate::batch::Batch;
 use crate::error::{ApiResult, Code};
 use crate::record::Key;
@@ -12,9 +13,11 @@ use crate::state::State;
 use crate::subject::{DEFAULT_CONTEXT, SubjectName};
 
 /// `GET /contexts`
-pub(super) fn list(state: &State, query: &Query) -> Response {
+pub(super) fn list(state: &State, query: &Query, guard: Guard<'_>) -> Response {
     let in_use = state.contexts().filter(|(name, context)| !context.is_empty() || state.is_declared(name));
-    let names: BTreeSet<&str> = in_use.map(|(name, _)| name).chain([DEFAULT_CONTEXT]).collect();
+    let visible =
+        in_use.filter(|(_, context)| !guard.is_restricted() || context.subjects.keys().any(|it| guard.can_see(it)));
+    let names: BTreeSet<&str> = visible.map(|(name, _)| name).chain([DEFAULT_CONTEXT]).collect();
     Response::json(&query.page.of(names))
 }
 

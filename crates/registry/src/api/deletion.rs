@@ -2,6 +2,7 @@
 
 use super::versions::select;
 use super::{Call, require_writable};
+use crate::access::Guard;
 use crate::batch::Batch;
 use crate::error::{ApiResult, Code};
 use crate::record::{Key, LogRecord};
@@ -27,7 +28,7 @@ pub(super) fn delete_subject(call: &Call<'_>) -> ApiResult<Decision> {
     let visibility = if is_permanent { Visibility::All } else { Visibility::Live };
     let versions = state.versions(subject, visibility);
     for version in &versions {
-        require_unreferenced(state, version, |it| it.is_visible(visibility) && it.subject != *subject)?;
+        require_unreferenced(state, version, call.guard, |it| it.is_visible(visibility) && it.subject != *subject)?;
     }
     let mut batch = Batch::new(state);
     if is_permanent {
@@ -56,7 +57,7 @@ pub(super) fn delete_version(call: &Call<'_>, selector: VersionSelector) -> ApiR
         return Err(Code::VersionSoftDeleted.with(message));
     }
     require_writable(state, subject)?;
-    require_unreferenced(state, version, |referrer| referrer.is_visible(visibility))?;
+    require_unreferenced(state, version, call.guard, |referrer| referrer.is_visible(visibility))?;
     let mut batch = Batch::new(state);
     if !is_permanent {
         batch.soft_delete_version(version);
@@ -72,15 +73,19 @@ pub(super) fn delete_version(call: &Call<'_>, selector: VersionSelector) -> ApiR
 pub(super) fn require_unreferenced(
     state: &State,
     version: &Version,
+    guard: Guard<'_>,
     is_blocking: impl Fn(&Version) -> bool,
 ) -> ApiResult<()> {
     let Some(referrer) = state.referrers(version).find(|&referrer| is_blocking(referrer)) else { return Ok(()) };
+    let name = if guard.can_see(&referrer.subject.name) {
+        format!("version {} of subject '{}'", referrer.number, referrer.subject)
+    } else {
+        "a version of another subject".to_owned()
+    };
     Err(Code::StillReferenced.with(format!(
-        "Version {} of subject '{}' is referenced by version {} of subject '{}'. Delete that version {}first.",
+        "Version {} of subject '{}' is referenced by {name}. Delete that version {}first.",
         version.number,
         version.subject,
-        referrer.number,
-        referrer.subject,
         if referrer.is_deleted { "permanently " } else { "" }
     )))
 }

@@ -1,10 +1,12 @@
 //! How a schema appears in a response.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use ottla_schema::{Format, Strictness};
 use serde::Serialize;
 
+use crate::access::Guard;
 use crate::content::Content;
 use crate::error::{ApiError, ApiResult};
 use crate::request::Query;
@@ -48,16 +50,25 @@ impl<'a> Entry<'a> {
     }
 
     /// Returns the complete entry, with the text that the `format` parameter asks for.
-    pub(super) fn formatted(state: &State, version: &'a Version, query: &Query) -> ApiResult<Self> {
+    pub(super) fn formatted(state: &State, version: &'a Version, query: &Query, guard: Guard<'_>) -> ApiResult<Self> {
         let mut entry = Self::stored(version);
-        entry.apply_format(state, &version.subject.context, query)?;
+        entry.apply_format(state, &version.subject.context, query, guard)?;
         Ok(entry)
     }
 
     /// Replaces the text with the one that the `format` parameter asks for.
-    pub(super) fn apply_format(&mut self, state: &State, context: &str, query: &Query) -> ApiResult<()> {
+    pub(super) fn apply_format(
+        &mut self,
+        state: &State,
+        context: &str,
+        query: &Query,
+        guard: Guard<'_>,
+    ) -> ApiResult<()> {
         if !is_reformatted(&self.content, query) {
             return Ok(());
+        }
+        if guard.is_restricted() {
+            check_references(state, context, &self.content, guard)?;
         }
         // A response has at most one reformatted schema, so this parse need not share an allowance.
         let parsed = state.parse(context, &self.content, Strictness::Stored, &Allowance::default());
@@ -67,6 +78,21 @@ impl<'a> Entry<'a> {
         }
         Ok(())
     }
+}
+
+/// Requires read access to all direct and indirect references, because a reformatted text reveals their content.
+fn check_references(state: &State, context: &str, content: &Content, guard: Guard<'_>) -> ApiResult<()> {
+    let (mut pending, mut seen) = (vec![(context, content)], BTreeSet::new());
+    while let Some((context, content)) = pending.pop() {
+        for reference in &content.references {
+            let (subject, number) = reference.target(context);
+            guard.check_read(&subject)?;
+            if let Some(target) = state.version(&subject, number).filter(|&it| seen.insert((&it.subject, number))) {
+                pending.push((&target.subject.context, &target.schema.content));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Returns whether the `format` parameter changes the text. Clients send it without knowing the schema's format, so a

@@ -4,6 +4,7 @@ use std::ops::Bound;
 
 use super::Call;
 use super::entry::Entry;
+use crate::access::Guard;
 use crate::error::{ApiError, ApiResult, Code};
 use crate::request::Query;
 use crate::response::{Response, to_json};
@@ -16,10 +17,10 @@ const ANY_CONTEXT: &str = ":*:";
 const MAX_LISTING_BYTES: usize = 128 << 20;
 
 /// `GET /subjects`
-pub(super) fn subjects(state: &State, query: &Query) -> Response {
+pub(super) fn subjects(state: &State, query: &Query, guard: Guard<'_>) -> Response {
     let is_deleted_only = query.flag("deletedOnly");
     let visibility = if is_deleted_only { Visibility::All } else { query.visibility() };
-    let mut names: Vec<String> = matching_subjects(state, query)
+    let mut names: Vec<String> = matching_subjects(state, query, guard)
         .into_iter()
         .filter(|subject| !is_deleted_only || subject.latest(Visibility::Live).is_none())
         .filter_map(|subject| subject.latest(visibility))
@@ -30,8 +31,8 @@ pub(super) fn subjects(state: &State, query: &Query) -> Response {
 }
 
 /// `GET /schemas`
-pub(super) fn schemas(state: &State, query: &Query) -> ApiResult<Response> {
-    let (visibility, subjects) = (query.visibility(), matching_subjects(state, query).into_iter());
+pub(super) fn schemas(state: &State, query: &Query, guard: Guard<'_>) -> ApiResult<Response> {
+    let (visibility, subjects) = (query.visibility(), matching_subjects(state, query, guard).into_iter());
     let versions = if query.flag("latestOnly") {
         query.page.of(subjects.filter_map(|subject| subject.latest(visibility)))
     } else {
@@ -69,7 +70,7 @@ pub(super) fn versions(call: &Call<'_>) -> ApiResult<Response> {
 }
 
 /// Returns the subjects that `subjectPrefix` selects. Without it or a context in the path, that is all of them.
-fn matching_subjects<'a>(state: &'a State, query: &Query) -> Vec<&'a Subject> {
+fn matching_subjects<'a>(state: &'a State, query: &Query, guard: Guard<'_>) -> Vec<&'a Subject> {
     let (wanted_context, prefix) = match query.get("subjectPrefix") {
         None => (query.path_context.as_deref(), ""),
         Some(text) => match (text.strip_prefix(ANY_CONTEXT), split_context(text)) {
@@ -81,7 +82,8 @@ fn matching_subjects<'a>(state: &'a State, query: &Query) -> Vec<&'a Subject> {
     let mut subjects = Vec::new();
     for (_, context) in state.contexts().filter(|(name, _)| wanted_context.is_none_or(|wanted| wanted == *name)) {
         let from_prefix = context.subjects.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
-        subjects.extend(from_prefix.take_while(|(name, _)| name.starts_with(prefix)).map(|(_, subject)| subject));
+        let matching = from_prefix.take_while(|(name, _)| name.starts_with(prefix));
+        subjects.extend(matching.filter(|(name, _)| guard.can_see(name)).map(|(_, subject)| subject));
     }
     subjects
 }

@@ -144,7 +144,7 @@ fn respond(call: &Call<'_>, number: i32, id: i32, content: &Content) -> ApiResul
         ts: None,
         deleted: None,
     };
-    entry.apply_format(call.state, &call.subject.context, call.query)?;
+    entry.apply_format(call.state, &call.subject.context, call.query, call.guard)?;
     Ok(Response::json(&entry))
 }
 

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::Call;
 use super::entry::{Entry, is_reformatted};
+use crate::access::Guard;
 use crate::error::{ApiResult, Code};
 use crate::request::{Query, SchemaView};
 use crate::response::Response;
@@ -14,72 +15,115 @@ use crate::state::{Context, State, Version};
 use crate::subject::SubjectName;
 
 /// Returns a schema that the requested context has, unless the response needs parsing or current state.
-pub(super) fn get_immediately(state: &State, key: SchemaKey, view: SchemaView, query: &Query) -> Option<Response> {
+pub(super) fn get_immediately(
+    state: &State,
+    key: SchemaKey,
+    view: SchemaView,
+    query: &Query,
+    guard: Guard<'_>,
+) -> Option<Response> {
     if !matches!(view, SchemaView::Entry | SchemaView::Text) || query.flag("fetchMaxId") {
         return None;
     }
-    let version = find_in_requested_context(state, key, query)?;
+    let version = find_in_requested_context(state, key, query, guard)?;
     if is_reformatted(&version.schema.content, query) {
         return None;
     }
-    respond(state, key, version, view, query).ok()
+    respond(state, key, version, view, query, guard).ok()
 }
 
-pub(super) fn get(state: &State, key: SchemaKey, view: SchemaView, query: &Query) -> ApiResult<Response> {
-    let found = find_in_requested_context(state, key, query).or_else(|| find_in_other_contexts(state, key, query));
+/// A schema counts only through the subjects that the client can see. Any other schema is reported as missing.
+pub(super) fn get(
+    state: &State,
+    key: SchemaKey,
+    view: SchemaView,
+    query: &Query,
+    guard: Guard<'_>,
+) -> ApiResult<Response> {
+    let found = find_in_requested_context(state, key, query, guard)
+        .or_else(|| find_in_other_contexts(state, key, query, guard));
     let version = found.ok_or_else(|| {
+        if let Some(hidden) = find_in_requested_context(state, key, query, Guard(None)) {
+            // Only the audit log learns of the denial.
+            drop(guard.check_read(&hidden.subject));
+        }
         Code::SchemaNotFound.with(match key {
             SchemaKey::Id(id) => format!("Schema {id} not found"),
             SchemaKey::Guid(guid) => format!("Schema {guid} not found"),
         })
     })?;
-    respond(state, key, version, view, query)
+    respond(state, key, version, view, query, guard)
 }
 
 /// The `subject` parameter selects the context, and which of the schema's versions is reported. It is not a filter.
-fn find_in_requested_context<'a>(state: &'a State, key: SchemaKey, query: &Query) -> Option<&'a Version> {
-    let subject = call_for_subject(state, query).subject;
+fn find_in_requested_context<'a>(
+    state: &'a State,
+    key: SchemaKey,
+    query: &Query,
+    guard: Guard<'_>,
+) -> Option<&'a Version> {
+    let subject = call_for_subject(state, query, guard).subject;
     let context = state.context(&subject.context)?;
-    find_in_subject(context, &subject.name, key).or_else(|| context.find(key))
+    find_in_subject(context, &subject.name, key, guard).or_else(|| find_in_context(context, key, guard))
 }
 
 /// A GUID means the same in every context. An id does not, so it counts only where the subject has it.
-fn find_in_other_contexts<'a>(state: &'a State, key: SchemaKey, query: &Query) -> Option<&'a Version> {
+fn find_in_other_contexts<'a>(
+    state: &'a State,
+    key: SchemaKey,
+    query: &Query,
+    guard: Guard<'_>,
+) -> Option<&'a Version> {
     match key {
-        SchemaKey::Guid(_) => state.contexts().find_map(|(_, context)| context.find(key)),
+        SchemaKey::Guid(_) => state.contexts().find_map(|(_, context)| find_in_context(context, key, guard)),
         SchemaKey::Id(_) => {
-            let call = Some(call_for_subject(state, query)).filter(|call| !call.is_qualified)?;
-            state.contexts().find_map(|(_, context)| find_in_subject(context, &call.subject.name, key))
+            let call = Some(call_for_subject(state, query, guard)).filter(|call| !call.is_qualified)?;
+            state.contexts().find_map(|(_, context)| find_in_subject(context, &call.subject.name, key, guard))
         }
     }
 }
 
 /// Resolves the `subject` parameter like a subject in the path.
-fn call_for_subject<'a>(state: &'a State, query: &'a Query) -> Call<'a> {
-    Call::new(state, query.get("subject").unwrap_or(""), query)
+fn call_for_subject<'a>(state: &'a State, query: &'a Query, guard: Guard<'a>) -> Call<'a> {
+    Call::new(state, query.get("subject").unwrap_or(""), query, guard)
 }
 
-fn find_in_subject<'a>(context: &'a Context, name: &str, key: SchemaKey) -> Option<&'a Version> {
-    if name.is_empty() { None } else { context.subjects.get(name)?.versions_with(key).next() }
+/// Like [`Context::find`], among the versions that the client can see.
+fn find_in_context<'a>(context: &'a Context, key: SchemaKey, guard: Guard<'_>) -> Option<&'a Version> {
+    match key {
+        SchemaKey::Id(id) => context.versions_with_id(id).rfind(|it| guard.can_see(&it.subject.name)),
+        SchemaKey::Guid(guid) => context.versions_with_guid(guid).find(|it| guard.can_see(&it.subject.name)),
+    }
 }
 
-fn respond(state: &State, key: SchemaKey, version: &Version, view: SchemaView, query: &Query) -> ApiResult<Response> {
+fn find_in_subject<'a>(context: &'a Context, name: &str, key: SchemaKey, guard: Guard<'_>) -> Option<&'a Version> {
+    if name.is_empty() || !guard.can_see(name) { None } else { context.subjects.get(name)?.versions_with(key).next() }
+}
+
+fn respond(
+    state: &State,
+    key: SchemaKey,
+    version: &Version,
+    view: SchemaView,
+    query: &Query,
+    guard: Guard<'_>,
+) -> ApiResult<Response> {
     Ok(match view {
         SchemaView::Entry => {
-            let entry = Entry { id: None, ..Entry::formatted(state, version, query)? };
+            let entry = Entry { id: None, ..Entry::formatted(state, version, query, guard)? };
             let max_id = query.flag("fetchMaxId").then(|| state.max_id(&version.subject.context));
             Response::json(&match key {
                 SchemaKey::Id(_) => Entry { max_id, ..entry },
                 SchemaKey::Guid(_) => Entry { subject: None, version: None, ..entry },
             })
         }
-        SchemaView::Text => Response::text(Entry::formatted(state, version, query)?.content.into_owned().text),
+        SchemaView::Text => Response::text(Entry::formatted(state, version, query, guard)?.content.into_owned().text),
         SchemaView::Subjects => {
-            let subjects: BTreeSet<_> = uses(state, version, query).into_iter().map(|it| it.subject).collect();
+            let subjects: BTreeSet<_> = uses(state, version, query, guard).into_iter().map(|it| it.subject).collect();
             Response::json(&query.page.of(subjects))
         }
-        SchemaView::Versions => Response::json(&query.page.of(uses(state, version, query))),
-        SchemaView::Ids => Response::json(&query.page.of(ids(state, version.schema.guid))),
+        SchemaView::Versions => Response::json(&query.page.of(uses(state, version, query, guard))),
+        SchemaView::Ids => Response::json(&query.page.of(ids(state, version.schema.guid, guard))),
     })
 }
 
@@ -90,12 +134,12 @@ struct SubjectVersion<'a> {
 }
 
 /// Returns the versions that share the id of `version`.
-fn uses<'a>(state: &'a State, version: &Version, query: &Query) -> BTreeSet<SubjectVersion<'a>> {
+fn uses<'a>(state: &'a State, version: &Version, query: &Query, guard: Guard<'_>) -> BTreeSet<SubjectVersion<'a>> {
     let context = state.context(&version.subject.context);
     let visibility = query.visibility();
     let versions = context.into_iter().flat_map(|context| context.versions_with_id(version.id));
     versions
-        .filter(|other| other.is_visible(visibility))
+        .filter(|other| other.is_visible(visibility) && guard.can_see(&other.subject.name))
         .map(|other| SubjectVersion { subject: &other.subject, version: other.number })
         .collect()
 }
@@ -106,7 +150,8 @@ struct ContextId<'a> {
     id: i32,
 }
 
-fn ids(state: &State, guid: Guid) -> BTreeSet<ContextId<'_>> {
+fn ids<'a>(state: &'a State, guid: Guid, guard: Guard<'_>) -> BTreeSet<ContextId<'a>> {
     let versions = state.contexts().flat_map(|(_, context)| context.versions_with_guid(guid));
-    versions.map(|version| ContextId { context: &version.subject.context, id: version.id }).collect()
+    let visible = versions.filter(|version| guard.can_see(&version.subject.name));
+    visible.map(|version| ContextId { context: &version.subject.context, id: version.id }).collect()
 }

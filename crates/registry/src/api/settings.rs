@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::deletion::require_unreferenced;
 use super::{describe, require_valid_name, require_writable};
+use crate::access::Guard;
 use crate::batch::Batch;
 use crate::config::{Config, ConfigUpdate, Mode};
 use crate::error::{ApiError, ApiResult, Code};
@@ -96,7 +97,10 @@ fn purge_for_import<'a>(state: &'a State, batch: &mut Batch<'a>, scope: &Subject
     }
     for subject in subjects {
         for version in subject.versions(Visibility::All) {
-            require_unreferenced(state, version, |referrer| !is_global && !scope.contains(&referrer.subject))?;
+            // An import needs the permission to administer, which covers all subjects.
+            require_unreferenced(state, version, Guard(None), |referrer| {
+                !is_global && !scope.contains(&referrer.subject)
+            })?;
         }
         if let Some(version) = subject.latest(Visibility::All) {
             batch.remove_versions(&version.subject);

@@ -13,18 +13,20 @@ use crate::subject::SubjectName;
 
 /// `GET /subjects/{subject}/versions/{version}`
 pub(super) fn get(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Response> {
-    Ok(Response::json(&Entry::formatted(call.state, find(call, selector)?, call.query)?))
+    Ok(Response::json(&Entry::formatted(call.state, find(call, selector)?, call.query, call.guard)?))
 }
 
 /// `GET /subjects/{subject}/versions/{version}/schema`
 pub(super) fn get_text(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Response> {
-    Ok(Response::text(Entry::formatted(call.state, find(call, selector)?, call.query)?.content.into_owned().text))
+    Ok(Response::text(
+        Entry::formatted(call.state, find(call, selector)?, call.query, call.guard)?.content.into_owned().text,
+    ))
 }
 
 /// `GET /subjects/{subject}/versions/{version}/referencedby`
 pub(super) fn list_referrers(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Response> {
     let visibility = call.query.visibility();
-    let referrers = call.state.referrers(find(call, selector)?);
+    let referrers = call.state.referrers(find(call, selector)?).filter(|it| call.guard.can_see(&it.subject.name));
     let ids: BTreeSet<i32> = referrers.filter(|it| it.is_visible(visibility)).map(|it| it.id).collect();
     Ok(Response::json(&call.query.page.of(ids)))
 }
@@ -43,7 +45,11 @@ pub(super) fn look_up(call: &Call<'_>, submission: &Submission) -> ApiResult<Res
         candidate.schema()?;
         Err(schema_not_found())
     })?;
-    Ok(Response::json(&Entry { ts: None, deleted: None, ..Entry::formatted(call.state, version, call.query)? }))
+    Ok(Response::json(&Entry {
+        ts: None,
+        deleted: None,
+        ..Entry::formatted(call.state, version, call.query, call.guard)?
+    }))
 }
 
 /// `GET /subjects/{subject}/metadata`
@@ -56,7 +62,7 @@ pub(super) fn find_by_metadata(call: &Call<'_>) -> ApiResult<Response> {
     let found = state.versions(subject, query.visibility()).into_iter().rfind(|version| {
         query.all("key").zip(query.all("value")).all(|(key, value)| version.schema.content.property(key) == Some(value))
     });
-    Ok(Response::json(&Entry::formatted(state, found.ok_or_else(schema_not_found)?, query)?))
+    Ok(Response::json(&Entry::formatted(state, found.ok_or_else(schema_not_found)?, query, call.guard)?))
 }
 
 /// Returns a version of exactly this subject.

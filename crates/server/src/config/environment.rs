@@ -2,13 +2,16 @@
 //! `apache/kafka` image (KIP-975).
 //!
 //! Client applications, the JVM launch scripts and Kubernetes also use the `KAFKA_` prefix, so a `KAFKA_*` variable is
-//! applied only if it names a broker property. Some properties exist for both brokers and clients, so all `KAFKA_*`
-//! variables are ignored unless at least one names a broker-only property. Values may be secrets, so
-//! `EnvironmentReport` contains no values, and the values of ignored variables are discarded.
+//! applied only if it names a broker property or looks like a TLS or SASL property.
+//!
+//! Some properties exist for both brokers and clients, so all `KAFKA_*` variables are ignored unless at least one names
+//! a broker-only property. Values may be secrets, so `EnvironmentReport` contains no values, and the values of ignored
+//! variables are discarded.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
-use ottla_engine::config::broker;
+use ottla_engine::config::{broker, is_security_property};
 use ottla_protocol::ids::Uuid;
 
 use super::{Origin, Sources, nearest};
@@ -22,6 +25,19 @@ const IMAGE_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// `OTTLA_*` variables that configure the command line rather than the node.
 const NOT_SETTINGS: [&str; 6] =
     ["OTTLA_BOOTSTRAP", "OTTLA_LOG", "OTTLA_LOG_FORMAT", "OTTLA_NO_EXPLORER", "OTTLA_REGISTRY", "OTTLA_WEB_DIR"];
+/// The directory in which the image looks for the files that [`SECRET_FILES`] name.
+const SECRETS_DIR: &str = "/etc/kafka/secrets";
+/// The image's variables that name a file, with the property that receives its path or, for a password, its content.
+const SECRET_FILES: [(&str, &str); 5] = [
+    ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
+    ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
+    ("KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password"),
+    ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
+    ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"),
+];
+const JAAS_FILE_ERROR: &str = "environment variable KAFKA_OPTS: Ottla does not read JAAS files; remove \
+    -Djava.security.auth.login.config, and set listener.name.<listener>.<mechanism>.sasl.jaas.config to the content of \
+    the file's KafkaServer section";
 /// Prefixes of broker properties that also exist in the Java client or librdkafka.
 const SHARED_WITH_CLIENTS: [&str; 13] = [
     "compression.",
@@ -62,6 +78,9 @@ impl Sources {
             .any(|key| broker::find(&key).is_some() && !is_shared_with_clients(&key));
         // Later variables override earlier ones. In alphabetical order, `OTTLA_*` comes last, so it takes precedence.
         for (name, value) in variables {
+            if name == "KAFKA_OPTS" && is_for_broker && value.contains("-Djava.security.auth.login.config") {
+                self.sasl_errors.push(JAAS_FILE_ERROR.to_owned());
+            }
             match classify(&name, &value, is_for_broker) {
                 Variable::Unrelated => {}
                 Variable::Ignored => report.ignored.push(name),
@@ -75,9 +94,26 @@ impl Sources {
                     report.applied.push(name.clone());
                     self.put(&key, value, Origin::Environment(name));
                 }
+                Variable::SecretFile(key) => {
+                    report.applied.push(name.clone());
+                    self.put_secret_file(key, &Path::new(SECRETS_DIR).join(value), Origin::Environment(name));
+                }
             }
         }
         report
+    }
+
+    fn put_secret_file(&mut self, key: &str, path: &Path, origin: Origin) {
+        let value = if key.ends_with(".password") {
+            std::fs::read_to_string(path).map(|content| content.trim_end_matches('\n').to_owned())
+        } else {
+            Ok(path.display().to_string())
+        };
+        match value {
+            Ok(value) => drop(self.put(key, value, origin)),
+            // The path is omitted, in case the variable holds the password itself by mistake.
+            Err(error) => self.tls_errors.push(format!("{origin}: cannot read this file in {SECRETS_DIR}: {error}")),
+        }
     }
 
     /// Adds the defaults that the `apache/kafka` image derives from its variables. Call after all other sources.
@@ -106,6 +142,8 @@ enum Variable {
     Ignored,
     Unknown(String),
     Property(String),
+    /// The variable names a file that supplies this property.
+    SecretFile(&'static str),
 }
 
 fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
@@ -129,7 +167,10 @@ fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
     let is_unset = value.is_empty() && matches!(key.as_str(), "listeners" | "advertised.listeners");
     if !is_for_broker || is_unset || is_service_link(name, value) || is_for_jvm(name) {
         Variable::Ignored
-    } else if broker::find(&key).is_some() {
+    } else if let Some((_, key)) = SECRET_FILES.iter().find(|(variable, _)| *variable == name) {
+        Variable::SecretFile(key)
+    } else if broker::find(&key).is_some() || (is_security_property(&key) && !broker::is_not_applicable(&key)) {
+        // Validation rejects an unknown security property, which must not be ignored.
         Variable::Property(key)
     } else if broker::is_not_applicable(&key) || key.starts_with("listener.name.") {
         Variable::Ignored

@@ -1,5 +1,6 @@
 //! Resolves the merged configuration sources into a node's settings.
 
+use ottla_access::SecurityProtocol;
 use ottla_engine::config::{ConfigError, NodeConfig, Properties, broker, broker_synonym, check_properties, names};
 
 use super::{Sources, nearest};
@@ -21,10 +22,13 @@ pub fn resolve(sources: &Sources) -> Result<Settings, Vec<String>> {
     let properties: Properties = sources.iter().map(|(key, entry)| (key.to_owned(), entry.value.clone())).collect();
     let mut warnings = sources.duplicate_warnings().to_vec();
     warnings.extend(check_properties(&properties).warnings.iter().map(|warning| format_error(sources, warning)));
-    match NodeConfig::from_properties(properties) {
-        Ok(node) => Ok(Settings { node, warnings }),
-        Err(errors) => Err(errors.iter().map(|error| format_error(sources, error)).collect()),
-    }
+    let node = NodeConfig::from_properties(properties)
+        .map_err(|errors| errors.iter().map(|error| format_error(sources, error)).collect::<Vec<_>>())?;
+    let protocols = || node.listeners.iter().map(|listener| listener.protocol);
+    let tls_errors = sources.tls_errors.iter().filter(|_| protocols().any(SecurityProtocol::uses_tls));
+    let sasl_errors = sources.sasl_errors.iter().filter(|_| protocols().any(SecurityProtocol::uses_sasl));
+    let errors: Vec<String> = tls_errors.chain(sasl_errors).cloned().collect();
+    if errors.is_empty() { Ok(Settings { node, warnings }) } else { Err(errors) }
 }
 
 /// Formats an error as `server.properties line 3: log.retention.ms: 'soon' is not a number`, with a suggestion if the

@@ -31,13 +31,19 @@ impl fmt::Display for Origin {
     }
 }
 
-/// A configuration value and its origin.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// A configuration value and its origin. `Debug` omits the value, which may be a secret.
+#[derive(Clone, PartialEq, Eq)]
 pub struct SourcedValue {
     /// The unparsed value.
     pub value: String,
     /// Where the value was set.
     pub origin: Origin,
+}
+
+impl fmt::Debug for SourcedValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SourcedValue").field("origin", &self.origin).finish_non_exhaustive()
+    }
 }
 
 /// An error reading the configuration file.
@@ -67,6 +73,10 @@ pub enum SourceError {
 pub struct Sources {
     values: BTreeMap<String, SourcedValue>,
     duplicate_warnings: Vec<String>,
+    /// Problems that are errors only if a listener uses TLS.
+    pub(super) tls_errors: Vec<String>,
+    /// Problems that are errors only if a listener uses SASL.
+    pub(super) sasl_errors: Vec<String>,
 }
 
 impl Sources {

@@ -27,13 +27,14 @@ mod log_queue;
 mod machine;
 mod pool;
 mod schema_validator;
+mod security_sink;
 mod timer;
 mod work;
 
 use std::collections::{HashMap, VecDeque};
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use crossbeam_utils::CachePadded;
 use ottla_engine::effect::Response;
@@ -63,6 +64,7 @@ pub use clock::{Clock, wall};
 pub use machine::StateMachine;
 pub use pool::Pool;
 pub(crate) use schema_validator::SchemaValidator;
+pub(crate) use security_sink::SecuritySink;
 
 /// The destination of a request's response.
 pub trait Responder: fmt::Debug + Send {
@@ -114,6 +116,7 @@ pub struct Driver {
     /// core limits the number of concurrent compaction rounds.
     cleaner_pool: Pool,
     peers: Peers,
+    security_sink: OnceLock<Weak<dyn SecuritySink>>,
     state: watch::Sender<NodeState>,
     steps: AtomicU64,
     coalescer: CachePadded<Coalescer>,
@@ -179,6 +182,7 @@ impl Driver {
             jobs: Pool::new("jobs", MIN_JOB_THREADS.max(cores), runtime.clone()),
             cleaner_pool: Pool::new("cleaning", usize::MAX, runtime.clone()),
             peers,
+            security_sink: OnceLock::new(),
             state: watch::Sender::new(NodeState::Starting),
             steps: AtomicU64::new(0),
             coalescer: CachePadded::default(),
@@ -199,6 +203,17 @@ impl Driver {
     /// driver.
     pub(crate) fn set_schema_validator(&self, validator: Weak<dyn SchemaValidator>) {
         self.checks.schema_validator.get_or_init(|| validator);
+    }
+
+    /// Sets the receiver of denials and security changes. The reference is weak because the receiver uses the driver.
+    pub(crate) fn set_security_sink(&self, sink: Weak<dyn SecuritySink>) {
+        self.security_sink.get_or_init(|| sink);
+    }
+
+    fn with_security_sink(&self, call: impl FnOnce(&dyn SecuritySink)) {
+        if let Some(sink) = self.security_sink.get().and_then(Weak::upgrade) {
+            call(&*sink);
+        }
     }
 
     /// Returns the connections to other nodes.
@@ -446,6 +461,7 @@ impl Driver {
     /// in `work`.
     fn execute(self: &Arc<Self>, work: &mut Work, reports: &mut Vec<Input>) {
         work.calls.drain(..).for_each(|queue| queue.wake());
+        work.denials.drain(..).for_each(|denial| self.with_security_sink(|sink| sink.on_denied(&denial)));
         let mut responses = work.responses.drain(..).peekable();
         while let Some((responder, response)) = responses.next() {
             let connection = responder.connection();
@@ -553,6 +569,8 @@ fn route_effect(
             };
             return work.calls.push(driver.peers.enqueue(*call, on_response));
         }
+        Effect::Denied(denial) => return work.denials.push(*denial),
+        Effect::SecurityChanged(change) => return driver.with_security_sink(|sink| sink.on_changed(change)),
         Effect::Ready => return work.state = Some(NodeState::Ready),
         Effect::Stopped { broker_epoch } => return work.state = Some(NodeState::Stopped(broker_epoch)),
         Effect::Fatal(reason) => return work.state = Some(NodeState::Failed(reason)),

@@ -66,7 +66,7 @@ fn drive(
     let (seen, inputs) = channel();
     let machine = Script { seen, deadline: None, handler };
     let clock = Clock::start();
-    let peers = Peers::new("ottla-1", Handle::current());
+    let peers = Peers::new("ottla-1", crate::peers::Connectors::default(), Handle::current());
     let driver = Driver::new(Box::new(machine), Box::new(NoopObserver), storage, clock, peers, 2, &Handle::current());
     (driver, inputs)
 }
@@ -193,6 +193,8 @@ fn request(id: u64, connection: u64) -> Box<Request> {
             listener: Arc::from("PLAINTEXT"),
             dialled: (Arc::from("localhost"), 9092),
             peer: Arc::from("peer"),
+            address: [127, 0, 0, 1].into(),
+            principal: ottla_access::Principal::anonymous(),
         }),
         client_id: None,
         version: 0,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_engine::effect::{CheckJob, Response};
+use ottla_engine::effect::{CheckJob, Denial, Response};
 use ottla_protocol::log::{DiskJob, Ticket};
 
 use super::log_queue::LogQueue;
@@ -14,6 +14,8 @@ use crate::peers::Queue;
 pub(super) struct Work {
     /// Responses to deliver.
     pub(super) responses: Vec<(Box<dyn Responder>, Response)>,
+    /// Denials to write to the audit log.
+    pub(super) denials: Vec<Denial>,
     /// Records to validate.
     pub(super) checks: Vec<(Ticket, Vec<CheckJob>)>,
     /// Jobs that may run in any order.

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use ottla_access::acl::{Operation, ResourceType};
 use ottla_engine::group::lag::{BlockingTransaction, GroupLag, PartitionLag, Trend, Verdict};
 use ottla_engine::group::{GroupReport, Rebalance};
 use ottla_protocol::ids::{NodeId, Offset};
@@ -14,10 +15,11 @@ use serde_json::{Value, json};
 
 use super::HttpState;
 use crate::lag::Measurement;
+use crate::security::http::Client;
 
-/// `GET api/v1/groups`: every group of the cluster.
-pub(super) async fn list(State(http_state): State<HttpState>) -> Response {
-    let Some(measurement) = measure(&http_state, None).await else { return shutting_down() };
+/// `GET api/v1/groups`: every group of the cluster that the client may describe.
+pub(super) async fn list(State(http_state): State<HttpState>, Extension(client): Extension<Client>) -> Response {
+    let Some(measurement) = measure(&http_state, &client, None).await else { return shutting_down() };
     let reports = http_state.driver.groups();
     let reports: BTreeMap<_, _> = reports.iter().map(|report| (&report.id, report)).collect();
     let groups = measurement.groups.iter().map(|lag| summary(lag, reports.get(&lag.group.id).copied(), &measurement));
@@ -25,8 +27,15 @@ pub(super) async fn list(State(http_state): State<HttpState>) -> Response {
 }
 
 /// `GET api/v1/groups/{id}`: one group, with per-partition details.
-pub(super) async fn describe(State(http_state): State<HttpState>, Path(id): Path<String>) -> Response {
-    let Some(measurement) = measure(&http_state, Some(id.clone())).await else { return shutting_down() };
+pub(super) async fn describe(
+    State(http_state): State<HttpState>,
+    Extension(client): Extension<Client>,
+    Path(id): Path<String>,
+) -> Response {
+    if !client.authorize(Operation::Describe, ResourceType::Group, &id) {
+        return error(StatusCode::FORBIDDEN, &format!("this request needs DESCRIBE on group '{id}'"));
+    }
+    let Some(measurement) = measure(&http_state, &client, Some(id.clone())).await else { return shutting_down() };
     let Some(lag) = measurement.groups.first() else {
         return if measurement.covers(&id) {
             error(StatusCode::NOT_FOUND, &format!("group '{id}' does not exist"))
@@ -43,10 +52,32 @@ pub(super) async fn describe(State(http_state): State<HttpState>, Path(id): Path
 
 /// Measures the lag in a separate task. Otherwise a client could cancel measurements by disconnecting, and so bypass
 /// the lag monitor's limit on how often it measures.
-async fn measure(http_state: &HttpState, only: Option<String>) -> Option<Measurement> {
+async fn measure(http_state: &HttpState, client: &Client, only: Option<String>) -> Option<Measurement> {
     let monitor = Arc::clone(&http_state.lag);
     let filter = move |id: &str| only.as_deref().is_none_or(|only| only == id);
-    tokio::spawn(async move { monitor.measure_with_time_lag(filter).await }).await.ok()
+    let mut measurement = tokio::spawn(async move { monitor.measure_with_time_lag(filter).await }).await.ok()?;
+    if client.is_restricted() {
+        redact(&mut measurement.groups, client);
+    }
+    Some(measurement)
+}
+
+/// Removes the groups, topics and transactions that the client may not describe.
+fn redact(groups: &mut Vec<GroupLag>, client: &Client) {
+    let can_see = |resource_type, name: &str| client.may(Operation::Describe, resource_type, name);
+    groups.retain(|lag| can_see(ResourceType::Group, &lag.group.id));
+    let mut topics = BTreeMap::new();
+    for group in groups {
+        group.partitions.retain(|lag| {
+            let topic = &lag.partition.topic;
+            *topics.entry(topic.clone()).or_insert_with(|| can_see(ResourceType::Topic, topic))
+        });
+        for lag in &mut group.partitions {
+            lag.blocked_by.take_if(|transaction| {
+                transaction.status.transactional_id().is_some_and(|id| !can_see(ResourceType::TransactionalId, id))
+            });
+        }
+    }
 }
 
 fn shutting_down() -> Response {

@@ -1,5 +1,7 @@
 //! The node's Prometheus metrics.
 
+mod security;
+
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,6 +15,7 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::{Registry, Unit};
 
+use self::security::SecurityCollector;
 use super::exposition::{Format, to_prometheus_text};
 use crate::descriptors::Descriptors;
 use crate::driver::Driver;
@@ -20,6 +23,7 @@ use crate::lag::LagMonitor;
 use crate::net::Net;
 use crate::observe::{Counters, DROPPED_LOG_LINES};
 use crate::registry::Registry as SchemaRegistry;
+use crate::security::Security;
 
 /// The registry of all of a node's metrics.
 #[derive(Debug)]
@@ -37,6 +41,7 @@ impl Metrics {
         descriptors: Arc<Descriptors>,
         lag: Arc<LagMonitor>,
         schemas: Arc<SchemaRegistry>,
+        security: Arc<Security>,
     ) -> Self {
         let mut registry = Registry::with_prefix("ottla");
         registry.register(
@@ -51,6 +56,7 @@ impl Metrics {
             counters.ack_seconds.clone(),
         );
         registry.register_collector(Box::new(NodeCollector { counters, net, driver, descriptors, lag, schemas }));
+        registry.register_collector(Box::new(SecurityCollector(security)));
         Self { registry }
     }
 
@@ -175,6 +181,17 @@ impl NodeCollector {
             "Connections that the node closed because of an invalid request, a client \
              stalling under memory pressure, or max.connections.per.ip",
             net.connections_rejected,
+        )?;
+        out.counter("requests_throttled", "Requests whose client was delayed by a quota", net.throttled_requests)?;
+        out.counter_seconds(
+            "throttle_time",
+            "Total delay that quotas imposed on clients",
+            net.throttle_time_ms as f64 / 1000.0,
+        )?;
+        out.counter(
+            "connections_throttled",
+            "Connections that exceeded a connection rate limit",
+            net.throttled_connections,
         )?;
         out.gauge("connections", "Open connections on broker and controller listeners", net.connections as u64)?;
         out.gauge(
@@ -454,6 +471,12 @@ impl MetricWriter<'_> {
         let metric = ConstCounter::new(value);
         let encoder = self.encoder.encode_descriptor(name, help, None, metric.metric_type())?;
         metric.encode(encoder)
+    }
+
+    /// Encodes a counter of a duration.
+    fn counter_seconds(&mut self, name: &str, help: &str, value: f64) -> fmt::Result {
+        let encoder = self.encoder.encode_descriptor(name, help, Some(&Unit::Seconds), MetricType::Counter)?;
+        ConstCounter::new(value).encode(encoder)
     }
 
     /// Encodes a gauge with one sample per label set.

@@ -1,18 +1,21 @@
 //! The HTTP endpoint: metrics, health probes, consumer groups, and any routes that the binary using this crate adds.
 
+mod access;
 mod allowed_hosts;
 mod exposition;
 mod groups;
 mod listener;
 mod metrics;
+mod strangers;
 mod view;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::middleware::from_fn_with_state;
+use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use tokio::net::TcpListener;
@@ -23,12 +26,17 @@ use crate::lag::LagMonitor;
 use crate::net::Net;
 use crate::observe::Counters;
 use crate::registry::Registry;
+use crate::security::Security;
+use crate::security::http::HttpPort;
 
 pub use allowed_hosts::AllowedHosts;
 pub use exposition::Format;
 pub(crate) use listener::{ConnectionLimits, serve_router};
 pub use metrics::Metrics;
 pub use view::NodeView;
+
+/// Closes idle connections to a secured port. It exceeds the usual intervals between scrapes.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(150);
 
 /// The state shared by the HTTP handlers.
 #[derive(Debug, Clone)]
@@ -37,6 +45,8 @@ pub struct HttpState {
     lag: Arc<LagMonitor>,
     metrics: Arc<Metrics>,
     max_connections: usize,
+    /// Whether the probes, which need no login, omit the reason for a failure.
+    hides_reasons: bool,
 }
 
 impl HttpState {
@@ -48,19 +58,35 @@ impl HttpState {
         counters: Arc<Counters>,
         descriptors: Arc<Descriptors>,
         registry: Arc<Registry>,
+        security: Arc<Security>,
     ) -> Self {
         let max_connections = descriptors.shares.http_connections;
         let (driver, lag) = (Arc::clone(&node.driver), Arc::clone(&node.lag));
-        let metrics =
-            Arc::new(Metrics::new(counters, net, Arc::clone(&driver), descriptors, Arc::clone(&lag), registry));
-        Self { driver, lag, metrics, max_connections }
+        let hides_reasons = security.http.as_ref().is_some_and(|port| port.is_node_secured);
+        let metrics = Arc::new(Metrics::new(
+            counters,
+            net,
+            Arc::clone(&driver),
+            descriptors,
+            Arc::clone(&lag),
+            registry,
+            security,
+        ));
+        Self { driver, lag, metrics, max_connections, hides_reasons }
     }
 }
 
 /// Serves the built-in routes and `extra_routes`. The server keeps running during shutdown, so that a stopping node can
-/// still be monitored.
-pub fn serve(sockets: Vec<TcpListener>, http_state: HttpState, extra_routes: Router, allowed_hosts: AllowedHosts) {
-    let limits = ConnectionLimits { max_connections: http_state.max_connections, idle_timeout: None };
+/// still be monitored. [`access`] protects every route.
+pub(crate) fn serve(
+    sockets: Vec<TcpListener>,
+    security: Arc<HttpPort>,
+    http_state: HttpState,
+    extra_routes: Router,
+    allowed_hosts: AllowedHosts,
+) {
+    let idle_timeout = security.is_secured().then_some(IDLE_TIMEOUT);
+    let limits = ConnectionLimits { max_connections: http_state.max_connections, idle_timeout };
     let router = Router::new()
         .route("/metrics", get(get_metrics))
         .route("/api/v1/groups", get(groups::list))
@@ -69,8 +95,9 @@ pub fn serve(sockets: Vec<TcpListener>, http_state: HttpState, extra_routes: Rou
         .route("/readyz", get(readyz))
         .with_state(http_state)
         .merge(extra_routes)
+        .layer(from_fn(access::check))
         .layer(from_fn_with_state(Arc::new(allowed_hosts), allowed_hosts::check));
-    serve_router(sockets, &router, limits);
+    serve_router(sockets, &security, &router, limits);
 }
 
 async fn get_metrics(State(http_state): State<HttpState>, headers: HeaderMap) -> Response {
@@ -90,7 +117,7 @@ async fn healthz(State(http_state): State<HttpState>) -> Response {
     } else {
         StatusCode::OK
     };
-    (status, describe(&state) + "\n").into_response()
+    (status, describe(&state, &http_state) + "\n").into_response()
 }
 
 /// The readiness probe: 200 while the node is serving clients.
@@ -100,14 +127,15 @@ async fn readyz(State(http_state): State<HttpState>) -> Response {
         return (StatusCode::SERVICE_UNAVAILABLE, "fenced or shutting down\n").into_response();
     }
     let status = if state == NodeState::Ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    (status, describe(&state) + "\n").into_response()
+    (status, describe(&state, &http_state) + "\n").into_response()
 }
 
-fn describe(state: &NodeState) -> String {
+fn describe(state: &NodeState, http_state: &HttpState) -> String {
     match state {
         NodeState::Starting => "starting".to_owned(),
         NodeState::Ready => "ready".to_owned(),
         NodeState::Stopped(_) => "stopped".to_owned(),
+        NodeState::Failed(_) if http_state.hides_reasons => "failed".to_owned(),
         NodeState::Failed(reason) => format!("failed: {reason}"),
         NodeState::IdTaken => "failed: another node has the same node id".to_owned(),
     }

@@ -111,29 +111,62 @@ async fn broker_lists_all_nodes_but_controller_lists_only_controllers() {
         node_ids: Some([1, 3, 8].into()),
         is_remote: false,
     };
-    assert_eq!(find_cluster(&[at], "").await.unwrap(), cluster);
+    assert_eq!(find_cluster(&Connectors::default(), &[at], "").await.unwrap(), cluster);
 
     let at = start(FakeNode::Controller);
     let controllers = vec![at.clone(), endpoint("c8", 9093), endpoint("c9", 9093)];
     let cluster = Cluster { controllers, controller_ids: [8, 9].into(), node_ids: None, ..cluster };
-    assert_eq!(find_cluster(&[at], "").await.unwrap(), cluster);
+    assert_eq!(find_cluster(&Connectors::default(), &[at], "").await.unwrap(), cluster);
 }
 
 #[tokio::test]
 async fn broker_without_controller_endpoints_is_not_retried() {
     let at = start(FakeNode::Broker(false));
-    let error = find_cluster(std::slice::from_ref(&at), "").await.unwrap_err().to_string();
+    let error = find_cluster(&Connectors::default(), std::slice::from_ref(&at), "").await.unwrap_err().to_string();
     assert!(error.contains(&at.port.to_string()) && error.contains("--controller-port"), "{error}");
     // Discovery falls through to the next node.
-    assert!(find_cluster(&[at, start(FakeNode::Controller)], "").await.is_ok());
+    assert!(find_cluster(&Connectors::default(), &[at, start(FakeNode::Controller)], "").await.is_ok());
 }
 
 #[tokio::test]
 async fn unavailable_node_is_retried() {
     let (socket, at) = port();
     let listener = socket.listen(8).unwrap();
-    let lookup = tokio::spawn(async move { find_cluster(&[at], "").await });
+    let lookup = tokio::spawn(async move { find_cluster(&Connectors::default(), &[at], "").await });
     drop(listener.accept().await.unwrap());
     serve(FakeNode::Controller, listener);
     assert_eq!(lookup.await.unwrap().unwrap().id, "abc");
+}
+
+#[tokio::test]
+async fn unusable_settings_never_connect() {
+    let error = ottla_client::transport::SecurityConfigError { key: "ssl.x".into(), message: "wrong".into() };
+    let (brokers, at) = (Connector::unusable(error), start(FakeNode::Controller));
+    let error = Connection::open(&brokers, &at, "test".into()).await.unwrap_err();
+    assert!(error.is_rejection() && error.to_string().contains("ssl.x"), "{error}");
+    assert!(find_cluster(&Connectors { brokers, controllers: Connector::default() }, &[at], "").await.is_ok());
+}
+
+#[tokio::test]
+async fn tls_rejection_is_not_followed_by_plaintext() {
+    /// A TLS record with the fatal alert `handshake_failure`.
+    const ALERT: [u8; 7] = [21, 3, 3, 0, 2, 2, 40];
+    let authority = ottla_tls::generate::Authority::new("test").unwrap();
+    let properties = [
+        ("security.protocol", "SSL"),
+        ("ssl.truststore.type", "PEM"),
+        ("ssl.truststore.certificates", authority.certificate_pem()),
+    ];
+    let brokers = Connector::from_properties(&properties.map(|(key, value)| (key.into(), value.into())).into());
+    let connectors = Connectors { brokers: brokers.unwrap(), controllers: Connector::default() };
+    let (socket, at) = port();
+    let listener = socket.listen(8).unwrap();
+    let impostor = async {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        stream.write_all(&ALERT).await.unwrap();
+        serve(FakeNode::Controller, listener);
+        stream
+    };
+    let (result, _stream) = tokio::join!(query_any_listener(&connectors, &at, QUERY_TIMEOUT), impostor);
+    assert!(!result.unwrap_err().is_retriable());
 }

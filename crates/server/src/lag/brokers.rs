@@ -33,7 +33,7 @@ impl Brokers {
     pub(super) fn new(metadata: &Metadata, endpoints: &Endpoints) -> Self {
         let session = |id, broker| Session {
             endpoint: endpoints.for_broker(id, broker),
-            connection: Reconnecting::new(CLIENT_ID),
+            connection: Reconnecting::new(CLIENT_ID, endpoints),
         };
         Self { sessions: metadata.brokers.iter().map(|(id, broker)| (*id, session(*id, broker))).collect() }
     }

@@ -7,32 +7,35 @@
 //! |---|---|
 //! | serving | yes, if the memory budget allows |
 //! | a frame is deferred | no: the frame waits for earlier responses, or for a permit if it is expensive to decode |
+//! | muted by a quota | no: the connection waits for its throttle time |
 //! | draining, after EOF or a close signal | no: the connection closes once the outstanding responses are sent |
 
 use std::future::{Future, poll_fn};
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
-use std::time::Duration;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
 
+use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
 use ottla_engine::effect::Response;
+use ottla_engine::input::Origin;
 use ottla_engine::{Input, Mono};
 use ottla_protocol::frame::encode_response;
-use tokio::io::AsyncReadExt as _;
-use tokio::net::TcpStream;
-use tokio::net::tcp::OwnedReadHalf;
+use ottla_sasl::Mechanism;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Sleep;
 
 use super::Net;
+use super::authentication::{self, Authentication};
 use super::frame::{Frame, FrameError, FrameReader, MAX_READ};
 use super::outbox::Outcome;
 use super::registry::Registration;
 use super::request::{self, Incoming};
 use super::split_request;
+use super::transport::Transport;
 use super::writer::{WriteStatus, Writer};
 
 /// The maximum number of in-flight requests per connection.
@@ -49,8 +52,11 @@ pub(super) enum CloseReason {
     #[error("closed by the peer or lost")]
     Disconnected,
     /// The node closed the connection after sending its last response.
-    #[error("closed for shutdown")]
+    #[error("closed for shutdown, or because its user was deleted")]
     Finished,
+    /// SASL authentication failed or expired. Failures are already in the audit log.
+    #[error("{0}")]
+    Unauthenticated(String),
     /// An unexpected I/O error, for example from a segment file that a response was reading.
     #[error("I/O error: {0}")]
     Io(io::Error),
@@ -82,8 +88,14 @@ impl From<io::Error> for CloseReason {
 /// The state of one connection's task.
 pub(super) struct Connection {
     net: Arc<Net>,
-    stream: OwnedReadHalf,
+    transport: Transport,
     registration: Registration,
+    /// The connection's details, with the client's principal.
+    origin: Arc<Origin>,
+    /// `None` on a listener without SASL.
+    authentication: Option<Box<Authentication>>,
+    /// When a quota unmutes the connection, as of the current round.
+    muted_until: Option<Mono>,
     reader: FrameReader,
     writer: Writer,
     /// A complete frame that cannot be submitted yet.
@@ -102,15 +114,16 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub(super) fn new(net: Arc<Net>, stream: TcpStream, registration: Registration) -> Self {
+    pub(super) fn new(net: Arc<Net>, transport: Transport, registration: Registration) -> Self {
         let reader = FrameReader::new(Arc::clone(&net.budget), net.limits.max_frame_bytes);
         let writer = Writer::new(Arc::clone(&net.budget));
         let last_progress = net.clock.mono();
-        let (stream, socket) = stream.into_split();
-        registration.peer.outbox.open(socket);
         Self {
             net,
-            stream,
+            transport,
+            origin: Arc::clone(&registration.peer.origin),
+            authentication: None,
+            muted_until: None,
             registration,
             reader,
             writer,
@@ -124,15 +137,25 @@ impl Connection {
         }
     }
 
+    /// Makes the client authenticate with SASL before its requests are served.
+    pub(super) fn require_authentication(&mut self, authentication: Authentication) {
+        self.reader.set_max_frame(self.net.limits.max_unauthenticated_frame_bytes);
+        self.authentication = Some(Box::new(authentication));
+    }
+
+    pub(super) fn set_principal(&mut self, principal: Principal) {
+        self.origin = Arc::new(Origin { principal, ..Origin::clone(&self.origin) });
+    }
+
     /// Serves the connection until it closes.
-    pub(super) async fn serve(mut self) {
+    pub(super) async fn serve(mut self: Box<Self>) {
         let reason = self.run().await;
         let now = self.net.clock.mono();
         match &reason {
             CloseReason::Disconnected | CloseReason::Finished => {
                 tracing::debug!(peer = &*self.registration.peer.origin.peer, "connection {reason}")
             }
-            CloseReason::Idle => {
+            CloseReason::Idle | CloseReason::Unauthenticated(_) => {
                 tracing::debug!(peer = &*self.registration.peer.origin.peer, "connection closed: {reason}")
             }
             CloseReason::Io(_) | CloseReason::Frame(_) | CloseReason::Rejected(_) | CloseReason::Stalled => {
@@ -151,7 +174,12 @@ impl Connection {
         let mut idle = Box::pin(tokio::time::sleep(self.net.limits.max_idle));
         let mut rounds = 0;
         loop {
-            let has_waited = match self.round() {
+            let started = self.registration.peer.throttle.is_timed().then(Instant::now);
+            let round = self.round();
+            if let Some(started) = started {
+                self.registration.peer.throttle.add_busy_time(started.elapsed());
+            }
+            let has_waited = match round {
                 Ok(true) => false,
                 Ok(false) => match track_pending(self.wait(&mut idle)).await {
                     (Ok(()), has_waited) => has_waited,
@@ -180,6 +208,8 @@ impl Connection {
         if self.registration.peer.must_finish() {
             self.drain(CloseReason::Finished);
         }
+        self.check_authentication_deadline()?;
+        self.muted_until = self.registration.peer.throttle.muted_until(&self.net.clock);
         let has_more = self.read()?;
         self.submit_frames();
         let has_sent = self.send_responses()?;
@@ -196,16 +226,24 @@ impl Connection {
             let frame = match self.deferred.take().map_or_else(|| self.reader.next_frame(), |frame| Ok(Some(frame))) {
                 Ok(Some(frame)) => frame,
                 Ok(None) => break,
+                Err(FrameError::TooLarge { size, max }) if max < self.net.limits.max_frame_bytes => {
+                    let reason = format!("request size {size} exceeds sasl.server.max.receive.size ({max})");
+                    self.drain(CloseReason::Rejected(reason));
+                    break;
+                }
                 Err(error) => {
                     self.drain(error.into());
                     break;
                 }
             };
+            // The previous frame may have exceeded a quota.
+            self.muted_until =
+                self.muted_until.or_else(|| self.registration.peer.throttle.muted_until(&self.net.clock));
             if !self.may_submit(&frame) {
                 self.deferred = Some(frame);
                 break;
             }
-            match request::decode(&self.net, &self.registration.peer, frame, None) {
+            match request::decode(&self.net, &self.registration.peer, &self.origin, frame, None) {
                 Ok(Incoming::Request(request, responder)) => batch.push((request, responder)),
                 Ok(Incoming::Split(request)) => split = Some(request),
                 Ok(Incoming::Completed) => {}
@@ -216,7 +254,10 @@ impl Connection {
                 Err(reason) => self.drain(CloseReason::Rejected(reason)),
             }
         }
-        if !batch.is_empty() {
+        if !batch.is_empty() && self.registration.peer.throttle.is_timed() {
+            // A deferred step would not count towards this connection's request quota.
+            self.net.driver.submit(batch);
+        } else if !batch.is_empty() {
             self.net.driver.submit_coalesced(self.registration.peer.origin.connection, batch);
         }
         if let Some(request) = split {
@@ -226,12 +267,53 @@ impl Connection {
 
     /// Whether a request may be submitted now. Most requests must wait for earlier requests to complete, in order to
     /// observe their effects. Requests also wait while the client is not reading its responses, because each response
-    /// holds memory or open files. Always false for an expensive request: the method `wait` submits such a request
-    /// after acquiring a permit.
+    /// holds memory or open files. Always false for an expensive request and for authentication, which the method
+    /// `wait` handles.
     fn may_submit(&self, frame: &Frame) -> bool {
         let outbox = &self.registration.peer.outbox;
         let has_capacity = outbox.in_flight() < MAX_IN_FLIGHT && self.writer.is_empty();
-        has_capacity && !request::is_expensive(frame) && outbox.may_pipeline(request::pipelined_api(frame))
+        let is_ordinary = !request::is_expensive(frame) && !self.is_for_authentication(frame);
+        has_capacity && is_ordinary && self.muted_until.is_none() && outbox.may_pipeline(request::pipelined_api(frame))
+    }
+
+    fn is_for_authentication(&self, frame: &Frame) -> bool {
+        self.authentication.as_ref().is_some_and(|authentication| authentication.intercepts(frame, &self.net))
+    }
+
+    fn check_authentication_deadline(&self) -> Result<(), CloseReason> {
+        match &self.authentication {
+            Some(it) if self.draining.is_none() && it.deadline().is_some_and(|at| self.net.clock.mono() >= at) => {
+                Err(CloseReason::Unauthenticated(it.audit(&self.net, "SASL authentication timed out".into())))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Passes a frame to the SASL state machine, and queues its response.
+    async fn authenticate(&mut self, frame: Frame) -> Result<(), CloseReason> {
+        let Some(authentication) = &mut self.authentication else { return Ok(()) };
+        let (net, deadline) = (&self.net, authentication.deadline());
+        let deleted_users = net.deleted_users.load(Ordering::SeqCst);
+        let authentication::Outcome { response, authenticated, failure } = tokio::select! {
+            outcome = authentication.handle(frame.bytes, net) => outcome,
+            () = sleep_until(net, deadline), if deadline.is_some() => return Ok(()),
+        };
+        response.map(|response| self.writer.push(response)).transpose()?;
+        if let Some(reason) = failure {
+            self.drain(CloseReason::Unauthenticated(reason));
+        }
+        if let Some((mechanism, principal)) = authenticated {
+            if mechanism != Mechanism::OAuthBearer {
+                self.registration.peer.password_login.get_or_init(|| principal.clone());
+                // The user may have been deleted after its password was checked. If not, the client reconnects.
+                if self.net.deleted_users.load(Ordering::SeqCst) != deleted_users {
+                    self.registration.peer.finish();
+                }
+            }
+            self.reader.set_max_frame(self.net.limits.max_frame_bytes);
+            self.set_principal(principal);
+        }
+        Ok(())
     }
 
     /// Sends the responses that are next in request order and complete. Returns true if there is more to send, or if
@@ -259,14 +341,18 @@ impl Connection {
             return Ok(has_responses && has_deferred);
         }
         let before = self.writer.sent_bytes();
-        let status = self.writer.write(self.stream.as_ref())?;
-        let has_sent = self.writer.sent_bytes() > before;
+        let status = self.writer.write(&mut self.transport)?;
+        let has_sent = self.writer.sent_bytes() > before || status == WriteStatus::All;
         self.has_progressed |= has_sent;
         Ok(status == WriteStatus::LimitReached || ((has_responses || has_sent) && has_deferred))
     }
 
+    const fn wants_requests(&self) -> bool {
+        self.deferred.is_none() && self.draining.is_none() && self.muted_until.is_none()
+    }
+
     fn may_read(&mut self) -> bool {
-        let wants = self.deferred.is_none() && self.draining.is_none();
+        let wants = self.wants_requests();
         self.is_waiting_for_memory = wants && !self.reader.may_read();
         wants && !self.is_waiting_for_memory
     }
@@ -281,15 +367,12 @@ impl Connection {
         if self.reader.has_frame() || !self.may_read() || (permit.is_none() && self.reader.is_large()) {
             return Ok(false);
         }
-        let Self { reader, stream, .. } = self;
+        let Self { reader, transport, .. } = self;
         let (bytes, capacity) = reader.fill(|buffer| {
             let capacity = buffer.remaining_mut();
-            let read = std::pin::pin!(stream.read_buf(buffer));
-            // Unlike `try_read_buf`, `read_buf` clears readiness after a short read, which saves a system call. A no-op
-            // waker is enough here, because `wait` registers the task's waker.
-            match read.poll(&mut Context::from_waker(Waker::noop())) {
-                Poll::Ready(result) => result.map(|bytes| (Some(bytes), capacity)),
-                Poll::Pending => Ok((None, capacity)),
+            match transport.read(buffer) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok((None, capacity)),
+                result => result.map(|bytes| (Some(bytes), capacity)),
             }
         })?;
         match bytes {
@@ -328,13 +411,21 @@ impl Connection {
         if std::mem::take(&mut self.has_progressed) {
             self.last_progress = self.net.clock.mono();
         }
+        if self.deferred.as_ref().is_some_and(|frame| self.is_deferred_next() && self.is_for_authentication(frame))
+            && let Some(frame) = self.deferred.take()
+        {
+            return Box::pin(self.authenticate(frame)).await;
+        }
         let wants_to_write = !self.writer.is_empty();
-        let wants_to_read = self.deferred.is_none() && self.draining.is_none() && !self.is_waiting_for_memory;
+        let wants_to_read = self.wants_requests() && !self.is_waiting_for_memory;
         self.update_stall(wants_to_write, wants_to_read);
-        let deadline = self.draining.as_ref().map(|(_, deadline)| *deadline);
+        let deadline = match &self.draining {
+            Some((_, deadline)) => Some(*deadline),
+            None => self.authentication.as_ref().and_then(|it| it.deadline()).into_iter().chain(self.muted_until).min(),
+        };
         let semaphore = self.expensive_semaphore();
         let is_expensive = semaphore.is_some();
-        let (stream, peer, net) = (self.stream.as_ref(), &self.registration.peer, &self.net);
+        let (transport, peer, net) = (&self.transport, &self.registration.peer, &self.net);
         // Other threads may send responses directly only if this task has no unsent bytes and nothing to do after a
         // response. A deferred frame must be submitted after a response, and a draining connection must be closed.
         let may_send = self.writer.is_empty() && self.deferred.is_none() && self.draining.is_none();
@@ -342,7 +433,7 @@ impl Connection {
         tokio::select! {
             biased;
             () = peer.outbox.due(may_send) => {}
-            result = poll_fn(|cx| poll_io(stream, cx, wants_to_read, wants_to_write)) => result?,
+            result = poll_fn(|cx| transport.poll_ready(cx, wants_to_read, wants_to_write)) => result?,
             () = net.budget.wait(self.reader.size_class()), if self.is_waiting_for_memory => {}
             acquired = acquire(semaphore), if is_expensive => permit = acquired,
             () = sleep_until(net, deadline), if deadline.is_some() => {}
@@ -363,9 +454,9 @@ impl Connection {
     /// Decodes and submits an expensive request on a blocking thread, to keep it off the network threads.
     async fn submit_expensive(&self, frame: Frame, permit: OwnedSemaphorePermit) -> Result<(), CloseReason> {
         let (net, peer) = (Arc::clone(&self.net), Arc::clone(&self.registration.peer));
-        let runtime = Handle::current();
+        let (origin, runtime) = (Arc::clone(&self.origin), Handle::current());
         let served = tokio::task::spawn_blocking(move || {
-            match request::decode(&net, &peer, frame, Some(permit))? {
+            match request::decode(&net, &peer, &origin, frame, Some(permit))? {
                 Incoming::Request(request, responder) => net.driver.submit([(request, responder)]),
                 Incoming::Split(request) => drop(runtime.spawn(split_request::serve(net, request))),
                 Incoming::Completed => {}
@@ -383,8 +474,13 @@ impl Connection {
     /// Returns the semaphore to wait on, if the deferred frame is an expensive request that only lacks a permit.
     fn expensive_semaphore(&self) -> Option<Arc<Semaphore>> {
         let frame = self.deferred.as_ref().filter(|frame| request::is_expensive(frame))?;
-        let is_next = self.registration.peer.outbox.in_flight() == 0 && self.writer.is_empty();
-        is_next.then(|| request::semaphore(&self.net, frame))
+        let is_due = self.is_deferred_next() && self.muted_until.is_none() && !self.is_for_authentication(frame);
+        is_due.then(|| request::semaphore(&self.net, frame))
+    }
+
+    /// Whether all requests before the deferred frame are complete, and their responses sent.
+    fn is_deferred_next(&self) -> bool {
+        self.registration.peer.outbox.in_flight() == 0 && self.writer.is_empty()
     }
 
     /// Records whether the connection is stalled, meaning that it holds memory while waiting for its client. Stalled
@@ -431,17 +527,6 @@ async fn track_pending<T>(future: impl Future<Output = T>) -> (T, bool) {
 
 async fn acquire(semaphore: Option<Arc<Semaphore>>) -> Option<OwnedSemaphorePermit> {
     semaphore?.acquire_owned().await.ok()
-}
-
-/// Ready when the socket is readable (if `read`) or writable (if `write`).
-fn poll_io(stream: &TcpStream, cx: &mut Context<'_>, read: bool, write: bool) -> Poll<io::Result<()>> {
-    if write && let Poll::Ready(result) = stream.poll_write_ready(cx) {
-        return Poll::Ready(result);
-    }
-    if read && let Poll::Ready(result) = stream.poll_read_ready(cx) {
-        return Poll::Ready(result);
-    }
-    Poll::Pending
 }
 
 #[cfg(test)]

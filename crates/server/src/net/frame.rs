@@ -39,6 +39,14 @@ pub struct Frame {
     pub is_expensive: bool,
 }
 
+impl Frame {
+    /// Returns the code of the request's API, or `None` if the frame is too short.
+    #[must_use]
+    pub fn api_key(&self) -> Option<i16> {
+        self.bytes.first_chunk().map(|key| i16::from_be_bytes(*key))
+    }
+}
+
 /// A framing error, which closes the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
@@ -57,7 +65,7 @@ pub enum FrameError {
     #[error("received an HTTP request on a Kafka listener; use the node's HTTP port instead")]
     Http,
     /// The stream starts with a TLS handshake.
-    #[error("received a TLS handshake on a PLAINTEXT listener; set the client's security.protocol to PLAINTEXT")]
+    #[error("received a TLS handshake on a listener without TLS; check the client's security.protocol")]
     Tls,
 }
 
@@ -79,6 +87,11 @@ impl FrameReader {
     pub fn new(budget: Arc<Budget>, max_frame: usize) -> Self {
         let charge = Charge::empty(Arc::clone(&budget), SizeClass::Small);
         Self { buffer: Buffer::default(), charge, budget, max_frame, expected: 0, has_seen_frame: false }
+    }
+
+    /// Changes the maximum frame size. Frames that are already buffered are checked against the new value.
+    pub const fn set_max_frame(&mut self, max_frame: usize) {
+        self.max_frame = max_frame;
     }
 
     /// Whether the buffer is empty.

@@ -1,5 +1,6 @@
 //! The network layer: request framing, response delivery, and the limits that stop one client from starving the others.
 
+mod authentication;
 pub mod budget;
 mod buffer;
 mod closed_connections;
@@ -8,9 +9,11 @@ pub mod frame;
 mod listener;
 mod memory_pressure;
 mod outbox;
+mod quotas;
 mod registry;
 mod request;
 mod split_request;
+mod transport;
 mod writer;
 
 use std::sync::Arc;
@@ -18,13 +21,19 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use crossbeam_utils::CachePadded;
+use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
+use ottla_engine::config::NodeConfig;
+use ottla_engine::effect::{Denial, SecurityChange};
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
-use crate::driver::{Clock, Driver};
+use crate::driver::{Clock, Driver, SecuritySink};
+use crate::security::Security;
 use budget::Budget;
 use closed_connections::ClosedConnections;
+use listener::AcceptRate;
+use quotas::QuotaManager;
 use registry::Registry;
 
 /// Connection and request limits.
@@ -32,6 +41,10 @@ use registry::Registry;
 pub struct Limits {
     /// `socket.request.max.bytes`.
     pub max_frame_bytes: usize,
+    /// The maximum size of a frame until SASL authentication is complete.
+    pub max_unauthenticated_frame_bytes: usize,
+    /// `ottla.authentication.timeout.ms`.
+    pub authentication_timeout_ms: u32,
     /// The combined memory limit for in-flight requests and unsent responses.
     pub max_memory_bytes: u64,
     /// `connections.max.idle.ms`.
@@ -62,6 +75,11 @@ pub struct Net {
     closed_connections: ClosedConnections,
     requests: CachePadded<AtomicU64>,
     semaphores: Semaphores,
+    security: Arc<Security>,
+    quotas: Arc<QuotaManager>,
+    accept_rate: Option<AcceptRate>,
+    /// The number of users deleted since startup.
+    deleted_users: AtomicU64,
 }
 
 /// Single-permit semaphores that serialize costly operations across all connections.
@@ -104,12 +122,24 @@ pub struct NetStats {
     pub memory_max_bytes: u64,
     /// Connections waiting for memory.
     pub waiting_for_memory: usize,
+    /// Requests that completed while their connection was muted by a quota.
+    pub throttled_requests: u64,
+    /// The sum of the throttle times of those requests.
+    pub throttle_time_ms: u64,
+    /// Connections that a connection rate quota delayed or closed.
+    pub throttled_connections: u64,
 }
 
 impl Net {
     /// Creates the network layer. Must be called within a tokio runtime.
     #[must_use]
-    pub fn new(driver: Arc<Driver>, clock: Clock, limits: Limits) -> Arc<Self> {
+    pub fn new(
+        driver: Arc<Driver>,
+        clock: Clock,
+        limits: Limits,
+        security: Arc<Security>,
+        config: &NodeConfig,
+    ) -> Arc<Self> {
         let net = Arc::new(Self {
             driver,
             clock,
@@ -123,7 +153,12 @@ impl Net {
             closed_connections: ClosedConnections::default(),
             requests: CachePadded::default(),
             semaphores: Semaphores::default(),
+            security,
+            quotas: QuotaManager::new(clock, config.security.quota_burst_seconds),
+            accept_rate: AcceptRate::of(config),
+            deleted_users: AtomicU64::new(0),
         });
+        net.driver.set_security_sink(Arc::<Self>::downgrade(&net));
         tokio::spawn(memory_pressure::close_stalled(Arc::clone(&net)));
         net
     }
@@ -170,6 +205,28 @@ impl Net {
             memory_bytes: self.budget.used_bytes(),
             memory_max_bytes: self.budget.limit_bytes(),
             waiting_for_memory: self.budget.waiting(),
+            throttled_requests: self.quotas.throttled_requests.load(Ordering::Relaxed),
+            throttle_time_ms: self.quotas.throttle_time_ms.load(Ordering::Relaxed),
+            throttled_connections: self.quotas.throttled_connections.load(Ordering::Relaxed),
+        }
+    }
+}
+
+impl SecuritySink for Net {
+    fn on_denied(&self, denial: &Denial) {
+        self.security.audit().denied(denial);
+    }
+
+    fn on_changed(&self, change: SecurityChange) {
+        match change {
+            SecurityChange::Quotas(quotas) => {
+                self.quotas.set_quotas(quotas);
+                self.registry.unmute_all();
+            }
+            SecurityChange::UserDeleted(name) => {
+                self.deleted_users.fetch_add(1, Ordering::SeqCst);
+                self.registry.finish_logins_of(&Principal::user(&name));
+            }
         }
     }
 }

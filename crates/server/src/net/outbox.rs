@@ -74,7 +74,7 @@ struct State {
 }
 
 impl Outbox {
-    /// Sets the socket that responses are written to.
+    /// Lets other threads send responses through this socket. A TLS connection's task sends all its responses itself.
     pub(super) fn open(&self, socket: OwnedWriteHalf) {
         self.state.lock().socket = Some(socket);
     }

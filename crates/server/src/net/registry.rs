@@ -3,23 +3,29 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
+use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
 use ottla_engine::input::{ConnectionId, Origin};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::outbox::Outbox;
+use super::quotas::Throttle;
 
 /// The connection state that is shared with other tasks.
 #[derive(Debug)]
 pub(super) struct Peer {
+    /// The connection as it was accepted, with the anonymous principal.
     pub(super) origin: Arc<Origin>,
     /// The type of the listener that accepted the connection.
     pub(super) listener_type: ListenerType,
     pub(super) outbox: Outbox,
+    pub(super) throttle: Throttle,
+    /// The principal, if the client has authenticated with a password.
+    pub(super) password_login: OnceLock<Principal>,
     /// When the connection stalled, in microseconds since startup, or 0 if it is not stalled.
     stalled_since: AtomicU64,
     /// Whether any request has had trailing bytes after its body.
@@ -46,6 +52,12 @@ impl Peer {
     /// Records that a request had trailing bytes. Returns true the first time on this connection.
     pub(super) fn record_extra_bytes(&self) -> bool {
         !self.has_sent_extra_bytes.swap(true, Ordering::Relaxed)
+    }
+
+    /// Signals the connection to drain and close.
+    pub(super) fn finish(&self) {
+        self.signals.finish.store(true, Ordering::Release);
+        self.outbox.notify();
     }
 
     pub(super) fn must_finish(&self) -> bool {
@@ -126,6 +138,8 @@ impl Registry {
             origin: Arc::new(origin(id)),
             listener_type,
             outbox: Outbox::default(),
+            throttle: Throttle::default(),
+            password_login: OnceLock::new(),
             stalled_since: AtomicU64::new(0),
             has_sent_extra_bytes: AtomicBool::new(false),
             signals: CloseSignals::default(),
@@ -157,10 +171,18 @@ impl Registry {
     pub(super) fn finish_all(&self) {
         let mut state = self.state.lock();
         state.is_finishing = true;
-        for peer in state.peers.values() {
-            peer.signals.finish.store(true, Ordering::Release);
-            peer.outbox.notify();
-        }
+        state.peers.values().for_each(|peer| peer.finish());
+    }
+
+    /// Signals the connections that authenticated with this user's password to drain and close.
+    pub(super) fn finish_logins_of(&self, user: &Principal) {
+        let state = self.state.lock();
+        state.peers.values().filter(|peer| peer.password_login.get() == Some(user)).for_each(|peer| peer.finish());
+    }
+
+    /// Unmutes all connections, so that a raised quota applies immediately.
+    pub(super) fn unmute_all(&self) {
+        self.state.lock().peers.values().filter(|peer| peer.throttle.reset()).for_each(|peer| peer.outbox.notify());
     }
 
     /// Aborts the connections that have been stalled since before `before_micros`. Returns their addresses.
@@ -212,6 +234,8 @@ mod tests {
             listener: Arc::from("PLAINTEXT"),
             dialled: (Arc::from("localhost"), 9092),
             peer: Arc::from(name),
+            address: [127, 0, 0, 1].into(),
+            principal: Principal::anonymous(),
         }
     }
 

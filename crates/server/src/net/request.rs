@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use ottla_engine::api::{ListenerType, Split, exceeds_step, split_request};
 use ottla_engine::effect::Response;
-use ottla_engine::input::{ConnectionId, Request, RequestId};
+use ottla_engine::input::{ConnectionId, Origin, Request, RequestId};
 use ottla_protocol::frame::{DecodedRequest, RequestError, decode_supported_request, unsupported_api_versions};
 use ottla_protocol::messages::ApiKey;
 use ottla_protocol::wire::DecodeError;
@@ -14,6 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::Net;
 use super::frame::Frame;
 use super::outbox::{Outcome, Slot};
+use super::quotas::Meter;
 use super::registry::Peer;
 use super::split_request::{SplitRequest, encode};
 use crate::driver::Responder;
@@ -45,18 +46,14 @@ pub(super) enum Incoming {
     Expensive(Frame),
 }
 
-fn api_key(frame: &Frame) -> Option<i16> {
-    frame.bytes.first_chunk().map(|key| i16::from_be_bytes(*key))
-}
-
 fn is_produce(frame: &Frame) -> bool {
-    api_key(frame) == Some(ApiKey::Produce.code())
+    frame.api_key() == Some(ApiKey::Produce.code())
 }
 
 /// Returns the frame's API if requests of that API may be pipelined. Pipelining is safe for requests that only append
 /// to logs, because each log keeps its appends in order.
 pub(super) fn pipelined_api(frame: &Frame) -> Option<ApiKey> {
-    let key = api_key(frame)?;
+    let key = frame.api_key()?;
     [ApiKey::Produce, ApiKey::OffsetCommit].into_iter().find(|api| api.code() == key)
 }
 
@@ -84,13 +81,14 @@ fn read(listener_type: ListenerType, frame: &Frame, has_permit: bool) -> Option<
     }
 }
 
-/// Decodes a frame and adds it to the connection's in-flight requests.
+/// Decodes a frame and adds it to the connection's in-flight requests. `origin` has the client's principal.
 ///
 /// # Errors
 /// The reason why the connection must be closed.
 pub(super) fn decode(
     net: &Net,
     peer: &Arc<Peer>,
+    origin: &Arc<Origin>,
     frame: Frame,
     permit: Option<OwnedSemaphorePermit>,
 ) -> Result<Incoming, String> {
@@ -98,7 +96,7 @@ pub(super) fn decode(
         return Ok(Incoming::Expensive(Frame { is_expensive: true, ..frame }));
     };
     let pipelined_api = pipelined_api(&frame);
-    let Frame { charge, .. } = frame;
+    let (size_bytes, charge) = (frame.bytes.len(), frame.charge);
     let id = RequestId(net.requests.fetch_add(1, Ordering::Relaxed) + 1);
     let slot = |correlation_id, version, pipelined_api, charge, outcome| Slot {
         id,
@@ -124,8 +122,8 @@ pub(super) fn decode(
         tracing::debug!(peer, client_id, api, version, extra_bytes, "ignoring trailing bytes after a request body");
     }
     let (correlation_id, version) = (header.correlation_id, header.version);
-    let origin = Arc::clone(&peer.origin);
-    let request = Box::new(Request { id, origin, client_id: header.client_id, version, body });
+    let mut request = Box::new(Request { id, origin: Arc::clone(origin), client_id: header.client_id, version, body });
+    let meter = net.quotas.begin(peer, &mut request, size_bytes);
     // Nothing may be pipelined behind a split request, because its parts reach the core one at a time.
     let (pipelined_api, split) = match split_request(request, net.limits.max_page_partitions) {
         Split::Whole(request) => (pipelined_api, Split::Whole(request)),
@@ -136,8 +134,10 @@ pub(super) fn decode(
     let number = peer.outbox.push(Slot { permit, ..slot(correlation_id, version, pipelined_api, charge, None) });
     let peer = Arc::clone(peer);
     Ok(match split {
-        Split::Whole(request) => Incoming::Request(request, Box::new(OutboxResponder { peer, number })),
-        Split::Parts(parts) => Incoming::Split(Box::new(SplitRequest { parts, peer, number, correlation_id, version })),
+        Split::Whole(request) => Incoming::Request(request, Box::new(OutboxResponder { peer, number, meter })),
+        Split::Parts(parts) => {
+            Incoming::Split(Box::new(SplitRequest { parts, peer, meter, number, correlation_id, version }))
+        }
         Split::Rejected(body) => {
             peer.outbox.complete(number, encode(Response::Body(Box::new(body)), correlation_id, version));
             Incoming::Completed
@@ -150,6 +150,7 @@ pub(super) fn decode(
 struct OutboxResponder {
     peer: Arc<Peer>,
     number: u64,
+    meter: Option<Meter>,
 }
 
 impl Responder for OutboxResponder {
@@ -157,7 +158,10 @@ impl Responder for OutboxResponder {
         Some(self.peer.origin.connection)
     }
 
-    fn respond(self: Box<Self>, response: Response, more_follow: bool) {
+    fn respond(self: Box<Self>, mut response: Response, more_follow: bool) {
+        if let Some(meter) = self.meter {
+            meter.finish(&self.peer.throttle, &mut response);
+        }
         self.peer.outbox.complete_batched(self.number, Outcome::Response(response), more_follow);
     }
 }

@@ -16,6 +16,7 @@ use tokio::sync::oneshot;
 
 use super::Net;
 use super::outbox::Outcome;
+use super::quotas::Meter;
 use super::registry::Peer;
 use crate::driver::Responder;
 
@@ -24,6 +25,7 @@ use crate::driver::Responder;
 pub(super) struct SplitRequest {
     pub(super) parts: RequestParts,
     pub(super) peer: Arc<Peer>,
+    pub(super) meter: Option<Meter>,
     pub(super) number: u64,
     pub(super) correlation_id: i32,
     pub(super) version: i16,
@@ -92,7 +94,11 @@ fn serve_slice(net: &Net, mut request: Box<SplitRequest>, response: Option<Respo
             return Slice::Expired(request);
         }
         let Some(part) = request.parts.next_part() else {
-            let outcome = encode(request.parts.into_response(), request.correlation_id, request.version);
+            let mut response = request.parts.into_response();
+            if let Some(meter) = request.meter {
+                meter.finish(&request.peer.throttle, &mut response);
+            }
+            let outcome = encode(response, request.correlation_id, request.version);
             request.peer.outbox.complete(request.number, outcome);
             return Slice::Done;
         };
@@ -100,7 +106,11 @@ fn serve_slice(net: &Net, mut request: Box<SplitRequest>, response: Option<Respo
         let responder: Box<dyn Responder> = Box::new(PartResponder(sender));
         let submitted = Instant::now();
         net.driver.submit([(part, responder)]);
-        std::thread::sleep(submitted.elapsed().min(TIME_SLICE));
+        let busy = submitted.elapsed();
+        if request.peer.throttle.is_timed() {
+            request.peer.throttle.add_busy_time(busy);
+        }
+        std::thread::sleep(busy.min(TIME_SLICE));
         match receiver.try_recv() {
             Ok(response) => request.parts.add_response(response),
             Err(oneshot::error::TryRecvError::Empty) => return Slice::Pending(request, receiver),

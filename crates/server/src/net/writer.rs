@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
-use std::os::fd::AsFd as _;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
@@ -10,11 +9,9 @@ use ottla_protocol::frame::EncodedFrame;
 use ottla_protocol::records::Payload;
 use ottla_protocol::wire::Chunk;
 use ottla_storage::{DiskFile, FileSlice};
-use tokio::io::Interest;
-use tokio::net::TcpStream;
 
 use super::budget::{Budget, Charge, SizeClass};
-use crate::platform;
+use super::transport::Transport;
 
 /// The maximum number of buffers per vectored write.
 const MAX_IO_SLICES: usize = 32;
@@ -54,11 +51,18 @@ pub(super) struct Writer {
     charge: Charge,
     /// Bytes sent on this connection.
     sent_bytes: u64,
+    /// Whether the transport has accepted bytes that it could not pass on yet.
+    needs_flush: bool,
 }
 
 impl Writer {
     pub(super) const fn new(budget: Arc<Budget>) -> Self {
-        Self { parts: VecDeque::new(), charge: Charge::empty(budget, SizeClass::Large), sent_bytes: 0 }
+        Self {
+            parts: VecDeque::new(),
+            charge: Charge::empty(budget, SizeClass::Large),
+            sent_bytes: 0,
+            needs_flush: false,
+        }
     }
 
     /// Queues a response.
@@ -91,7 +95,7 @@ impl Writer {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.parts.is_empty()
+        self.parts.is_empty() && !self.needs_flush
     }
 
     pub(super) const fn sent_bytes(&self) -> u64 {
@@ -102,17 +106,15 @@ impl Writer {
     ///
     /// # Errors
     /// Writing to the socket or reading a file fails.
-    pub(super) fn write(&mut self, stream: &TcpStream) -> io::Result<WriteStatus> {
+    pub(super) fn write(&mut self, transport: &mut Transport) -> io::Result<WriteStatus> {
         let mut written = 0;
         while let Some(part) = self.parts.front() {
             if written >= MAX_WRITE {
                 return Ok(WriteStatus::LimitReached);
             }
             let result = match part {
-                Part::Memory(_) => stream.try_io(Interest::WRITABLE, || self.send_memory(stream)),
-                Part::File { file, position, end } => {
-                    stream.try_io(Interest::WRITABLE, || send_file(stream, &**file, *position, *end))
-                }
+                Part::Memory(_) => self.send_memory(transport),
+                Part::File { file, position, end } => send_file(transport, &**file, *position, *end),
             };
             match result {
                 Ok(sent) => {
@@ -125,12 +127,16 @@ impl Writer {
                 Err(error) => return Err(error),
             }
         }
-        Ok(WriteStatus::All)
+        self.needs_flush = match transport.flush() {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => true,
+            result => result.map(|()| false)?,
+        };
+        Ok(if self.needs_flush { WriteStatus::Blocked } else { WriteStatus::All })
     }
 
     /// Sends the leading in-memory parts. If more parts follow, `MSG_MORE` lets the kernel combine them into full
     /// packets.
-    fn send_memory(&self, stream: &TcpStream) -> io::Result<usize> {
+    fn send_memory(&self, transport: &mut Transport) -> io::Result<usize> {
         let mut slices = [IoSlice::new(&[]); MAX_IO_SLICES];
         let mut count = 0;
         for (slice, part) in slices.iter_mut().zip(&self.parts) {
@@ -138,7 +144,7 @@ impl Writer {
             *slice = IoSlice::new(bytes);
             count += 1;
         }
-        platform::send_vectored(stream.as_fd(), &slices[..count], self.parts.len() > count)
+        transport.write(&slices[..count], self.parts.len() > count)
     }
 
     fn advance(&mut self, mut sent: usize) {
@@ -169,7 +175,7 @@ impl Writer {
         }
     }
 
-    /// Reads the next part of a file range into memory, as a fallback when `sendfile` is unavailable.
+    /// Reads the next part of a file range into memory, for TLS or as a fallback when `sendfile` is unavailable.
     fn copy_from_file(&mut self) -> io::Result<()> {
         let Some(Part::File { file, position, end }) = self.parts.front_mut() else { return Ok(()) };
         let len = (*end - *position).min(COPY_BYTES);
@@ -191,11 +197,12 @@ fn file_slice(payload: &dyn Payload) -> io::Result<&FileSlice> {
 }
 
 /// Fails with `Unsupported` if the bytes have to be read into memory.
-fn send_file(stream: &TcpStream, file: &dyn DiskFile, position: u64, end: u64) -> io::Result<usize> {
+fn send_file(transport: &Transport, file: &dyn DiskFile, position: u64, end: u64) -> io::Result<usize> {
     let end = end.min(position + SENDFILE_BYTES);
-    let descriptor = file.descriptor(position..end).ok_or(io::ErrorKind::Unsupported)?;
+    let descriptor = transport.can_send_files().then(|| file.descriptor(position..end)).flatten();
+    let descriptor = descriptor.ok_or(io::ErrorKind::Unsupported)?;
     let len = usize::try_from(end - position).unwrap_or(usize::MAX);
-    match platform::send_file(stream.as_fd(), descriptor, position, len) {
+    match transport.send_file(descriptor, position, len) {
         Ok(0) => Err(io::Error::new(io::ErrorKind::UnexpectedEof, "a segment file is shorter than its index says")),
         result => result,
     }
@@ -205,7 +212,7 @@ fn send_file(stream: &TcpStream, file: &dyn DiskFile, position: u64, end: u64) -
 mod tests {
     use ottla_storage::{Disk as _, FileMode, MemDisk};
     use tokio::io::AsyncReadExt as _;
-    use tokio::net::TcpListener;
+    use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
 
@@ -228,8 +235,9 @@ mod tests {
             writer.push(EncodedFrame { chunks, size_bytes: 11 + len_bytes as usize }).unwrap();
             expected.extend([b"before", &content[7..7 + len_bytes as usize], b"after"].concat());
         }
-        while writer.write(&server).unwrap() != WriteStatus::All {
-            server.writable().await.unwrap();
+        let (mut transport, write_half) = Transport::plaintext(server);
+        while writer.write(&mut transport).unwrap() != WriteStatus::All {
+            write_half.writable().await.unwrap();
         }
         let mut arrived = vec![0; expected.len()];
         client.read_exact(&mut arrived).await.unwrap();

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_client::transport::Connector;
+use ottla_engine::api::is_inter_node_denial;
 use ottla_engine::peer::{Endpoint, Link};
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 use tokio::time::{Instant, timeout, timeout_at};
@@ -22,6 +24,7 @@ const CONNECTION_SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The connection to one node for one kind of traffic (a `Link`).
 #[derive(Debug)]
 pub(super) struct Channel {
+    connector: Connector,
     to: Endpoint,
     link: Link,
     client_id: Arc<str>,
@@ -30,20 +33,27 @@ pub(super) struct Channel {
     backoff: Backoff,
     /// Whether the node has been logged as not responding.
     is_logged_as_down: bool,
+    /// Whether a rejection has been logged since the last response.
+    is_logged_as_rejected: bool,
+    /// Whether the most recent response was an authorization failure.
+    is_logged_as_denied: bool,
     /// The APIs that have already been logged as unsupported.
     logged_unsupported: Vec<ApiKey>,
 }
 
 impl Channel {
-    pub(super) fn new(to: Endpoint, link: Link, client_id: Arc<str>) -> Self {
+    pub(super) fn new(connector: Connector, to: Endpoint, link: Link, client_id: Arc<str>) -> Self {
         let backoff = Backoff::default();
         Self {
+            connector,
             to,
             link,
             client_id,
             connection: None,
             backoff,
             is_logged_as_down: false,
+            is_logged_as_rejected: false,
+            is_logged_as_denied: false,
             logged_unsupported: Vec::new(),
         }
     }
@@ -106,8 +116,8 @@ impl Channel {
 
     async fn open(&mut self) -> Result<Connection, PeerError> {
         self.backoff.wait().await;
-        let opened = timeout(CONNECTION_SETUP_TIMEOUT, Connection::open(&self.to, Arc::clone(&self.client_id))).await;
-        let opened = opened.unwrap_or(Err(PeerError::TimedOut));
+        let open = Connection::open(&self.connector, &self.to, Arc::clone(&self.client_id));
+        let opened = timeout(CONNECTION_SETUP_TIMEOUT, open).await.unwrap_or(Err(PeerError::TimedOut));
         if opened.is_err() {
             self.backoff.on_connect_failed();
         }
@@ -118,8 +128,20 @@ impl Channel {
     fn log_transition(&mut self, response: &Result<ResponseBody, PeerError>) {
         let (node, link) = (self.to.to_string(), self.link);
         match response {
-            Ok(_) if self.is_logged_as_down => {
-                self.is_logged_as_down = false;
+            Ok(body) if is_inter_node_denial(body) => {
+                if !std::mem::replace(&mut self.is_logged_as_denied, true) {
+                    let api = body.api_key().name();
+                    tracing::warn!(
+                        node,
+                        ?link,
+                        api,
+                        "peer denied this node's request; add this node's principal to super.users on every node"
+                    );
+                }
+            }
+            Ok(_) if self.is_logged_as_down || self.is_logged_as_denied => {
+                self.is_logged_as_denied = false;
+                (self.is_logged_as_down, self.is_logged_as_rejected) = (false, false);
                 tracing::info!(node, ?link, "peer is responding again");
             }
             Ok(_) => {}
@@ -129,11 +151,15 @@ impl Channel {
                     tracing::warn!(node, ?link, api = api.name(), "peer does not support a required API");
                 }
             }
+            Err(error) if error.is_rejection() && !self.is_logged_as_rejected => {
+                (self.is_logged_as_down, self.is_logged_as_rejected) = (true, true);
+                tracing::warn!(node, ?link, %error, "TLS or SASL setup with peer was rejected");
+            }
             Err(error) if !self.is_logged_as_down => {
                 self.is_logged_as_down = true;
                 tracing::warn!(node, ?link, %error, "peer is not responding");
             }
-            Err(error) => tracing::debug!(node, ?link, %error, "peer is not responding"),
+            Err(error) => tracing::debug!(node, ?link, %error, "call to peer failed"),
         }
     }
 }

@@ -9,7 +9,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_client::transport::{self, Stream};
+use ottla_client::transport::{Connector, Stream};
 use ottla_client::{Address, ConnectionError};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
@@ -33,7 +33,7 @@ const API_VERSIONS_VERSION: i16 = 3;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PeerError {
-    /// The connection could not be established.
+    /// The connection could not be established or authenticated.
     #[error("{0}")]
     Unreachable(ConnectionError),
     /// The connection broke, or the node closed it.
@@ -65,6 +65,11 @@ impl PeerError {
         matches!(self, Self::Unreachable(error) if error.is_refused())
     }
 
+    /// Whether a certificate or a login was rejected, by either side.
+    pub(crate) const fn is_rejection(&self) -> bool {
+        matches!(self, Self::Unreachable(error) if error.is_rejection())
+    }
+
     /// Whether the connection is still usable because nothing was sent.
     pub(super) const fn leaves_connection_open(&self) -> bool {
         matches!(self, Self::UnsupportedApi(_) | Self::Encode(_))
@@ -83,13 +88,13 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Connects and negotiates API versions.
+    /// Connects, authenticates and negotiates API versions.
     ///
     /// # Errors
     /// [`PeerError`].
-    pub async fn open(to: &Endpoint, client_id: Arc<str>) -> Result<Self, PeerError> {
+    pub async fn open(connector: &Connector, to: &Endpoint, client_id: Arc<str>) -> Result<Self, PeerError> {
         let address = Address { host: to.host.clone(), port: to.port };
-        let stream = transport::connect(&address).await.map_err(PeerError::Unreachable)?;
+        let stream = Box::pin(connector.connect(&address)).await.map_err(PeerError::Unreachable)?;
         // No memory budget is needed: only one response is read at a time, and its size is limited.
         let reader = FrameReader::new(Budget::new(u64::MAX), MAX_RESPONSE_BYTES);
         let mut connection = Self { stream, reader, client_id, correlation_id: 0, supported: HashMap::new() };
@@ -108,6 +113,7 @@ impl Connection {
         let api = body.api_key();
         let supported = self.supported.get(&api.code()).ok_or(PeerError::UnsupportedApi(api))?;
         let version = highest_common(&api.stable_versions(), supported).ok_or(PeerError::UnsupportedApi(api))?;
+        self.stream.reauthenticate_if_due().await.map_err(PeerError::Unreachable)?;
         let response = self.exchange(version, body).await?;
         self.decode(api, version, response)
     }

@@ -5,7 +5,7 @@
 //!
 //! | event | result |
 //! |---|---|
-//! | the first call | the task connects and negotiates API versions |
+//! | the first call | the task connects, authenticates and negotiates API versions |
 //! | a response arrives | the next call is sent |
 //! | a call times out in the queue | the call fails |
 //! | a call times out in flight | the call fails, and the connection is closed to discard the late response |
@@ -19,6 +19,7 @@
 mod backoff;
 mod channel;
 mod connection;
+mod connectors;
 mod endpoints;
 mod queue;
 mod reconnecting;
@@ -40,7 +41,9 @@ use channel::Channel;
 use queue::PendingCall;
 
 pub use connection::{Connection, PeerError};
+pub use connectors::Connectors;
 pub use endpoints::Endpoints;
+pub use ottla_client::transport::Connector;
 pub(crate) use queue::Queue;
 pub(crate) use reconnecting::Reconnecting;
 
@@ -49,6 +52,7 @@ pub(crate) use reconnecting::Reconnecting;
 pub struct Peers {
     /// The client id that this node sends in its requests.
     client_id: Arc<str>,
+    connectors: Arc<Connectors>,
     runtime: Handle,
     /// Identifies this node in log lines when several nodes share a process.
     span: Span,
@@ -60,8 +64,14 @@ type Queues = HashMap<(Endpoint, Link), Arc<Queue>>;
 impl Peers {
     /// Creates an empty set of channels. A channel's task is spawned on `runtime` when the channel gets its first call.
     #[must_use]
-    pub fn new(client_id: &str, runtime: Handle) -> Self {
-        Self { client_id: Arc::from(client_id), runtime, span: Span::current(), queues: Arc::default() }
+    pub fn new(client_id: &str, connectors: Connectors, runtime: Handle) -> Self {
+        Self {
+            client_id: Arc::from(client_id),
+            connectors: Arc::new(connectors),
+            runtime,
+            span: Span::current(),
+            queues: Arc::default(),
+        }
     }
 
     /// Enqueues a call. The caller must then [wake](Queue::wake) the returned queue, or the call may never be sent.
@@ -77,7 +87,8 @@ impl Peers {
         let mut queues = self.queues.lock();
         let queue = queues.entry((to, id.link)).or_insert_with_key(|(to, link)| {
             let queue = Arc::<Queue>::default();
-            let channel = Channel::new(to.clone(), *link, Arc::clone(&self.client_id));
+            let connector = self.connectors.for_link(*link).clone();
+            let channel = Channel::new(connector, to.clone(), *link, Arc::clone(&self.client_id));
             self.runtime.spawn(channel.serve(self.clone(), Arc::clone(&queue)).instrument(self.span.clone()));
             queue
         });

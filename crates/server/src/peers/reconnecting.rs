@@ -6,18 +6,19 @@ use ottla_engine::peer::Endpoint;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 use tokio::time::timeout;
 
-use super::{Connection, PeerError};
+use super::{Connection, Endpoints, PeerError};
 
 /// Sends requests over a connection that is reopened after a failure or a change of endpoint.
 #[derive(Debug)]
 pub(crate) struct Reconnecting {
     client_id: &'static str,
+    endpoints: Endpoints,
     open: Option<(Endpoint, Connection)>,
 }
 
 impl Reconnecting {
-    pub(crate) const fn new(client_id: &'static str) -> Self {
-        Self { client_id, open: None }
+    pub(crate) fn new(client_id: &'static str, endpoints: &Endpoints) -> Self {
+        Self { client_id, endpoints: endpoints.clone(), open: None }
     }
 
     /// Sends a request and waits for its response, for at most `limit`. Cancelling this closes the connection.
@@ -31,7 +32,7 @@ impl Reconnecting {
         let exchange = async {
             let (endpoint, mut connection) = match open {
                 Some(open) => open,
-                None => (to.clone(), Connection::open(to, self.client_id.into()).await?),
+                None => (to.clone(), Connection::open(self.endpoints.connector(to), to, self.client_id.into()).await?),
             };
             let response = connection.send_request(request).await?;
             self.open = Some((endpoint, connection));

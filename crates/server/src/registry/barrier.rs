@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use super::follower::Progress;
 use super::topic::{Bound, Topic};
 use super::{RETRY_BACKOFF, Registry};
-use crate::peers::Reconnecting;
+use crate::peers::{Endpoints, Reconnecting};
 
 /// How long to wait for the follower before querying again, in case the topic was re-created or truncated.
 const FOLLOWER_TIMEOUT: Duration = Duration::from_secs(1);
@@ -66,8 +66,8 @@ impl Registry {
 }
 
 impl Barrier {
-    pub(super) const fn new() -> Self {
-        Self { client: Reconnecting::new(REGISTRY_CLIENT_ID), last: None }
+    pub(super) fn new(endpoints: &Endpoints) -> Self {
+        Self { client: Reconnecting::new(REGISTRY_CLIENT_ID, endpoints), last: None }
     }
 
     /// Returns the result of a query that started after `since`.

@@ -38,7 +38,8 @@ impl ExternalCheck {
             return Ok(Ok(()));
         }
         let started = Instant::now();
-        let groups = try_join_all(topic.group_coordinators()?.into_iter().map(find_registry_group)).await?;
+        let coordinators = topic.group_coordinators()?.into_iter();
+        let groups = try_join_all(coordinators.map(|coordinator| find_registry_group(topic, coordinator))).await?;
         let Some(group) = groups.into_iter().flatten().next() else {
             *self = Self { last_clear: Some((started, foreign_records)), has_warned: false };
             return Ok(Ok(()));
@@ -56,10 +57,10 @@ impl ExternalCheck {
 }
 
 /// Returns the id of a registry's group that has members.
-async fn find_registry_group(coordinator: Endpoint) -> Result<Option<String>, String> {
+async fn find_registry_group(topic: &Topic, coordinator: Endpoint) -> Result<Option<String>, String> {
     let states_filter = ["PreparingRebalance", "CompletingRebalance", "Stable"].map(str::to_owned).into();
     let request = ListGroupsRequest { states_filter, ..Default::default() }.into();
-    let mut client = Reconnecting::new(REGISTRY_CLIENT_ID);
+    let mut client = Reconnecting::new(REGISTRY_CLIENT_ID, &topic.endpoints);
     let ResponseBody::ListGroups(response) = send(&mut client, &coordinator, &request).await? else {
         return Err(unexpected_response());
     };

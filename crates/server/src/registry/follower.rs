@@ -66,7 +66,7 @@ impl Registry {
     pub(super) async fn follow(self: Arc<Self>) {
         self.needs_follower.notified().await;
         let (mut client, mut last_success, mut has_warned) =
-            (Reconnecting::new(REGISTRY_CLIENT_ID), Instant::now(), false);
+            (Reconnecting::new(REGISTRY_CLIENT_ID, &self.topic.endpoints), Instant::now(), false);
         loop {
             let result = match self.topic.leader() {
                 Ok(Some(leader)) => Box::pin(self.fetch_and_apply(&mut client, &leader, last_success)).await,

@@ -18,6 +18,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{REQUEST_TIMEOUT, Registry, overloaded};
 use crate::http::{AllowedHosts, ConnectionLimits, serve_router};
+use crate::security::http::{Client, HttpPort, Peer};
 
 /// The number of connections already bounds the memory for bodies up to this size.
 const SMALL_BODY_BYTES: usize = 64 * 1024;
@@ -28,6 +29,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 struct Port {
+    security: Arc<HttpPort>,
     registry: Arc<Registry>,
     allowed_hosts: AllowedHosts,
     large_bodies: Semaphore,
@@ -36,13 +38,19 @@ struct Port {
 /// Serves the REST API until the runtime shuts down.
 pub(crate) fn serve(
     sockets: Vec<TcpListener>,
+    security: Arc<HttpPort>,
     registry: Arc<Registry>,
     allowed_hosts: AllowedHosts,
     max_connections: usize,
 ) {
-    let port = Arc::new(Port { registry, allowed_hosts, large_bodies: Semaphore::new(MAX_LARGE_BODIES) });
+    let port = Arc::new(Port {
+        security: Arc::clone(&security),
+        registry,
+        allowed_hosts,
+        large_bodies: Semaphore::new(MAX_LARGE_BODIES),
+    });
     let limits = ConnectionLimits { max_connections, idle_timeout: Some(IDLE_TIMEOUT) };
-    serve_router(sockets, &Router::new().fallback(handle).with_state(port), limits);
+    serve_router(sockets, &security, &Router::new().fallback(handle).with_state(port), limits);
 }
 
 async fn handle(State(port): State<Arc<Port>>, request: AxumRequest) -> AxumResponse {
@@ -54,28 +62,37 @@ async fn handle(State(port): State<Arc<Port>>, request: AxumRequest) -> AxumResp
     if status.is_server_error() {
         counters.server_errors.fetch_add(1, Ordering::Relaxed);
     }
-    (status, [(header::CONTENT_TYPE, response.content_type)], response.body).into_response()
+    let mut response = (status, [(header::CONTENT_TYPE, response.content_type)], response.body).into_response();
+    if status == StatusCode::UNAUTHORIZED {
+        port.security.add_challenges(response.headers_mut());
+    }
+    response
 }
 
 impl Port {
-    async fn respond(&self, parts: Parts, body: Body) -> Result<Response, Response> {
+    async fn respond(&self, mut parts: Parts, body: Body) -> Result<Response, Response> {
         self.allowed_hosts.check_for_services(&parts.headers).map_err(|advice| Response::error(403, advice))?;
         check_origin(&parts)?;
+        // Authenticate first, so that a stranger cannot make the node read or parse a body.
+        let peer = parts.extensions.remove::<Arc<Peer>>().expect("serve_router adds the peer to every request");
+        let client = peer.authenticate(&parts.headers).await;
+        let client =
+            client.map_err(|rejection| Response::error(rejection.status().as_u16().into(), rejection.message()))?;
         if !body.is_end_stream() {
-            return Box::pin(self.respond_with_body(parts, body)).await;
+            return Box::pin(self.respond_with_body(parts, body, client)).await;
         }
         let request = parse(&parts, &[])?;
-        match self.registry.respond_immediately(&request) {
+        match self.registry.respond_immediately(&request, &client) {
             Some(response) => Ok(response),
-            None => Box::pin(self.registry.handle(request, Instant::now() + REQUEST_TIMEOUT)).await,
+            None => Box::pin(self.registry.handle(request, client, Instant::now() + REQUEST_TIMEOUT)).await,
         }
     }
 
-    async fn respond_with_body(&self, parts: Parts, body: Body) -> Result<Response, Response> {
+    async fn respond_with_body(&self, parts: Parts, body: Body, client: Client) -> Result<Response, Response> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let (body, _permit) = self.read(body, deadline).await?;
         let request = self.registry.on_thread(deadline, move || parse(&parts, &body)).await??;
-        self.registry.handle(request, deadline).await
+        self.registry.handle(request, client, deadline).await
     }
 
     /// Reads a body. A large one comes with a permit, which is taken only once that many bytes have really arrived.

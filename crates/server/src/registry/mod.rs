@@ -12,6 +12,7 @@
 //!
 //! Nothing runs until the first request over [`http`], or the first batch that needs [`validation`].
 
+mod access;
 mod barrier;
 mod external;
 mod follower;
@@ -25,7 +26,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ottla_engine::config::NodeConfig;
-use ottla_registry::{Counts, Decision, Request, Response, State};
+use ottla_registry::{Access, Counts, Decision, Request, Response, State};
 use parking_lot::RwLock;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, Semaphore, watch};
@@ -34,6 +35,7 @@ use tracing::Instrument as _;
 
 use crate::driver::Driver;
 use crate::peers::Endpoints;
+use crate::security::http::Client;
 
 use barrier::Barrier;
 use follower::{Position, Progress};
@@ -111,12 +113,12 @@ impl Registry {
     /// Creates the registry on the current runtime, and makes it the driver's schema validator.
     pub(crate) fn start(driver: &Arc<Driver>, config: &NodeConfig, endpoints: Endpoints, cores: usize) -> Arc<Self> {
         let registry = Arc::new(Self {
-            topic: Topic::new(Arc::clone(driver), config.clone(), endpoints),
             replica: RwLock::default(),
             progress: watch::Sender::default(),
             needs_follower: Notify::new(),
-            barrier: Barrier::new().into(),
-            writer: Writer::new().into(),
+            barrier: Barrier::new(&endpoints).into(),
+            writer: Writer::new(&endpoints).into(),
+            topic: Topic::new(Arc::clone(driver), config.clone(), endpoints),
             threads: Arc::new(Semaphore::new((cores / 2).max(2))),
             runtime: Handle::current(),
             counters: Counters::default(),
@@ -138,18 +140,23 @@ impl Registry {
     }
 
     /// Returns the response to a request that needs neither the latest state nor a thread of its own.
-    fn respond_immediately(&self, request: &Request) -> Option<Response> {
+    fn respond_immediately(&self, request: &Request, client: &Client) -> Option<Response> {
         let replica = self.replica.read_recursive();
         if replica.is_loaded {
-            request.respond_immediately(&replica.state)
+            request.respond_immediately_as(&replica.state, access(client))
         } else {
-            request.respond_immediately(&State::default())
+            request.respond_immediately_as(&State::default(), access(client))
         }
     }
 
     /// Handles a request on a state that includes every write acknowledged before this call.
-    async fn handle(self: &Arc<Self>, request: Request, deadline: Instant) -> Result<Response, Response> {
-        let request = Arc::new(request);
+    async fn handle(
+        self: &Arc<Self>,
+        request: Request,
+        client: Client,
+        deadline: Instant,
+    ) -> Result<Response, Response> {
+        let request = Arc::new((request, client));
         self.catch_up(deadline).await.map_err(|reason| Response::error(NO_LEADER, &reason))?;
         // Serializers register their schema whenever they start. That rarely writes, so it must not wait for its turn.
         let (mut basis, mut decision) = self.decide(&request, deadline).await?;
@@ -175,14 +182,14 @@ impl Registry {
     /// Returns the position of the current state, and the decision that follows from that state.
     async fn decide(
         self: &Arc<Self>,
-        request: &Arc<Request>,
+        request: &Arc<(Request, Client)>,
         deadline: Instant,
     ) -> Result<(Option<Position>, Decision), Response> {
         loop {
             let (registry, request) = (Arc::clone(self), Arc::clone(request));
             let decide = move || {
-                let replica = registry.replica.read();
-                (!replica.is_loading()).then(|| (replica.position, request.handle(&replica.state)))
+                let (replica, (request, client)) = (registry.replica.read(), &*request);
+                (!replica.is_loading()).then(|| (replica.position, request.handle_as(&replica.state, access(client))))
             };
             match self.on_thread(deadline, decide).await? {
                 Some(decided) => return Ok(decided),
@@ -206,6 +213,11 @@ impl Registry {
         .await;
         result.map_err(|error| Response::error(STORE_ERROR, &format!("The request was aborted: {error}")))
     }
+}
+
+/// Returns `None` if no ACLs apply, which spares the handlers all checks.
+fn access(client: &Client) -> Option<&dyn Access> {
+    if client.is_restricted() { Some(client) } else { None }
 }
 
 fn overloaded() -> Response {

@@ -37,7 +37,7 @@ const CONFIGS: [(&str, &str); 4] = [
 pub(super) struct Topic {
     driver: Arc<Driver>,
     config: NodeConfig,
-    endpoints: Endpoints,
+    pub(super) endpoints: Endpoints,
 }
 
 /// The leader of the topic's only partition.

@@ -21,7 +21,7 @@ use super::follower::{Position, Progress};
 use super::topic::{BROKER_TIMEOUT_MS, Topic, error_code, send, unexpected_response};
 use super::{NO_LEADER, NOT_PERMITTED, RETRY_BACKOFF, Registry, SCHEMA_TOO_LARGE, STORE_ERROR, TIMEOUT};
 use crate::driver::wall;
-use crate::peers::Reconnecting;
+use crate::peers::{Endpoints, Reconnecting};
 use crate::random;
 
 /// The header that marks a record as written by Ottla. Its value is the [`WriteId`] of the record's batch.
@@ -55,8 +55,8 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    pub(super) fn new() -> Self {
-        let (client, now) = (Reconnecting::new(REGISTRY_CLIENT_ID), Instant::now());
+    pub(super) fn new(endpoints: &Endpoints) -> Self {
+        let (client, now) = (Reconnecting::new(REGISTRY_CLIENT_ID, endpoints), Instant::now());
         Self { client, external: ExternalCheck::default(), slice_started: now, last_committed: now }
     }
 

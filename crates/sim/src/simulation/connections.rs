@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_access::Principal;
 use ottla_engine::input::{ConnectionId, Origin};
 use ottla_engine::peer::{CallId, Link};
 use ottla_protocol::ids::TopicId;
@@ -107,6 +108,8 @@ impl Connections {
             listener: Arc::from(listener.name),
             dialled: (Arc::from(host(machine)), listener.port),
             peer,
+            address: [127, 0, 0, 1].into(),
+            principal: Principal::anonymous(),
         };
         let connection = Connection {
             caller,

@@ -7,6 +7,7 @@
 
 use std::sync::Arc;
 
+use ottla_access::Principal;
 use ottla_engine::input::Origin;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{RequestHeader, decode_request, encode_request};
@@ -112,6 +113,8 @@ impl Simulation {
             listener: Arc::from(CLIENTS.name),
             dialled: (Arc::from(host(at)), CLIENTS.port),
             peer: Arc::from("client"),
+            address: [127, 0, 0, 1].into(),
+            principal: Principal::anonymous(),
         };
         if let Some(machine) = self.machines.get_mut(at) {
             machine.on_request(self.now, self.epoch_ms, Arc::new(origin), request);

@@ -33,6 +33,12 @@ fn can_succeed(listener: ListenerType, api: ApiKey, version: i16) -> bool {
         // These would modify the cluster while the test is running.
         ApiKey::BrokerRegistration | ApiKey::UnregisterBroker | ApiKey::UpdateFeatures => false,
         ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter | ApiKey::UpdateRaftVoter => false,
+        // The listeners do not use SASL.
+        ApiKey::SaslHandshake | ApiKey::SaslAuthenticate => false,
+        // These need valid codes and keys. The conformance cases `security/admin/*` send those.
+        ApiKey::CreateAcls | ApiKey::DeleteAcls | ApiKey::DescribeAcls => false,
+        ApiKey::AlterClientQuotas | ApiKey::DescribeClientQuotas => false,
+        ApiKey::AlterUserScramCredentials | ApiKey::DescribeUserScramCredentials => false,
         // There is no snapshot, and the preferred replica is already the leader.
         ApiKey::FetchSnapshot | ApiKey::ElectLeaders => false,
         // As in Kafka, fetching the metadata log needs a topic id (Fetch v13 or later), and DescribeCluster v0 can
@@ -61,6 +67,9 @@ fn every_advertised_version_gets_a_response() {
     let dir = TempDir::new("api-versions");
     let ready_files = [dir.join("1.json"), dir.join("2.json")];
     let settings = [
+        // Every request passes through authorization, and is allowed.
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found=true",
         "group.initial.rebalance.delay.ms=0",
         "offsets.topic.num.partitions=1",
         "transaction.state.log.num.partitions=1",

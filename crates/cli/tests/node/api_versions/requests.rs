@@ -193,6 +193,8 @@ impl Sample {
             ("RequestData", Names::Existing) => {
                 request_frame(1, 0, &DescribeQuorumRequest::default().into()).slice(4..)
             }
+            ("RequestPrincipal", Names::Existing) => Bytes::from_static(b"\0\0\x05User\x04ann\0\0"),
+            ("ClientHostAddress", Names::Existing) => Bytes::from_static(&[127, 0, 0, 1]),
             _ => Bytes::new(),
         }
     }

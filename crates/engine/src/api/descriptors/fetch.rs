@@ -21,6 +21,8 @@ const MAX_WAIT_MS: i32 = 100;
 
 /// The first version with sessions and a top-level error code (KIP-227).
 const FIRST_VERSION_WITH_SESSIONS: i16 = 7;
+/// The first version that identifies topics by id (KIP-516).
+const FIRST_VERSION_WITH_IDS: i16 = 13;
 
 impl Api for FetchRequest {
     const SIZE: Size<Self> = Size::Splittable {
@@ -36,7 +38,10 @@ impl Api for FetchRequest {
 
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
         let error_code = error.code.code();
-        if version >= FIRST_VERSION_WITH_SESSIONS {
+        // As in Kafka, a session error has no partitions, and other errors repeat them unless they have topic ids.
+        let is_session_error =
+            error.code == ErrorCode::FetchSessionIdNotFound && version >= FIRST_VERSION_WITH_SESSIONS;
+        if is_session_error || version >= FIRST_VERSION_WITH_IDS {
             return FetchResponse { error_code, ..Default::default() };
         }
         let failed =
@@ -46,7 +51,8 @@ impl Api for FetchRequest {
             partitions: topic.partitions.iter().map(|it| failed(it.partition)).collect(),
             ..Default::default()
         });
-        FetchResponse { responses: topics.collect(), ..Default::default() }
+        let error_code = if version >= FIRST_VERSION_WITH_SESSIONS { error_code } else { 0 };
+        FetchResponse { error_code, responses: topics.collect(), ..Default::default() }
     }
 }
 

@@ -22,6 +22,7 @@ mod metadata;
 mod offsets;
 mod partitions;
 mod produce;
+mod security;
 mod topics;
 mod transactions;
 

@@ -4,6 +4,9 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_protocol::messages::alter_partition_reassignments_response::{
+    ReassignablePartitionResponse, ReassignableTopicResponse,
+};
 use ottla_protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use ottla_protocol::messages::create_topics_response::CreatableTopicResult;
@@ -75,7 +78,10 @@ fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Pl
         topics.extend(duplicates);
     }
     let budget = RemainingRecords(MAX_RECORDS_PER_OPERATION);
-    Plan::serve_within(budget, parts, |whole, part, _| whole.topics.extend(part.topics))
+    Plan::serve_within(budget, parts, |whole, part, _| {
+        whole.throttle_time_ms = whole.throttle_time_ms.max(part.throttle_time_ms);
+        whole.topics.extend(part.topics);
+    })
 }
 
 /// The number of metadata records that a CreateTopics request may still write.
@@ -162,7 +168,19 @@ impl Api for AlterPartitionReassignmentsRequest {
     };
 
     fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
-        Self::Response { error_code: error.code.code(), error_message: error.to_message(), ..Default::default() }
+        let (error_code, error_message) = (error.code.code(), error.to_message());
+        let failed = |partition_index| ReassignablePartitionResponse {
+            partition_index,
+            error_code,
+            error_message: error.to_message(),
+            ..Default::default()
+        };
+        let responses = self.topics.iter().map(|topic| ReassignableTopicResponse {
+            name: topic.name.clone(),
+            partitions: topic.partitions.iter().map(|it| failed(it.partition_index)).collect(),
+            ..Default::default()
+        });
+        Self::Response { error_code, error_message, responses: responses.collect(), ..Default::default() }
     }
 }
 

@@ -112,8 +112,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("GSSAPI"),
         Any,
         ReadOnly,
-        Unsupported,
-        "SASL mechanism used to authenticate connections to controllers.",
+        Supported,
+        "SASL mechanism used to authenticate connections to controllers. If unset, the controller listener must \
+         enable exactly one mechanism, which is used.",
     ),
     key(
         "metadata.log.dir",

@@ -2,7 +2,7 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Class, Int, List, Long, String};
-use crate::config::Status::{NoEffect, Supported, Unsupported, UnsupportedFatal};
+use crate::config::Status::{NoEffect, Supported, Unsupported};
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, ListOf};
 
@@ -159,9 +159,9 @@ pub(super) const KEYS: &[Row] = &[
         Some(""),
         Any,
         ReadOnly,
-        UnsupportedFatal,
-        "Authorizer that enforces ACLs; if empty, every operation is allowed. Ottla does not enforce ACLs yet and \
-         does not start if this is set.",
+        Supported,
+        "Set to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enforce ACLs. If empty, every operation \
+         is allowed. Any other class prevents start-up.",
     ),
     key(
         "config.providers",

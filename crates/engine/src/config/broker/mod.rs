@@ -44,15 +44,13 @@ const TABLES: &[&[ConfigKey]] = &[
     ottla::KEYS,
 ];
 
-/// Kafka properties that do not apply to Ottla: Java classes and security providers, metrics reporters, tiered storage
-/// tuning, Kerberos, and SASL login and OAuth settings. They are listed so that they are not reported as typos.
+/// Kafka properties that do not apply to Ottla: Java classes, metrics reporters, and the tuning of tiered storage,
+/// Kerberos and SASL logins. They are safe to ignore, and are listed so that they are not reported as typos.
 const NOT_APPLICABLE: &[&str] = &[
-    "client.quota.callback.class",
     "group.streams.topology.description.plugin.class",
     "kafka.metrics.polling.interval.secs",
     "kafka.metrics.reporters",
     "metric.reporters",
-    "principal.builder.class",
     "remote.fetch.max.wait.ms",
     "remote.list.offsets.request.timeout.ms",
     "remote.log.index.file.cache.total.size.bytes",
@@ -77,15 +75,12 @@ const NOT_APPLICABLE: &[&str] = &[
     "remote.log.storage.manager.class.name",
     "remote.log.storage.manager.class.path",
     "remote.log.storage.manager.impl.prefix",
-    "sasl.client.callback.handler.class",
     "sasl.kerberos.kinit.cmd",
     "sasl.kerberos.min.time.before.relogin",
     "sasl.kerberos.principal.to.local.rules",
     "sasl.kerberos.service.name",
     "sasl.kerberos.ticket.renew.jitter",
     "sasl.kerberos.ticket.renew.window.factor",
-    "sasl.login.callback.handler.class",
-    "sasl.login.class",
     "sasl.login.connect.timeout.ms",
     "sasl.login.read.timeout.ms",
     "sasl.login.refresh.buffer.seconds",
@@ -94,32 +89,10 @@ const NOT_APPLICABLE: &[&str] = &[
     "sasl.login.refresh.window.jitter",
     "sasl.login.retry.backoff.max.ms",
     "sasl.login.retry.backoff.ms",
-    "sasl.oauthbearer.allow.unverified.audience",
-    "sasl.oauthbearer.allow.unverified.issuer",
-    "sasl.oauthbearer.assertion.algorithm",
-    "sasl.oauthbearer.assertion.claim.aud",
-    "sasl.oauthbearer.assertion.claim.exp.seconds",
-    "sasl.oauthbearer.assertion.claim.iss",
-    "sasl.oauthbearer.assertion.claim.jti.include",
-    "sasl.oauthbearer.assertion.claim.nbf.seconds",
-    "sasl.oauthbearer.assertion.claim.sub",
-    "sasl.oauthbearer.assertion.file",
-    "sasl.oauthbearer.assertion.private.key.file",
-    "sasl.oauthbearer.assertion.private.key.passphrase",
-    "sasl.oauthbearer.assertion.template.file",
-    "sasl.oauthbearer.client.credentials.client.id",
-    "sasl.oauthbearer.client.credentials.client.secret",
+    "sasl.mechanism",
     "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
     "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
-    "sasl.oauthbearer.jwt.retriever.class",
-    "sasl.oauthbearer.jwt.validator.class",
-    "sasl.oauthbearer.scope",
-    "sasl.oauthbearer.token.endpoint.url",
-    "sasl.server.callback.handler.class",
-    "security.providers",
-    "ssl.engine.factory.class",
     "ssl.keymanager.algorithm",
-    "ssl.provider",
     "ssl.secure.random.implementation",
     "ssl.trustmanager.algorithm",
 ];
@@ -139,4 +112,10 @@ pub fn find(name: &str) -> Option<&'static ConfigKey> {
 #[must_use]
 pub fn is_not_applicable(name: &str) -> bool {
     NOT_APPLICABLE.contains(&name)
+}
+
+/// Returns whether DescribeConfigs lists this property even if it is not set. In Apache Kafka, the authorizer's
+/// properties belong to a plugin, so they are not among the broker's.
+pub(crate) fn is_always_described(name: &str) -> bool {
+    !matches!(name, "super.users" | "allow.everyone.if.no.acl.found")
 }

@@ -35,8 +35,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         PerBroker,
         Supported,
-        "Security protocol of each listener, as a comma-separated list of NAME:PROTOCOL. Ottla supports only \
-         PLAINTEXT listeners.",
+        "Security protocol of each listener, as a comma-separated list of NAME:PROTOCOL. The protocols are \
+         PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL.",
     ),
     key(
         "inter.broker.listener.name",
@@ -45,7 +45,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "Name of the listener used for connections between brokers. If unset, PLAINTEXT is used.",
+        "Name of the listener used for connections between brokers. If unset, security.inter.broker.protocol names \
+         the listener. If neither is set, PLAINTEXT is used, or else the broker's only listener.",
     ),
     key(
         "security.inter.broker.protocol",
@@ -53,7 +54,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("PLAINTEXT"),
         OneOf(&["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Security protocol for connections between brokers, used if inter.broker.listener.name is not set.",
     ),
     key(
@@ -72,8 +73,9 @@ pub(super) const KEYS: &[Row] = &[
         None,
         Any,
         ReadOnly,
-        Unsupported,
-        "Listeners that accept connections before the authorizer has finished loading.",
+        Supported,
+        "Listeners that accept connections before the ACLs are loaded. Controller listeners always do, and naming a \
+         broker listener prevents start-up.",
     ),
     key(
         "socket.request.max.bytes",
@@ -146,7 +148,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("2147483647"),
         AtLeast(0),
         ClusterWide,
-        Unsupported,
+        Supported,
         "Maximum number of new connections accepted per second.",
     ),
     key(
@@ -165,7 +167,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("100"),
         AtLeast(0),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Delay before a connection is closed after failed authentication.",
     ),
     key(
@@ -174,7 +176,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("0"),
         Any,
         ReadOnly,
-        Unsupported,
+        Supported,
         "Maximum lifetime of a SASL session before the client must re-authenticate. 0 means no limit.",
     ),
     key(

@@ -1,10 +1,12 @@
 //! Ottla-specific properties. Add one only if Kafka has no equivalent.
 
 use super::{Row, key};
-use crate::config::ConfigType::{Boolean, List, Long, String};
+use crate::config::ConfigType::{Boolean, Int, List, Long, Password, String};
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
-use crate::config::Validator::{Any, AtLeast};
+use crate::config::Validator::{Any, AtLeast, ListOf, OneOf};
+
+const PROTOCOLS: &[&str] = &["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
 pub(super) const KEYS: &[Row] = &[
     key(
@@ -148,5 +150,65 @@ pub(super) const KEYS: &[Row] = &[
         "After all in-sync replicas of a partition have crashed, how long the controller waits for missing replicas \
          before it elects the available replica with the most complete log. Records held only by a missing replica \
          are then lost.",
+    ),
+    key(
+        "ottla.authentication.timeout.ms",
+        Int,
+        Some("10000"),
+        AtLeast(1),
+        ReadOnly,
+        Supported,
+        "Time within which a new connection must complete its TLS and SASL handshakes.",
+    ),
+    key(
+        "ottla.ssl.reload.interval.ms",
+        Int,
+        Some("10000"),
+        AtLeast(1),
+        ReadOnly,
+        Supported,
+        "Interval at which keystore and truststore files are checked for changes. If the new files are invalid, the \
+         previous certificates stay in use.",
+    ),
+    key(
+        "ottla.sasl.scram.bootstrap.credentials",
+        Password,
+        None,
+        Any,
+        ReadOnly,
+        Supported,
+        "SCRAM users that the controller creates if the cluster has none, separated by semicolons. Each has the \
+         syntax of kafka-storage format --add-scram, such as SCRAM-SHA-512=[name=admin,password=secret].",
+    ),
+    key(
+        "ottla.http.security.protocol",
+        String,
+        None,
+        OneOf(PROTOCOLS),
+        ReadOnly,
+        Supported,
+        "Security protocol of the HTTP endpoint. If unset, it is that of the first broker listener that \
+         authenticates clients, or else of the first with TLS. Properties with the prefix listener.name.http. \
+         override those of that listener.",
+    ),
+    key(
+        "ottla.registry.security.protocol",
+        String,
+        None,
+        OneOf(PROTOCOLS),
+        ReadOnly,
+        Supported,
+        "Security protocol of the schema registry, with the same default as ottla.http.security.protocol. \
+         Properties with the prefix listener.name.registry. override those of the HTTP endpoint.",
+    ),
+    key(
+        "ottla.http.anonymous.access",
+        List,
+        Some(""),
+        ListOf(&["metrics", "explorer"]),
+        ReadOnly,
+        Supported,
+        "Parts of a secured HTTP endpoint that need no authentication: any of metrics and explorer. Health probes \
+         never need it.",
     ),
 ];

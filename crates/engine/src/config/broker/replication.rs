@@ -122,8 +122,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("11"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
-        "Number of samples used to measure rates for client quotas.",
+        Supported,
+        "Number of windows for client quotas. An idle client may use the quota of all but one of these windows at \
+         once.",
     ),
     key(
         "quota.window.size.seconds",
@@ -131,8 +132,8 @@ pub(super) const KEYS: &[Row] = &[
         Some("1"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
-        "Length of each sample used to measure rates for client quotas.",
+        Supported,
+        "Length of each window for client quotas. See quota.window.num.",
     ),
     key(
         "replication.quota.window.num",
@@ -176,8 +177,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("11"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
-        "Number of samples used to measure rates for controller mutation quotas.",
+        Supported,
+        "Number of windows for controller mutation quotas. An idle client may use the quota of all these windows at \
+         once.",
     ),
     key(
         "controller.quota.window.size.seconds",
@@ -185,8 +187,8 @@ pub(super) const KEYS: &[Row] = &[
         Some("1"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
-        "Length of each sample used to measure rates for controller mutation quotas.",
+        Supported,
+        "Length of each window for controller mutation quotas. See controller.quota.window.num.",
     ),
     // Throttles are accepted and stored, but not enforced.
     key(

@@ -10,9 +10,10 @@ use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::describe_quorum_request::{self, DescribeQuorumRequest};
 use ottla_protocol::messages::{
-    AddRaftVoterResponse, ApiVersionsRequest, BeginQuorumEpochRequest, DescribeClusterRequest, EndQuorumEpochRequest,
-    EnvelopeRequest, EnvelopeResponse, FetchRequest, FetchSnapshotRequest, MetadataRequest, RemoveRaftVoterResponse,
-    RequestBody, ResponseBody, UpdateRaftVoterResponse, VoteRequest, fetch_request,
+    AddRaftVoterResponse, ApiVersionsRequest, BeginQuorumEpochRequest, DescribeAclsRequest, DescribeClusterRequest,
+    EndQuorumEpochRequest, EnvelopeRequest, EnvelopeResponse, FetchRequest, FetchSnapshotRequest, MetadataRequest,
+    RemoveRaftVoterResponse, RequestBody, ResponseBody, SaslAuthenticateRequest, SaslHandshakeRequest,
+    UpdateRaftVoterResponse, VoteRequest, fetch_request,
 };
 
 use super::cluster::{CONTROLLER, Cluster, log_dir};
@@ -138,7 +139,9 @@ fn shutdown_closes_parked_metadata_fetches() {
 fn envelope(api_key: ApiKey, version: i16, body: impl Into<RequestBody>) -> EnvelopeRequest {
     let header = RequestHeader { api_key, version, correlation_id: 77, client_id: Some("admin-client".into()) };
     let request_data = encode_request(&header, &body.into()).unwrap().to_bytes().slice(4..);
-    EnvelopeRequest { request_data, client_host_address: Bytes::from_static(&[10, 0, 0, 7]), ..Default::default() }
+    let request_principal = Some(Bytes::from_static(b"\0\0\x05User\x04ann\0\0"));
+    let client_host_address = Bytes::from_static(&[10, 0, 0, 7]);
+    EnvelopeRequest { request_data, request_principal, client_host_address, ..Default::default() }
 }
 
 fn send_envelope(cluster: &mut Cluster, envelope: EnvelopeRequest) -> EnvelopeResponse {
@@ -194,6 +197,10 @@ fn error_code_of(response: &ResponseBody) -> i16 {
         ResponseBody::ListPartitionReassignments(r) => r.error_code,
         ResponseBody::UnregisterBroker(r) => r.error_code,
         ResponseBody::UpdateFeatures(r) => r.error_code,
+        ResponseBody::CreateAcls(r) => r.results[0].error_code,
+        ResponseBody::DeleteAcls(r) => r.filter_results[0].error_code,
+        ResponseBody::AlterUserScramCredentials(r) => r.results[0].error_code,
+        ResponseBody::AlterClientQuotas(r) => r.entries[0].error_code,
         // The quorum APIs use `NOT_LEADER_OR_FOLLOWER` instead of `NOT_CONTROLLER`.
         ResponseBody::AddRaftVoter(AddRaftVoterResponse { error_code, .. })
         | ResponseBody::RemoveRaftVoter(RemoveRaftVoterResponse { error_code, .. })
@@ -232,6 +239,10 @@ fn controller_requests() -> Vec<RequestBody> {
         m::ListPartitionReassignmentsRequest::default().into(),
         m::UnregisterBrokerRequest::default().into(),
         m::UpdateFeaturesRequest::default().into(),
+        m::CreateAclsRequest { creations: vec![Default::default()], ..Default::default() }.into(),
+        m::DeleteAclsRequest { filters: vec![Default::default()], ..Default::default() }.into(),
+        m::AlterUserScramCredentialsRequest { deletions: vec![Default::default()], ..Default::default() }.into(),
+        m::AlterClientQuotasRequest { entries: vec![Default::default()], ..Default::default() }.into(),
         m::AddRaftVoterRequest::default().into(),
         m::RemoveRaftVoterRequest::default().into(),
         m::UpdateRaftVoterRequest::default().into(),
@@ -245,6 +256,9 @@ fn inactive_controller_responds_to_every_api() {
         DescribeClusterRequest::default().into(),
         describe_quorum("__cluster_metadata").into(),
         FetchRequest::default().into(),
+        DescribeAclsRequest::default().into(),
+        SaslHandshakeRequest::default().into(),
+        SaslAuthenticateRequest::default().into(),
     ];
     let quorum_requests: Vec<RequestBody> = vec![
         VoteRequest::default().into(),
@@ -269,6 +283,7 @@ fn inactive_controller_responds_to_every_api() {
                 assert_eq!(r.error_code, ErrorCode::NotLeaderOrFollower.code());
             }
             ResponseBody::ApiVersions(_) | ResponseBody::DescribeCluster(_) | ResponseBody::Fetch(_) => {}
+            ResponseBody::DescribeAcls(_) | ResponseBody::SaslHandshake(_) | ResponseBody::SaslAuthenticate(_) => {}
             response => assert_eq!(error_code_of(&response), ErrorCode::NotController.code(), "{api:?}"),
         }
         cluster.request(body);

@@ -96,11 +96,24 @@ impl State {
     }
 }
 
+/// The topics that a regular expression subscription may match.
+#[derive(Debug, Clone, Copy)]
+pub enum VisibleTopics<'a> {
+    /// All topics.
+    All,
+    /// The topics that the sender of the current heartbeat may describe.
+    Describable(crate::authorization::Access<'a>),
+    /// ACLs apply, but this step has no sender to check them for. Matching waits for the next heartbeat.
+    Unknown,
+}
+
 /// The inputs to a group's step, other than the request.
 #[derive(Debug, Clone, Copy)]
 pub struct Context<'a> {
     /// The cluster's topics.
     pub topics: &'a Topics,
+    /// The topics that regular expressions may match in this step.
+    pub visible_topics: VisibleTopics<'a>,
     /// The cluster's brokers, for their racks.
     pub brokers: &'a BTreeMap<NodeId, Broker>,
     /// The version of the metadata image (not Kafka's `metadata.version`). It changes whenever a topic or broker may

@@ -8,7 +8,7 @@ use core::ops::Bound;
 
 use ottla_protocol::ErrorCode;
 
-use super::{Change, ConsumerGroup, Context, Outcome};
+use super::{Change, ConsumerGroup, Context, Outcome, VisibleTopics};
 use crate::api::ApiError;
 use crate::regex::{GROWTH_LIMIT_BYTES, Regex};
 use crate::time::Mono;
@@ -77,7 +77,13 @@ fn invalid_regex(message: String) -> ApiError {
 pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError> {
     let mut regex = Regex::new(pattern).map_err(|error| invalid_regex(format!("SubscribedTopicRegex {error}")))?;
     let (mut topics, mut name_bytes, mut found_bytes) = (BTreeSet::new(), 0, 0);
-    for name in cx.topics.iter().map(|topic| &topic.name) {
+    // Hidden names are not matched at all, because the cost of matching them would reveal something about them.
+    let is_visible = |name: &str| match cx.visible_topics {
+        VisibleTopics::All => true,
+        VisibleTopics::Describable(access) => access.may_describe_topic(name),
+        VisibleTopics::Unknown => false,
+    };
+    for name in cx.topics.iter().map(|topic| &topic.name).filter(|name| is_visible(name)) {
         let is_match = regex.is_match(name).ok_or_else(|| {
             invalid_regex(format!(
                 "SubscribedTopicRegex `{pattern}` takes too much time to match against the topic names. Use a simpler \
@@ -112,6 +118,9 @@ impl ConsumerGroup {
         let stale: Vec<_> = self.durable.resolved.keys().filter(is_stale).cloned().collect();
         for pattern in stale {
             self.write_pattern(&pattern, None, cx.version, cx.now.wall, out);
+        }
+        if matches!(cx.visible_topics, VisibleTopics::Unknown) {
+            return false;
         }
         let Resolution { version, at, round } = &mut self.patterns;
         let is_refresh_due = at.is_none_or(|at| cx.now.mono >= at.plus_ms(REFRESH_INTERVAL_MS));

@@ -55,7 +55,10 @@ impl GroupCoordinator {
             if body.include_authorized_operations { ALL_OPERATIONS } else { AUTHORIZED_OPERATIONS_OMITTED };
         let build = |coordinator: &Self, visibility, cx: &Context<'_>| {
             let groups = body.groups.iter().map(|id| match coordinator.group(id, visibility, cx.image) {
-                Ok(group) => DescribedGroup { authorized_operations, ..describe(id, group, request.version) },
+                Ok(group) => match describe(id, group, request.version) {
+                    described if described.error_code == 0 => DescribedGroup { authorized_operations, ..described },
+                    failed => failed,
+                },
                 Err(code) => DescribedGroup { group_id: id.clone(), error_code: code.code(), ..Default::default() },
             });
             DescribeGroupsResponse { groups: groups.collect(), ..Default::default() }.into()

@@ -20,10 +20,11 @@ use super::memory::MemberRequest;
 use super::writes::Completion;
 use super::{GroupCoordinator, Groups, check_group_id};
 use crate::api::{Api as _, ApiError, truncate_message};
+use crate::authorization::Access;
 use crate::context::Context;
 use crate::event::{Cause, EventKind, GroupChange};
 use crate::group::classic::{ClassicGroup, Outcome as ClassicOutcome};
-use crate::group::consumer::{ConsumerGroup, Outcome};
+use crate::group::consumer::{ConsumerGroup, Outcome, VisibleTopics};
 use crate::input::Request;
 
 impl GroupCoordinator {
@@ -100,7 +101,9 @@ impl Groups<'_> {
             return cx.respond(request.id, body.error_response(request.version, &error).into());
         }
         let settings = settings(cx, &body.group_id);
-        let (caller, group_cx) = (caller(request), group_context(cx, &settings));
+        let (caller, mut group_cx) = (caller(request), group_context(cx, &settings));
+        let access = Access::of(&request.origin, cx.config, cx.image);
+        group_cx.visible_topics = access.map_or(VisibleTopics::All, VisibleTopics::Describable);
         let mut new_uuid = || self.shared.new_member_uuid();
         let mut out = Outcome::default();
         let (id, group) = self.state.get_or_create(&body.group_id, cx.now);

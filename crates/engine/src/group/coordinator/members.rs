@@ -162,6 +162,10 @@ pub(super) fn settings<'a>(cx: &Context<'a>, id: &str) -> Cow<'a, Settings> {
 pub(super) fn group_context<'s, 'a: 's>(cx: &Context<'a>, settings: &'s Settings) -> consumer::Context<'s> {
     consumer::Context {
         topics: &cx.image.topics,
+        visible_topics: match cx.config.security.authorizer {
+            Some(_) => consumer::VisibleTopics::Unknown,
+            None => consumer::VisibleTopics::All,
+        },
         brokers: &cx.image.brokers,
         version: cx.image.end_offset.get().unsigned_abs(),
         settings,

@@ -18,12 +18,13 @@ use super::members::Members;
 use super::offsets::partitions_of;
 use super::writes::Completion;
 use super::{GroupCoordinator, Groups, check_group_id};
-use crate::api::txn_offset_commit_error;
+use crate::api::{Api as _, txn_offset_commit_error};
 use crate::context::Context;
 use crate::coordinator::{Write, WriteKind};
 use crate::event::Cause;
 use crate::group::offsets::{self, Admission};
 use crate::input::{Request, RequestId};
+use crate::metadata::{Image, TopicRef, locate};
 use crate::replica::{Guard, Marker, MarkerSlot, Replicas, TransactionCheck};
 use crate::verifier::{ClientProtocol, Requester, Verdicts, Verification, VerificationError, Verifier};
 
@@ -101,7 +102,8 @@ impl GroupCoordinator {
             // Clients retry this error without looking up the group's coordinator again.
             Err(VerificationError::Unavailable(_)) => ErrorCode::CoordinatorLoadInProgress,
         };
-        self.reject(&request, &body, &body.group_id, code, cx);
+        // No group state was read, so the response need not wait for a commit.
+        cx.respond(request.id, unverified_response(&body, request.version, code, cx.image).into());
     }
 
     fn write_transactional_offsets(
@@ -177,6 +179,26 @@ impl Groups<'_> {
             None => Err(ErrorCode::GroupIdNotFound),
         }
     }
+}
+
+/// Fails every partition with `code`, except that an unknown partition gets its own error, as in Kafka.
+fn unverified_response(
+    body: &TxnOffsetCommitRequest,
+    version: i16,
+    code: ErrorCode,
+    image: &Image,
+) -> TxnOffsetCommitResponse {
+    let mut response = body.error_response(version, &code.into());
+    for topic in &mut response.topics {
+        let id =
+            if version >= FIRST_VERSION_WITH_IDS { TopicRef::Id(topic.topic_id) } else { TopicRef::Name(&topic.name) };
+        for partition in &mut topic.partitions {
+            if let Err(unknown) = locate(image, id, partition.partition_index) {
+                partition.error_code = unknown.code();
+            }
+        }
+    }
+    response
 }
 
 const fn verified(guard: Option<Guard>) -> TransactionCheck {

@@ -88,6 +88,7 @@ fn entries(
         }
         ResourceType::Broker => broker::keys()
             .filter(|key| is_requested(key))
+            .filter(|key| broker::is_always_described(key.name) || below.properties.contains_key(key.name))
             .map(|key| (entry(key, &below, None), key.update == UpdateMode::ReadOnly))
             .collect(),
     })

@@ -123,7 +123,7 @@ fn by_name(view: View<'_>, name: &str, operations: i32) -> MetadataResponseTopic
         error_code: code as i16,
         name: Some(name.to_string()),
         is_internal: names::is_internal(name),
-        topic_authorized_operations: AUTHORIZED_OPERATIONS_OMITTED,
+        topic_authorized_operations: operations,
         ..Default::default()
     }
 }

@@ -1,10 +1,13 @@
 //! Handlers for read-only requests that are served from the committed metadata image.
 
+pub(super) mod acls;
 pub(super) mod api_versions;
 pub(super) mod cluster;
 pub(super) mod configs;
 pub(super) mod coordinator;
+mod credentials;
 pub(super) mod metadata;
+mod quotas;
 pub(super) mod topic_partitions;
 
 use alloc::string::{String, ToString as _};
@@ -48,6 +51,9 @@ pub(crate) fn handle_read_request(view: View<'_>) -> Option<ResponseBody> {
         MetadataBody::Metadata(r) => metadata::handle(view, r).into(),
         MetadataBody::FindCoordinator(r) => coordinator::handle(view, r).into(),
         MetadataBody::ListConfigResources(r) => configs::list(view, r).into(),
+        MetadataBody::DescribeAcls(r) => acls::describe(view, r).into(),
+        MetadataBody::DescribeUserScramCredentials(r) => credentials::describe(view, r).into(),
+        MetadataBody::DescribeClientQuotas(r) => quotas::describe(view, r).into(),
     })
 }
 
@@ -62,7 +68,10 @@ pub(crate) fn handle_controller_read_request(
     match MetadataBody::of(&view.request.body)? {
         MetadataBody::ApiVersions(r) => Some(api_versions::handle_on_controller(view, r, features_offset).into()),
         MetadataBody::DescribeCluster(r) => Some(cluster::handle_on_controller(view, r, leader).into()),
+        MetadataBody::DescribeAcls(r) => Some(acls::describe(view, r).into()),
         MetadataBody::DescribeTopicPartitions(_)
+        | MetadataBody::DescribeUserScramCredentials(_)
+        | MetadataBody::DescribeClientQuotas(_)
         | MetadataBody::DescribeConfigs(_)
         | MetadataBody::Metadata(_)
         | MetadataBody::FindCoordinator(_)

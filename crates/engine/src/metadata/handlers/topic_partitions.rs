@@ -14,6 +14,7 @@ use ottla_protocol::messages::describe_topic_partitions_response::{
 
 use super::{ALL_TOPIC_OPERATIONS, View};
 use crate::api::{Api as _, has_invalid_cursor};
+use crate::authorization::Access;
 use crate::metadata::image::{Partition, Topic, node_ids_to_wire};
 use crate::metadata::names;
 
@@ -30,10 +31,15 @@ pub(crate) fn handle(view: View<'_>, request: &DescribeTopicPartitionsRequest) -
         Some(cursor) => (cursor.topic_name.as_str(), cursor.partition_index),
         None => ("", 0),
     };
+    let access = Access::of(&view.request.origin, view.config, view.image);
+    let may_describe = |name: &&str| access.is_none_or(|access| access.may_describe_topic(name));
+    let mut denied = Vec::new();
     if is_all {
-        names = view.image.topics.iter_from(from_topic).map(|topic| &*topic.name).collect();
+        names = view.image.topics.iter_from(from_topic).map(|topic| &*topic.name).filter(may_describe).collect();
     } else {
         names = names.split_off(from_topic);
+        denied.extend(names.iter().filter(|name| !may_describe(name)).map(|name| denied_topic(name)));
+        names.retain(may_describe);
     }
     let mut page = Page { view, remaining: limit, topics: Vec::new(), next_cursor: None };
     for name in names {
@@ -42,6 +48,7 @@ pub(crate) fn handle(view: View<'_>, request: &DescribeTopicPartitionsRequest) -
             break;
         }
     }
+    page.topics.extend(denied);
     DescribeTopicPartitionsResponse { topics: page.topics, next_cursor: page.next_cursor, ..Default::default() }
 }
 
@@ -81,6 +88,11 @@ impl Page<'_> {
         }
         true
     }
+}
+
+fn denied_topic(name: &str) -> DescribeTopicPartitionsResponseTopic {
+    let error_code = ErrorCode::TopicAuthorizationFailed.code();
+    DescribeTopicPartitionsResponseTopic { error_code, name: Some(name.into()), ..Default::default() }
 }
 
 fn unknown_topic(name: &str) -> DescribeTopicPartitionsResponseTopic {

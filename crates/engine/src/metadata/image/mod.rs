@@ -23,6 +23,7 @@ pub use configs::{ConfigResource, Configs, ResourceType};
 pub use replay::ReplayError;
 pub(in crate::metadata) use replay::type_name;
 pub use security::SecurityMetadata;
+pub(crate) use security::{acl_of, credential_record, entity_of, quota_record};
 pub(crate) use snapshot::METADATA_VERSION;
 pub(crate) use topics::{LOST_DIRECTORY, NO_LEADER, node_ids_to_wire};
 pub use topics::{Partition, Topic, Topics};

@@ -84,10 +84,7 @@ impl Image {
             | R::AccessControlEntryRecord(_)
             | R::RemoveAccessControlEntryRecord(_)
             | R::RemoveUserScramCredentialRecord(_)
-            | R::RemoveDelegationTokenRecord(_) => {
-                self.security.replay(record);
-                Ok(())
-            }
+            | R::RemoveDelegationTokenRecord(_) => self.security.replay(record),
         }
     }
 

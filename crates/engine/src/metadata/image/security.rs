@@ -1,129 +1,190 @@
-//! Tracks the ACLs, credentials and quotas in the metadata log, which Ottla does not enforce yet.
+//! The ACLs, SCRAM credentials and client quotas in the metadata log, and their records.
 
 use alloc::collections::BTreeMap;
-use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::messages::{ClientQuotaRecord, MetadataRecord};
+use ottla_access::acl::{Acl, Acls, Operation, PatternType, Permission, ResourceType};
+use ottla_access::quota::{QuotaEntity, Quotas};
+use ottla_access::scram::{ScramCredential, ScramMechanism};
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::messages::client_quota_record::EntityData;
+use ottla_protocol::messages::{
+    AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, MetadataRecord, UserScramCredentialRecord,
+};
 
-/// The cluster's ACLs, credentials and quotas, as a map from id to a description for the operator. A node stops if the
-/// map has any entries, because ignoring them would be unsafe.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct SecurityMetadata(BTreeMap<String, String>);
+/// A user's credentials. Never empty.
+type Credentials = BTreeMap<ScramMechanism, ScramCredential>;
+
+/// The cluster's ACLs, credentials and quotas. Clones share each part until one of them modifies it.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct SecurityMetadata {
+    acls: Arc<Acls>,
+    users: Arc<BTreeMap<String, Credentials>>,
+    quotas: Arc<Quotas>,
+    /// Delegation tokens by id. Ottla does not accept them, but preserves them for Apache Kafka nodes.
+    tokens: Arc<BTreeMap<String, DelegationTokenRecord>>,
+}
 
 impl SecurityMetadata {
-    /// Returns the description of the first entry and the number of entries, or `None` if there are none.
-    pub(in crate::metadata) fn first_with_count(&self) -> Option<(&str, usize)> {
-        self.0.first_key_value().map(|(_, description)| (description.as_str(), self.0.len()))
+    /// Returns all ACLs.
+    #[must_use]
+    pub fn acls(&self) -> &Acls {
+        &self.acls
     }
 
-    /// Applies a record. Returns false if it is not an ACL, credential or quota record.
-    pub(super) fn replay(&mut self, record: &MetadataRecord) -> bool {
+    /// Returns all client quotas.
+    #[must_use]
+    pub const fn quotas(&self) -> &Arc<Quotas> {
+        &self.quotas
+    }
+
+    /// Returns a user's credential for one mechanism.
+    #[must_use]
+    pub fn credential(&self, user: &str, mechanism: ScramMechanism) -> Option<&ScramCredential> {
+        self.users.get(user)?.get(&mechanism)
+    }
+
+    /// Returns whether any user has a SCRAM credential.
+    #[must_use]
+    pub fn has_credentials(&self) -> bool {
+        !self.users.is_empty()
+    }
+
+    /// Returns whether this user has a SCRAM credential for any mechanism.
+    #[must_use]
+    pub fn has_user(&self, user: &str) -> bool {
+        self.users.contains_key(user)
+    }
+
+    /// Returns the names of the users that have a SCRAM credential, in order.
+    pub fn users(&self) -> impl Iterator<Item = &str> {
+        self.users.keys().map(String::as_str)
+    }
+
+    /// Applies an ACL, credential, quota or token record. Fails on values that Ottla does not know, because skipping
+    /// such a record could grant access.
+    pub(super) fn replay(&mut self, record: &MetadataRecord) -> Result<(), &'static str> {
         use MetadataRecord as R;
         #[expect(clippy::wildcard_enum_match_arm, reason = "the image handles all other record types")]
         match record {
             R::AccessControlEntryRecord(r) => {
-                let description = format!("an ACL for {} on {}", r.principal, r.resource_name);
-                self.0.insert(format!("rule {}", r.id), description);
+                let acl = acl_of(r).ok_or("unknown resource type, pattern type, operation or permission")?;
+                Arc::make_mut(&mut self.acls).insert(r.id, acl);
             }
-            R::RemoveAccessControlEntryRecord(r) => self.remove(&format!("rule {}", r.id)),
+            R::RemoveAccessControlEntryRecord(r) => {
+                Arc::make_mut(&mut self.acls).remove(r.id);
+            }
             R::UserScramCredentialRecord(r) => {
-                self.0.insert(credential(&r.name, r.mechanism), format!("a SCRAM credential for {}", r.name));
+                let credential = credential_of(r).ok_or("unknown mechanism or negative iteration count")?;
+                let credentials = Arc::make_mut(&mut self.users).entry(r.name.clone()).or_default();
+                credentials.insert(credential.mechanism, credential);
             }
-            R::RemoveUserScramCredentialRecord(r) => self.remove(&credential(&r.name, r.mechanism)),
-            R::DelegationTokenRecord(r) => {
-                self.0.insert(format!("token {}", r.token_id), format!("a delegation token owned by {}", r.owner));
-            }
-            R::RemoveDelegationTokenRecord(r) => self.remove(&format!("token {}", r.token_id)),
+            R::RemoveUserScramCredentialRecord(r) => self.remove_credential(&r.name, r.mechanism),
             R::ClientQuotaRecord(r) => {
-                let quota = quota(r);
-                if r.remove {
-                    self.remove(&quota);
-                } else {
-                    self.0.insert(quota.clone(), quota);
-                }
+                let entity = entity_of(r).ok_or("unknown or repeated entity type")?;
+                Arc::make_mut(&mut self.quotas).set(entity, &r.key, (!r.remove).then_some(r.value));
             }
-            _ => return false,
+            R::DelegationTokenRecord(r) => {
+                Arc::make_mut(&mut self.tokens).insert(r.token_id.clone(), r.clone());
+            }
+            R::RemoveDelegationTokenRecord(r) => {
+                Arc::make_mut(&mut self.tokens).remove(&r.token_id);
+            }
+            _ => {}
         }
-        true
+        Ok(())
     }
 
-    fn remove(&mut self, id: &str) {
-        self.0.remove(id);
+    fn remove_credential(&mut self, user: &str, mechanism: i8) {
+        let users = Arc::make_mut(&mut self.users);
+        let Some(credentials) = users.get_mut(user) else { return };
+        credentials.retain(|stored, _| stored.code() != mechanism);
+        if credentials.is_empty() {
+            users.remove(user);
+        }
+    }
+
+    /// Appends the records that rebuild this state.
+    pub(super) fn push_records(&self, records: &mut Vec<MetadataRecord>) {
+        for (entity, values) in self.quotas.iter() {
+            records.extend(values.iter().map(|(key, value)| quota_record(entity, key, Some(*value)).into()));
+        }
+        records.extend(self.acls.iter().map(|(id, acl)| acl_record(id, acl).into()));
+        for (user, credentials) in self.users.iter() {
+            records.extend(credentials.values().map(|credential| credential_record(user, credential).into()));
+        }
+        records.extend(self.tokens.values().cloned().map(MetadataRecord::from));
     }
 }
 
-fn credential(user: &str, mechanism: i8) -> String {
-    format!("credential {mechanism} {user}")
+/// Returns `None` if a code is unknown, or is valid only in filters.
+pub(crate) fn acl_of(r: &AccessControlEntryRecord) -> Option<Acl> {
+    Some(Acl {
+        resource_type: ResourceType::from_code(r.resource_type)?,
+        resource_name: r.resource_name.clone(),
+        pattern_type: PatternType::from_code(r.pattern_type)?,
+        principal: r.principal.clone(),
+        host: r.host.clone(),
+        operation: Operation::from_code(r.operation)?,
+        permission: Permission::from_code(r.permission_type)?,
+    })
 }
 
-fn quota(r: &ClientQuotaRecord) -> String {
-    let name = |name: &Option<String>| name.clone().unwrap_or_else(|| "<default>".to_string());
-    let mut entities: Vec<_> = r.entity.iter().map(|e| format!("{} {}", e.entity_type, name(&e.entity_name))).collect();
-    entities.sort_unstable();
-    format!("a {} quota for {}", r.key, entities.join(" and "))
+fn acl_record(id: Uuid, acl: &Acl) -> AccessControlEntryRecord {
+    AccessControlEntryRecord {
+        id,
+        resource_type: acl.resource_type.code(),
+        resource_name: acl.resource_name.clone(),
+        pattern_type: acl.pattern_type.code(),
+        principal: acl.principal.clone(),
+        host: acl.host.clone(),
+        operation: acl.operation.code(),
+        permission_type: acl.permission.code(),
+        ..Default::default()
+    }
 }
 
-#[cfg(test)]
-mod tests {
-    use ottla_protocol::ids::Uuid;
-    use ottla_protocol::messages::client_quota_record::EntityData;
-    use ottla_protocol::messages::{
-        AccessControlEntryRecord, DelegationTokenRecord, NoOpRecord, RemoveAccessControlEntryRecord,
-        RemoveDelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
-    };
+fn credential_of(r: &UserScramCredentialRecord) -> Option<ScramCredential> {
+    // The keys are copied, so that they do not keep a whole batch or snapshot in memory.
+    Some(ScramCredential {
+        mechanism: ScramMechanism::from_code(r.mechanism)?,
+        salt: r.salt.to_vec().into(),
+        iterations: u32::try_from(r.iterations).ok()?,
+        stored_key: r.stored_key.to_vec().into(),
+        server_key: r.server_key.to_vec().into(),
+    })
+}
 
-    use super::*;
+pub(crate) fn credential_record(user: &str, credential: &ScramCredential) -> UserScramCredentialRecord {
+    UserScramCredentialRecord {
+        name: user.into(),
+        mechanism: credential.mechanism.code(),
+        salt: credential.salt.clone(),
+        stored_key: credential.stored_key.clone(),
+        server_key: credential.server_key.clone(),
+        iterations: i32::try_from(credential.iterations).unwrap_or(i32::MAX),
+        ..Default::default()
+    }
+}
 
-    #[test]
-    fn removal_records_clear_entries() {
-        let entity =
-            EntityData { entity_type: "client-id".into(), entity_name: Some("billing".into()), ..Default::default() };
-        let quota = ClientQuotaRecord {
-            entity: Vec::from([entity]),
-            key: "producer_byte_rate".into(),
-            value: 1e5,
-            ..Default::default()
-        };
-        let id = Uuid::from_u128(7);
-        let (rule, user, token) = ("orders".to_string(), "ann".to_string(), "t".to_string());
-        let pairs: [(MetadataRecord, MetadataRecord, &str); 4] = [
-            (
-                quota.clone().into(),
-                ClientQuotaRecord { remove: true, value: 0.0, ..quota }.into(),
-                "a producer_byte_rate quota for client-id billing",
-            ),
-            (
-                AccessControlEntryRecord {
-                    id,
-                    resource_name: rule,
-                    principal: "User:ann".into(),
-                    ..Default::default()
-                }
-                .into(),
-                RemoveAccessControlEntryRecord { id, ..Default::default() }.into(),
-                "an ACL for User:ann on orders",
-            ),
-            (
-                UserScramCredentialRecord { name: user.clone(), mechanism: 1, ..Default::default() }.into(),
-                RemoveUserScramCredentialRecord { name: user, mechanism: 1, ..Default::default() }.into(),
-                "a SCRAM credential for ann",
-            ),
-            (
-                DelegationTokenRecord { token_id: token.clone(), owner: "User:ann".into(), ..Default::default() }
-                    .into(),
-                RemoveDelegationTokenRecord { token_id: token, ..Default::default() }.into(),
-                "a delegation token owned by User:ann",
-            ),
-        ];
-        let mut security = SecurityMetadata::default();
-        for (set, remove, description) in &pairs {
-            assert!(security.replay(set) && security.replay(set));
-            assert_eq!(security.first_with_count(), Some((*description, 1)));
-            assert!(security.replay(remove));
-            assert_eq!(security.first_with_count(), None);
-        }
-        assert!(!security.replay(&NoOpRecord::default().into()));
+pub(crate) fn entity_of(r: &ClientQuotaRecord) -> Option<QuotaEntity> {
+    QuotaEntity::from_parts(r.entity.iter().map(|part| (part.entity_type.as_str(), part.entity_name.clone())))
+}
+
+/// Returns the record that sets a quota, or removes it if `value` is `None`.
+pub(crate) fn quota_record(entity: &QuotaEntity, key: &str, value: Option<f64>) -> ClientQuotaRecord {
+    let parts = entity.parts().map(|(entity_type, name)| EntityData {
+        entity_type: entity_type.into(),
+        entity_name: name.to_wire(),
+        ..Default::default()
+    });
+    ClientQuotaRecord {
+        entity: parts.collect(),
+        key: key.into(),
+        value: value.unwrap_or_default(),
+        remove: value.is_none(),
+        ..Default::default()
     }
 }

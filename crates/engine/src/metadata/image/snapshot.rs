@@ -11,8 +11,8 @@ use super::Image;
 pub(crate) const METADATA_VERSION: &str = "metadata.version";
 
 impl Image {
-    /// Returns records that rebuild this image when replayed in order, except for `end_offset`, `epoch`,
-    /// `kraft_version` and `security`.
+    /// Returns records that rebuild this image when replayed in order, except for `end_offset`, `epoch` and
+    /// `kraft_version`.
     #[must_use]
     pub fn to_records(&self) -> Vec<MetadataRecord> {
         let mut records = Vec::new();
@@ -30,6 +30,7 @@ impl Image {
             };
             records.push(record.into());
         }
+        self.security.push_records(&mut records);
         records
     }
 

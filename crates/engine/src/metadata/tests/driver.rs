@@ -19,7 +19,7 @@ use ottla_protocol::records::{batches, check};
 use ottla_protocol::wire::Message;
 
 use crate::config::{NodeConfig, Properties, TopicConfig};
-use crate::effect::{Effect, Effects, Response};
+use crate::effect::{Effect, Effects, Response, SecurityChange};
 use crate::event::{Event, EventKind};
 use crate::input::{ConnectionId, Input, Origin, Request, RequestId};
 use crate::metadata::{self, HostedPartition, Image, MetadataEvent, MetadataEventKind, layers, topic_config};
@@ -32,7 +32,8 @@ use crate::time::{Mono, Now};
 pub(crate) struct Node {
     pub(crate) node: crate::node::Node,
     pub(crate) disk: Disk,
-    config: NodeConfig,
+    /// The configuration for the next restart.
+    pub(crate) config: NodeConfig,
     pub(crate) log_dirs: Vec<(Uuid, bool)>,
     /// The broker epoch of the previous incarnation, if it shut down cleanly.
     pub(crate) clean_broker_epoch: Option<i64>,
@@ -43,6 +44,7 @@ pub(crate) struct Node {
     /// The metadata events emitted so far.
     pub(crate) events: Vec<MetadataEvent>,
     pub(crate) responses: Vec<(RequestId, Response)>,
+    pub(crate) security_changes: Vec<SecurityChange>,
     pub(crate) is_ready: bool,
     pub(crate) has_stopped: bool,
     pub(crate) fatal: Option<String>,
@@ -93,6 +95,7 @@ impl Node {
             calls: Vec::new(),
             events: Vec::new(),
             responses: Vec::new(),
+            security_changes: Vec::new(),
             is_ready: false,
             has_stopped: false,
             fatal: None,
@@ -240,6 +243,11 @@ impl Node {
                 self.calls.push(*call);
                 None
             }
+            Effect::SecurityChanged(change) => {
+                self.security_changes.push(change);
+                None
+            }
+            Effect::Denied(_) => None,
             Effect::Stopped { .. } => {
                 self.has_stopped = true;
                 None
@@ -385,6 +393,8 @@ fn build_request(connection: ConnectionId, listener: &str, id: RequestId, versio
             listener: listener.into(),
             dialled: ("dialled".into(), 19_092),
             peer: "test".into(),
+            address: [127, 0, 0, 1].into(),
+            principal: ottla_access::Principal::anonymous(),
         }),
         client_id: None,
         version,

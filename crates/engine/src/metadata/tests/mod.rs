@@ -11,6 +11,7 @@ mod kafka_log_dir;
 mod lifecycle;
 mod lookups;
 mod properties;
+mod security;
 mod topics;
 
 pub(crate) use lifecycle::create;

@@ -252,6 +252,8 @@ impl TestNode {
                 Effect::Fatal(message) => self.fatal = Some(message),
                 Effect::IdTaken => self.fatal = Some("the id is taken".into()),
                 Effect::Ready
+                | Effect::Denied(_)
+                | Effect::SecurityChanged(_)
                 | Effect::Stopped { .. }
                 | Effect::Disk(DiskJob::UpdateHighWatermark(..))
                 | Effect::Disk(DiskJob::Configure(..)) => {}
@@ -443,6 +445,8 @@ impl TestNode {
             | Effect::Ready
             | Effect::Stopped { .. }
             | Effect::Fatal(_)
+            | Effect::Denied(_)
+            | Effect::SecurityChanged(_)
             | Effect::IdTaken => return None,
         })
     }
@@ -476,6 +480,8 @@ impl TestNode {
                 listener: Arc::from("PLAINTEXT"),
                 dialled: (Arc::from("localhost"), 9092),
                 peer: Arc::from("127.0.0.1:50000"),
+                address: [127, 0, 0, 1].into(),
+                principal: ottla_access::Principal::anonymous(),
             }),
             client_id: Some("test".into()),
             version,

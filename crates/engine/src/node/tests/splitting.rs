@@ -68,6 +68,8 @@ fn split(version: i16, body: impl Into<RequestBody>) -> Split {
             listener: "PLAINTEXT".into(),
             dialled: ("localhost".into(), 9092),
             peer: "127.0.0.1:50000".into(),
+            address: [127, 0, 0, 1].into(),
+            principal: ottla_access::Principal::anonymous(),
         }),
         client_id: None,
         version,

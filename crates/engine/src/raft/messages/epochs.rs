@@ -8,6 +8,7 @@ use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{
     BeginQuorumEpochRequest, BeginQuorumEpochResponse, EndQuorumEpochRequest, EndQuorumEpochResponse,
     begin_quorum_epoch_request, begin_quorum_epoch_response, end_quorum_epoch_request, end_quorum_epoch_response,
+    voters_record,
 };
 
 use super::LeaderAndEpoch;
@@ -15,14 +16,14 @@ use crate::peer::Endpoint;
 use crate::raft::TOPIC;
 use crate::raft::peers::ReplicaKey;
 
-/// Builds a BeginQuorumEpoch request. `endpoint` is the leader's listener name and address. Apache Kafka nodes select
-/// the endpoint whose name matches their own listener.
+/// Builds a BeginQuorumEpoch request. The receiver selects the one of the leader's `endpoints` whose name matches its
+/// own listener.
 pub(in crate::raft) fn build_begin_epoch_request(
     cluster_id: &str,
     voter: ReplicaKey,
     leader: NodeId,
     epoch: i32,
-    endpoint: Option<(&str, &Endpoint)>,
+    endpoints: &[voters_record::Endpoint],
 ) -> BeginQuorumEpochRequest {
     let partition = begin_quorum_epoch_request::PartitionData {
         voter_directory_id: voter.directory,
@@ -35,8 +36,8 @@ pub(in crate::raft) fn build_begin_epoch_request(
         partitions: Vec::from([partition]),
         ..Default::default()
     };
-    let listener = |(name, e): (&str, &Endpoint)| begin_quorum_epoch_request::LeaderEndpoint {
-        name: name.to_string(),
+    let listener = |e: &voters_record::Endpoint| begin_quorum_epoch_request::LeaderEndpoint {
+        name: e.name.clone(),
         host: e.host.clone(),
         port: e.port,
         ..Default::default()
@@ -45,7 +46,7 @@ pub(in crate::raft) fn build_begin_epoch_request(
         cluster_id: Some(cluster_id.to_string()),
         voter_id: voter.id.get(),
         topics: Vec::from([topic]),
-        leader_endpoints: endpoint.into_iter().map(listener).collect(),
+        leader_endpoints: endpoints.iter().map(listener).collect(),
         ..Default::default()
     }
 }

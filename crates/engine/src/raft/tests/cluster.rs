@@ -156,6 +156,7 @@ impl Cluster {
             log_dir: None,
             is_controller: !member.is_observer || self.voters == 0,
             auto_join: self.voters == 0,
+            listener: "CONTROLLER".into(),
             endpoints: Vec::from([ottla_protocol::messages::voters_record::Endpoint {
                 name: "CONTROLLER".into(),
                 host: format!("{id}"),

@@ -63,12 +63,18 @@ fn requests_match_apache_kafka() {
         let leader_and_epoch = messages::parse_begin_epoch(&it)?;
         let directory = it.topics[0].partitions[0].voter_directory_id;
         let voter = ReplicaKey { id: NodeId::new(it.voter_id), directory };
+        let Endpoint { host, port } = leader_and_epoch.endpoint?;
         Some(messages::build_begin_epoch_request(
             &it.cluster_id?,
             voter,
             leader_and_epoch.leader?,
             leader_and_epoch.epoch,
-            leader_and_epoch.endpoint.as_ref().map(|endpoint| ("CONTROLLER", endpoint)),
+            &[ottla_protocol::messages::voters_record::Endpoint {
+                name: "CONTROLLER".into(),
+                host,
+                port,
+                ..Default::default()
+            }],
         ))
     });
     assert_round_trips("EndQuorumEpochRequest", |it: EndQuorumEpochRequest| {

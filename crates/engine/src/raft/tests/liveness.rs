@@ -10,7 +10,7 @@ use ottla_protocol::messages::{RequestBody, ResponseBody, TopicRecord};
 use ottla_protocol::records::Records;
 
 use super::disk::Disk;
-use super::member::{CLUSTER, Member, batch, endpoint, key, led_by, state, vote};
+use super::member::{CLUSTER, Member, batch, endpoint, key, led_by, listener, state, vote};
 use crate::effect::Effects;
 use crate::raft::batches::VersionedRecord;
 use crate::raft::messages::{self, FetchPosition, FetchResult, LeaderAndEpoch};
@@ -110,10 +110,25 @@ fn follower_switches_to_the_new_leader_endpoint() {
     member.run_disk_jobs();
     member.advance(0);
     let leader = NodeId::new(2);
-    member.request(messages::build_begin_epoch_request(CLUSTER, key(1), leader, 4, Some(("CONTROLLER", &endpoint(2)))));
+    let listeners = [listener("OTHER", 8), listener("QUORUM", 2)];
+    member.request(messages::build_begin_epoch_request(CLUSTER, key(1), leader, 4, &listeners));
     member.respond(9, None);
     member.advance(100);
     assert!(member.calls.iter().any(|call| call.to == endpoint(2)));
+}
+
+#[test]
+fn leader_endpoint_is_reported_only_for_the_listener_of_the_request() {
+    let mut member = Member::new(Disk { quorum_state: state(4, Some(2), None), ..Disk::default() });
+    member.run_disk_jobs();
+    member.advance(0);
+    for (id, name, expected) in [(100, "QUORUM", Some(endpoint(2))), (101, "OTHER", None)] {
+        let id = crate::input::RequestId(id);
+        member.raft.set_request_listener(id, &name.into());
+        member.raft.on_request(member.now(), id, &vote(3, 4, (0, 0), true), &mut Effects::new()).unwrap();
+        let reported = LeaderAndEpoch::from_response(&member.take_responses()[0]).unwrap();
+        assert_eq!((reported.leader, reported.endpoint), (Some(NodeId::new(2)), expected));
+    }
 }
 
 #[test]
@@ -216,10 +231,15 @@ fn sole_voter_ignores_epochs_claimed_by_others() {
     let epoch = member.raft.epoch();
     for claimed in [epoch + 1, i32::MAX] {
         assert!(!grants_vote(&mut member, vote(2, claimed, (claimed - 1, 1000), false)));
-        let listener = Some(("QUORUM", &endpoint(2)));
         assert!(
             member
-                .request(messages::build_begin_epoch_request(CLUSTER, key(1), NodeId::new(2), claimed, listener))
+                .request(messages::build_begin_epoch_request(
+                    CLUSTER,
+                    key(1),
+                    NodeId::new(2),
+                    claimed,
+                    &[listener("QUORUM", 2)]
+                ))
                 .is_some()
         );
         let end_epoch = messages::build_end_epoch_request(CLUSTER, NodeId::new(2), claimed, core::iter::empty());

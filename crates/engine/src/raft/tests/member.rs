@@ -52,6 +52,7 @@ impl Member {
             log_dir: None,
             is_controller: false,
             auto_join: false,
+            listener: "QUORUM".into(),
             endpoints: Vec::from([voters_record::Endpoint { name, host, port, ..Default::default() }]),
             voters,
             bootstrap: Vec::new(),
@@ -148,6 +149,12 @@ pub(super) fn key(id: i32) -> ReplicaKey {
 
 pub(super) fn endpoint(id: i32) -> Endpoint {
     Endpoint { host: format!("{id}"), port: 1 }
+}
+
+/// Returns the entry for a listener at the address of [`endpoint`]`(id)`.
+pub(super) fn listener(name: &str, id: i32) -> voters_record::Endpoint {
+    let Endpoint { host, port } = endpoint(id);
+    voters_record::Endpoint { name: name.into(), host, port, ..Default::default() }
 }
 
 pub(super) fn led_by(leader: i32, epoch: i32) -> LeaderAndEpoch {

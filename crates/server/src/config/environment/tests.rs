@@ -2,12 +2,17 @@ use super::*;
 use crate::config::{Settings, resolve};
 
 /// Reads whitespace-separated `NAME=value` pairs.
-fn read(variables: &str) -> (Settings, EnvironmentReport) {
+fn try_read(variables: &str) -> (Result<Settings, Vec<String>>, EnvironmentReport) {
     let pairs = variables.split_whitespace().map(|pair| pair.split_once('=').unwrap());
     let mut sources = Sources::default();
     let report = sources.environment(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())));
     sources.image_defaults();
-    (resolve(&sources).unwrap(), report)
+    (resolve(&sources), report)
+}
+
+fn read(variables: &str) -> (Settings, EnvironmentReport) {
+    let (settings, report) = try_read(variables);
+    (settings.unwrap(), report)
 }
 
 #[test]
@@ -92,7 +97,35 @@ fn no_message_contains_a_secret() {
     let others = ["sasl.password", "listener.name.a.plain.sasl.jaas.config", "opts"];
     let variables =
         passwords.chain(others).map(|key| format!("KAFKA_{}=hunter2", key.to_uppercase().replace('.', "_")));
-    let (settings, report) = read(&format!("KAFKA_NODE_ID=1 {}", variables.collect::<Vec<_>>().join(" ")));
-    let messages = format!("{:?} {report:?}", settings.warnings);
+    let (settings, report) = try_read(&format!("KAFKA_NODE_ID=1 {}", variables.collect::<Vec<_>>().join(" ")));
+    let messages = format!("{:?} {report:?}", settings.unwrap_err());
     assert!(messages.contains("KAFKA_SSL_KEY_PASSWORD") && !messages.contains("hunter2"), "{messages}");
+}
+
+#[test]
+fn security_variables_of_the_kafka_docker_image_apply() {
+    let file = std::env::temp_dir().join(format!("ottla-credentials-{}", std::process::id()));
+    std::fs::write(&file, "from-file\n").unwrap();
+    let (settings, report) = read(&format!(
+        "KAFKA_LISTENERS=MY_NET://:9092 KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=MY_NET:SASL_SSL
+         KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512 KAFKA_SUPER_USERS=User:admin
+         KAFKA_LISTENER_NAME_MY__NET_SCRAM___SHA___512_SASL_JAAS_CONFIG=login
+         KAFKA_SSL_KEYSTORE_FILENAME=node.p12 KAFKA_SSL_KEYSTORE_CREDENTIALS={}",
+        file.display()
+    ));
+    std::fs::remove_file(file).unwrap();
+    let client = settings.node.inter_broker_client_properties();
+    let values = ["sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.password"].map(|key| client[key].as_str());
+    assert_eq!(values, ["login", "/etc/kafka/secrets/node.p12", "from-file"]);
+    assert_eq!(settings.node.properties["super.users"], "User:admin");
+    assert_eq!([settings.warnings, report.warnings, report.ignored].concat(), [""; 0]);
+}
+
+#[test]
+fn unusable_security_variables_are_errors_only_if_a_listener_needs_them() {
+    let variables = "KAFKA_OPTS=-Djava.security.auth.login.config=/jaas.conf KAFKA_SSL_KEY_CREDENTIALS=no-such-file
+        KAFKA_SASL_ENABLED_MECHANISMS=PLAIN";
+    let errors =
+        |protocol| try_read(&format!("{variables} KAFKA_LISTENERS={protocol}://:1")).0.err().map(|it| it.len());
+    assert_eq!(["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"].map(errors), [None, Some(1), Some(1), Some(2)]);
 }

@@ -507,6 +507,8 @@ impl Machine {
                 self.terminate(self.plan.crash);
                 self.became_stopped = true;
             }
+            // Simulated connections have no authentication or quotas, and there is no audit log.
+            Effect::Denied(_) | Effect::SecurityChanged(_) => {}
             Effect::IdTaken => unreachable!("simulated nodes have fixed, unique ids"),
             Effect::Call(call) => {
                 self.observe(Observation::of_call(self.at, &call.body));

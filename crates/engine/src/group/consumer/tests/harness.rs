@@ -255,7 +255,8 @@ impl Harness {
 }
 
 fn context<'a>(image: &'a Image, version: u64, settings: &'a Settings, ms: u64) -> Context<'a> {
-    Context { topics: &image.topics, brokers: &image.brokers, version, settings, now: at(ms) }
+    let visible_topics = VisibleTopics::All;
+    Context { topics: &image.topics, visible_topics, brokers: &image.brokers, version, settings, now: at(ms) }
 }
 
 fn one_reply(out: &mut Outcome, request: RequestId) -> ResponseBody {

@@ -1,15 +1,27 @@
-//! Reads the throttle time of a response (KIP-219).
+//! The throttle time of a response (KIP-219).
 
-use ottla_protocol::messages::ResponseBody;
+use crate::messages::ResponseBody;
 
 macro_rules! throttled_apis {
     ($($api:ident)*) => {
-        /// Returns how long the client must pause the connection after exceeding a quota.
         #[allow(clippy::wildcard_enum_match_arm, reason = "the other responses have no throttle time")]
-        pub(super) fn throttle_time_ms(response: &ResponseBody) -> u32 {
-            match response {
-                $(ResponseBody::$api(it) => it.throttle_time_ms.try_into().unwrap_or(0),)*
-                _ => 0,
+        impl ResponseBody {
+            /// Returns how long the client must pause the connection after exceeding a quota, in ms.
+            #[must_use]
+            pub fn throttle_time_ms(&self) -> u32 {
+                match self {
+                    $(Self::$api(it) => it.throttle_time_ms.try_into().unwrap_or(0),)*
+                    _ => 0,
+                }
+            }
+
+            /// Sets the throttle time, in ms. Does nothing if the API has none.
+            pub fn set_throttle_time_ms(&mut self, time_ms: u32) {
+                let time_ms = i32::try_from(time_ms).unwrap_or(i32::MAX);
+                match self {
+                    $(Self::$api(it) => it.throttle_time_ms = time_ms,)*
+                    _ => {}
+                }
             }
         }
     };

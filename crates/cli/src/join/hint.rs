@@ -1,0 +1,35 @@
+//! The log line that tells the operator how to add a node.
+
+use ottla_access::SecurityProtocol;
+use ottla_server::Addresses;
+use ottla_server::config::{NodeConfig, host_with_port};
+
+use crate::secure::Secure;
+
+/// Logs the command with which another node joins, if that is possible.
+pub(crate) fn log(addresses: &Addresses, config: &NodeConfig, secure: Option<&Secure>) {
+    let Some(node) = address_to_join(addresses, config) else { return };
+    if let Some(secure) = secure {
+        tracing::info!(
+            bundle = %secure.join_bundle().display(),
+            "Other nodes can join with a copy of the bundle, which is secret: ottla start --secure --join-bundle \
+             join.bundle --join {node}"
+        );
+    } else if config.listeners.iter().all(|listener| listener.protocol == SecurityProtocol::Plaintext) {
+        tracing::info!("Other nodes can join with: ottla start --join {node}");
+    } else {
+        tracing::info!("Other nodes can join with matching security settings: ottla start --config FILE --join {node}");
+    }
+}
+
+/// Returns the address for other nodes to pass to `--join`, or `None` if this node has no controller listener or no
+/// advertised broker address. The result is the node's broker address rather than its controller address, because only
+/// a broker reports all node ids that are in use.
+fn address_to_join(addresses: &Addresses, config: &NodeConfig) -> Option<String> {
+    addresses.for_controllers().next()?;
+    // A joining node connects with its inter-broker settings.
+    let protocol = config.inter_broker_client_properties().remove("security.protocol")?;
+    let mut listeners = addresses.for_clients().filter(|listener| listener.protocol.name() == protocol);
+    let (host, port) = listeners.find_map(|listener| listener.advertised.as_ref())?;
+    Some(host_with_port(host, *port))
+}

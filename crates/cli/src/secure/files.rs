@@ -1,0 +1,67 @@
+//! The files in the security directory. Only their owner can read them.
+
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, ErrorKind, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::Path;
+
+use anyhow::Context as _;
+
+/// The authority's certificate and key, and the nodes' password. This file and the next cannot be recreated.
+pub(super) const CLUSTER_SECRETS: &str = "cluster.secrets";
+/// The admin's password. Only the node that created the cluster has it.
+pub(super) const ADMIN_PASSWORD: &str = "admin.password";
+/// A copy of [`CLUSTER_SECRETS`] that the operator may move to another machine.
+pub(super) const JOIN_BUNDLE: &str = "join.bundle";
+/// The authority's certificate.
+pub(super) const AUTHORITY: &str = "ca.pem";
+/// The node's key and certificate, in one file so that they are replaced together.
+pub(super) const KEY_STORE: &str = "node.pem";
+/// The admin's settings for Java clients and Ottla's commands.
+pub(super) const JAVA_SETTINGS: &str = "client.properties";
+/// The admin's settings for librdkafka and kcat.
+pub(super) const LIBRDKAFKA_SETTINGS: &str = "librdkafka.conf";
+
+/// Creates the directory if necessary. Other processes cannot lock it until the returned handle is dropped.
+pub(super) fn create_and_lock(dir: &Path) -> anyhow::Result<File> {
+    let create = || -> io::Result<File> {
+        let parent = dir.parent().unwrap_or(dir);
+        // The parent is usually the data directory, which keeps the default permissions.
+        fs::create_dir_all(parent)?;
+        if !dir.is_dir() {
+            DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+            File::open(parent)?.sync_all()?;
+        }
+        let handle = File::open(dir)?;
+        handle.lock()?;
+        Ok(handle)
+    };
+    create().with_context(|| format!("cannot create {}", dir.display()))
+}
+
+/// Returns a file's text, or `None` if it does not exist.
+pub(super) fn read(path: &Path) -> anyhow::Result<Option<String>> {
+    match fs::read_to_string(path) {
+        Ok(text) => Ok(Some(text)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(error).with_context(|| format!("cannot read {}", path.display())),
+    }
+}
+
+/// Replaces a file atomically and durably, unless it already contains `text`.
+pub(super) fn write(dir: &Path, name: &str, text: &str) -> anyhow::Result<()> {
+    let (path, temporary) = (dir.join(name), dir.join(format!("{name}.tmp")));
+    if fs::read(&path).is_ok_and(|current| current == text.as_bytes()) {
+        return Ok(());
+    }
+    let replace = || -> io::Result<()> {
+        // A file that is left from a crash would keep its permissions. If it remains, the next step fails.
+        let _ = fs::remove_file(&temporary);
+        let mut file = File::options().write(true).create_new(true).mode(0o600).open(&temporary)?;
+        file.write_all(text.as_bytes())?;
+        file.sync_all()?;
+        fs::rename(&temporary, &path)?;
+        File::open(dir)?.sync_all()
+    };
+    replace().with_context(|| format!("cannot write {}", path.display()))
+}

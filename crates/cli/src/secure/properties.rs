@@ -1,0 +1,162 @@
+//! The broker properties that `--secure` stands for.
+
+use std::path::Path;
+
+use anyhow::ensure;
+use ottla_access::SecurityProtocol;
+use ottla_server::config::{NodeConfig, Origin, STANDARD_AUTHORIZER, Sources};
+
+use super::credentials::Credentials;
+use super::files::{AUTHORITY, KEY_STORE};
+use super::{ADMIN_USER, NODE_USER};
+
+const FLAG: Origin = Origin::Flag("--secure");
+const ADVICE: &str = "remove it, or configure security without --secure (see docs/security.md)";
+const LISTENER_NAMES: [&str; 2] = ["SASL_SSL", "CONTROLLER"];
+const LISTENER_PREFIXES: [&str; 2] = ["listener.name.sasl_ssl.", "listener.name.controller."];
+const BOOTSTRAP_CREDENTIALS: &str = "ottla.sasl.scram.bootstrap.credentials";
+
+/// The operator may repeat these values, but not change them.
+const FIXED: [(&str, &str); 8] = [
+    ("listener.security.protocol.map", "SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL"),
+    ("inter.broker.listener.name", "SASL_SSL"),
+    ("controller.listener.names", "CONTROLLER"),
+    ("sasl.enabled.mechanisms", "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"),
+    ("listener.name.controller.sasl.enabled.mechanisms", "PLAIN"),
+    ("sasl.mechanism.inter.broker.protocol", "PLAIN"),
+    ("sasl.mechanism.controller.protocol", "PLAIN"),
+    ("authorizer.class.name", STANDARD_AUTHORIZER),
+];
+
+/// Adds the properties that do not depend on the credentials.
+///
+/// # Errors
+/// One message for each setting that conflicts with `--secure`. The messages contain no values.
+pub(crate) fn enable(sources: &mut Sources) -> Result<(), Vec<String>> {
+    let conflicts = sources.iter().filter_map(|(key, entry)| {
+        Some(format!("{}: {key}: {}; {ADVICE}", entry.origin, conflict(key, &entry.value)?))
+    });
+    let errors: Vec<String> = conflicts.collect();
+    if !errors.is_empty() {
+        return Err(errors);
+    }
+    for (key, value) in FIXED {
+        sources.put(key, value, FLAG);
+    }
+    let is_broker = sources.get("process.roles").is_none_or(|roles| roles.value.contains("broker"));
+    if is_broker && sources.get("listeners").is_none() {
+        // The same addresses as without --secure.
+        let host = if sources.get("advertised.listeners").is_some() { "" } else { "localhost" };
+        sources.put("listeners", format!("SASL_SSL://{host}:9092"), FLAG);
+    }
+    let own = format!("User:{NODE_USER};User:{ADMIN_USER}");
+    match sources.take("super.users").filter(|configured| !configured.value.is_empty()) {
+        Some(configured) => sources.put("super.users", format!("{own};{}", configured.value), configured.origin),
+        None => sources.put("super.users", own, FLAG),
+    };
+    Ok(())
+}
+
+/// Returns why the operator cannot combine a setting with `--secure`.
+fn conflict(key: &str, value: &str) -> Option<String> {
+    if let Some((_, fixed)) = FIXED.iter().find(|(name, _)| *name == key) {
+        return (*fixed != value).then(|| format!("--secure sets this property to {fixed}"));
+    }
+    if matches!(key, "listeners" | "advertised.listeners") {
+        let mut names = value.split(',').filter_map(|listener| Some(listener.split_once("://")?.0.trim()));
+        let other = names.find(|name| !LISTENER_NAMES.iter().any(|known| known.eq_ignore_ascii_case(name)))?;
+        return Some(format!("--secure allows only listeners named {}, not {other}", LISTENER_NAMES.join(" and ")));
+    }
+    // Other prefixes remain available, for example for a public certificate on the HTTP port.
+    let name = LISTENER_PREFIXES.iter().find_map(|prefix| key.strip_prefix(prefix)).unwrap_or(key);
+    let name = name.strip_prefix("plain.").unwrap_or(name);
+    let is_managed = ["ssl.keystore.", "ssl.truststore."].iter().any(|prefix| name.starts_with(prefix))
+        || matches!(name, "ssl.key.password" | "sasl.jaas.config" | "sasl.enabled.mechanisms")
+        || matches!(name, "security.inter.broker.protocol" | BOOTSTRAP_CREDENTIALS);
+    is_managed.then(|| "--secure manages this setting".to_owned())
+}
+
+/// Fails if a setting overrides the protocol that HTTP and the registry take from the client listener.
+pub(super) fn check_http(node: &NodeConfig) -> anyhow::Result<()> {
+    for (name, endpoint) in [("http", &node.security.http), ("registry", &node.security.registry)] {
+        ensure!(
+            endpoint.protocol == SecurityProtocol::SaslSsl,
+            "ottla.{name}.security.protocol: --secure requires SASL_SSL; {ADVICE}"
+        );
+    }
+    Ok(())
+}
+
+/// Adds the properties that name the files in `dir` or contain passwords.
+pub(super) fn add_credentials(sources: &mut Sources, dir: &Path, credentials: &Credentials) {
+    for (key, value) in key_store(dir).into_iter().chain(trust_store(dir)) {
+        sources.put(key, value, FLAG);
+    }
+    let password = &credentials.node_password;
+    let jaas = format!(
+        "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"{NODE_USER}\" \
+         password=\"{password}\" user_{NODE_USER}=\"{password}\";"
+    );
+    for prefix in LISTENER_PREFIXES {
+        sources.put(&format!("{prefix}plain.sasl.jaas.config"), &jaas, FLAG);
+    }
+    if let Some(password) = &credentials.admin_password {
+        let entries = [512, 256].map(|bits| format!("SCRAM-SHA-{bits}=[name={ADMIN_USER},password={password}]"));
+        sources.put(BOOTSTRAP_CREDENTIALS, entries.join(";"), FLAG);
+    }
+}
+
+pub(super) fn key_store(dir: &Path) -> [(&'static str, String); 2] {
+    [("ssl.keystore.type", "PEM".to_owned()), ("ssl.keystore.location", dir.join(KEY_STORE).display().to_string())]
+}
+
+pub(super) fn trust_store(dir: &Path) -> [(&'static str, String); 2] {
+    [("ssl.truststore.type", "PEM".to_owned()), ("ssl.truststore.location", dir.join(AUTHORITY).display().to_string())]
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_server::config::resolve;
+    use ottla_tls::generate::Authority;
+
+    use super::*;
+
+    fn enabled(settings: &[(&str, &str)]) -> Result<Sources, Vec<String>> {
+        let mut sources = Sources::default();
+        for (key, value) in settings {
+            sources.put(key, *value, Origin::Set);
+        }
+        enable(&mut sources).map(|()| sources)
+    }
+
+    #[test]
+    fn generated_properties_are_valid_and_keep_other_settings() {
+        let mut sources = enabled(&[("super.users", "User:ann"), ("advertised.listeners", "SASL_SSL://a:1")]).unwrap();
+        let authority = Authority::new("test").unwrap();
+        let credentials = Credentials { authority, node_password: "n".into(), admin_password: Some("a".into()) };
+        add_credentials(&mut sources, Path::new("/security"), &credentials);
+        assert_eq!(sources.get("super.users").unwrap().value, "User:ottla-node;User:admin;User:ann");
+        let settings = resolve(&sources).unwrap();
+        assert_eq!(settings.warnings, [""; 0]);
+        assert_eq!(settings.node.listeners[0].to_string(), "SASL_SSL://:9092");
+        assert!(settings.node.security.authorizer.is_some() && check_http(&settings.node).is_ok());
+        assert!(settings.node.controller_client_properties()["sasl.jaas.config"].contains("password=\"n\""));
+    }
+
+    #[test]
+    fn conflicting_settings_are_named_without_their_values() {
+        for (key, value) in [
+            ("listeners", "SASL_SSL://:1,PLAINTEXT://hidden:2"),
+            ("authorizer.class.name", "hidden"),
+            ("ssl.keystore.password", "hidden"),
+            ("listener.name.controller.plain.sasl.jaas.config", "hidden"),
+            ("listener.name.sasl_ssl.sasl.enabled.mechanisms", "hidden"),
+        ] {
+            let errors = enabled(&[(key, value)]).unwrap_err();
+            assert!(errors[0].starts_with(&format!("--set: {key}: ")) && !errors[0].contains("hidden"), "{errors:?}");
+        }
+        assert!(enabled(&[FIXED[1], ("listener.name.http.ssl.keystore.location", "/public.pem")]).is_ok());
+        let open_http = enabled(&[("ottla.http.security.protocol", "PLAINTEXT")]).unwrap();
+        assert!(check_http(&resolve(&open_http).unwrap().node).is_err());
+    }
+}

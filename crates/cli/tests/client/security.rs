@@ -1,0 +1,103 @@
+//! `ottla user`, `acl` and `quota`, on a node that requires SASL and has an authorizer.
+
+use serde_json::json;
+
+use crate::harness::{Cluster, Outcome, eventually};
+
+const SETTINGS: [&str; 7] = [
+    "listeners=SASL_PLAINTEXT://127.0.0.1:9092",
+    "security.inter.broker.protocol=SASL_PLAINTEXT",
+    "sasl.mechanism.inter.broker.protocol=PLAIN",
+    "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512",
+    "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+     required username=\"admin\" password=\"admin-secret\" user_admin=\"admin-secret\" user_bob=\"bob-secret\";",
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users=User:admin;User:ANONYMOUS",
+];
+
+struct Secured(Cluster);
+
+impl Secured {
+    fn start() -> Self {
+        Self(Cluster::own_with(1, &Vec::from_iter(SETTINGS.into_iter().flat_map(|setting| ["--set", setting]))))
+    }
+
+    fn admin(&self, line: &str) -> Outcome {
+        self.run("PLAIN", "admin", "admin-secret", line)
+    }
+
+    /// The command's input is the line `alice-secret`.
+    fn run(&self, mechanism: &str, user: &str, password: &str, line: &str) -> Outcome {
+        let module = if mechanism == "PLAIN" { "plain.PlainLoginModule" } else { "scram.ScramLoginModule" };
+        let login = format!("required username=\"{user}\" password=\"{password}\";");
+        let jaas = format!("sasl.jaas.config=org.apache.kafka.common.security.{module} {login}");
+        let line = format!("{line} -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism={mechanism}");
+        self.0.ottla_with_input(&Vec::from_iter(line.split(' ').chain(["-X", &jaas])), "alice-secret\n")
+    }
+}
+
+/// Repeats a command until it exits with `code`, because the broker applies a change shortly after its commit.
+#[track_caller]
+fn until(code: i32, command: impl Fn() -> Outcome) -> Outcome {
+    eventually(|| Some(command()).filter(|outcome| outcome.code == code))
+}
+
+#[test]
+fn only_the_current_password_of_an_existing_user_is_accepted() {
+    let it = Secured::start();
+    let alice = |password: &str, line| it.run("SCRAM-SHA-512", "alice", password, line);
+    it.admin("user create alice").failure(2);
+    it.admin("user create alice --password-stdin").success();
+    until(0, || alice("alice-secret", "topic list"));
+    it.admin("user create alice --generate").failure(8);
+
+    let changed = it.admin("user password alice --generate -o json").json();
+    let generated = changed["items"][0]["password"].as_str().unwrap();
+    until(0, || alice(generated, "topic list"));
+    let error = alice("alice-secret", "topic list").failure(6);
+    assert!(!error.contains("no broker is reachable") && !error.contains("alice-secret"), "{error}");
+    assert!(alice("alice-secret", "doctor").failure(10).contains("does not accept this client's login"));
+
+    it.admin("user delete alice").failure(11);
+    it.admin("user delete alice --yes").success();
+    until(6, || alice(generated, "topic list"));
+}
+
+#[test]
+fn check_agrees_with_the_broker_and_its_commands_grant_access() {
+    let it = Secured::start();
+    let produce = || it.run("PLAIN", "bob", "bob-secret", "produce orders a");
+    let check = || it.admin("acl check --principal bob --topic orders --operation write");
+    it.admin("topic create orders").success();
+    it.admin("acl add --principal bob --topic ord --prefix --operation write --deny").success();
+    assert!(produce().failure(7).contains("ottla acl check"));
+
+    let advice = eventually(|| Some(check().text()).filter(|text| text.contains("ottla acl remove"))).replace('\'', "");
+    let fixes: Vec<_> = advice.lines().filter_map(|line| line.trim().strip_prefix("ottla ")).collect();
+    let [remove, add] = fixes[..] else { panic!("{advice}") };
+    it.admin(&format!("{remove} --yes")).success();
+    it.admin(add).success();
+    until(0, check);
+    produce().success();
+
+    it.admin("acl remove --principal bob --topic orders --yes").success();
+    until(10, check);
+    produce().failure(7);
+    it.admin("acl check --principal admin --cluster --operation all").success();
+}
+
+#[test]
+fn quotas_are_set_listed_and_deleted() {
+    let it = Secured::start();
+    let await_quotas = |expected| {
+        eventually(|| (it.admin("quota list --user bob -o json").json()["items"] == expected).then_some(()));
+    };
+    let quota = |key: &str, value: f64| json!({ "entity": { "user": "bob" }, "key": key, "value": value });
+    it.admin("quota set --ip 192.0.2.7 --connections 5").success();
+    it.admin("quota set --user bob --produce 1MiB --mutations 10").success();
+    await_quotas(json!([quota("controller_mutation_rate", 10.0), quota("producer_byte_rate", 1_048_576.0)]));
+    it.admin("quota delete --user bob produce").success();
+    await_quotas(json!([quota("controller_mutation_rate", 10.0)]));
+    it.admin("quota delete --user bob fetch").failure(3);
+    it.admin("quota set --user bob --connections 5").failure(2);
+}

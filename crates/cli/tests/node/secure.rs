@@ -1,0 +1,162 @@
+//! `ottla start --secure`, and `--join` with security settings.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::{Child, Command, Output};
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::client::Client;
+use super::process::{KillOnDrop, LogLines, Node, TempDir, command, read_log};
+
+/// A directory for data directories and profiles, so that no test touches the profiles of the real user.
+struct Home(TempDir);
+
+impl Home {
+    fn new() -> Self {
+        Self(TempDir::new("secure"))
+    }
+
+    fn spawn(&self, data: &str, args: &[&str]) -> (Child, Arc<LogLines>) {
+        let data = self.0.join(data);
+        let mut command = command(&[&["--data", &data, "--port", "0", "--http-port", "0"], args].concat());
+        let mut child = command.env("XDG_CONFIG_HOME", &self.0.0).spawn().unwrap();
+        let lines = read_log(&mut child);
+        (child, lines)
+    }
+
+    fn start(&self, data: &str, args: &[&str]) -> Node {
+        let (child, lines) = self.spawn(data, args);
+        Node::wait_until_ready(child, lines)
+    }
+
+    #[track_caller]
+    fn assert_rejected(&self, data: &str, args: &[&str], message: &str) {
+        let (child, lines) = self.spawn(data, args);
+        let mut child = KillOnDrop(child);
+        assert!(lines.find(message).is_some(), "{:#?}", lines.all());
+        assert_eq!(child.0.wait().unwrap().code(), Some(2));
+    }
+
+    /// Runs a command with the current profile, unless `args` name a cluster.
+    fn ottla(&self, args: &[&str]) -> Output {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
+        command.args(args).env_clear().env("XDG_CONFIG_HOME", &self.0.0).output().unwrap()
+    }
+
+    #[track_caller]
+    fn success(&self, args: &[&str]) -> String {
+        let output = self.ottla(args);
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    fn read(&self, path: &str) -> String {
+        fs::read_to_string(self.0.join(path)).unwrap()
+    }
+
+    /// Writes a record that must reach `replicas` replicas, and reads it.
+    fn assert_replicates(&self, replicas: usize) {
+        let (factor, min_isr) = (replicas.to_string(), format!("min.insync.replicas={replicas}"));
+        self.success(&["topic", "create", "orders", "--replication-factor", &factor, "--set", &min_isr]);
+        self.success(&["produce", "orders", "hello"]);
+        assert!(self.success(&["consume", "orders", "--from", "@earliest", "--exit-at-end"]).contains("hello"));
+    }
+}
+
+/// Returns the address in the log line about joining.
+fn address_to_join(node: &Node) -> String {
+    let hint = node.lines.find("Other nodes can join").unwrap();
+    hint["message"].as_str().unwrap().split_whitespace().last().unwrap().to_owned()
+}
+
+#[test]
+fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
+    let home = Home::new();
+    let (ready, settings) = (home.0.join("ready.json"), home.0.join("data/security/client.properties"));
+    let node = home.start("data", &["--secure", "--ready-file", &ready]);
+    home.success(&["produce", "orders", "hello", "--create", "--config", &settings]);
+    home.success(&["schema", "list", "--config", &settings]);
+    assert!(Client::connect(node.kafka).metadata().is_err(), "a plaintext client must fail");
+
+    let mode = |path: &std::path::Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
+    let dir = home.0.0.join("data/security");
+    assert_eq!(mode(&dir), 0o700);
+    fs::read_dir(&dir).unwrap().for_each(|entry| assert_eq!(mode(&entry.unwrap().path()), 0o600));
+
+    let lines = Arc::clone(&node.lines);
+    assert_eq!(node.stop().code(), Some(0));
+    lines.find("Shutdown complete").unwrap();
+    let published = Value::from(lines.all()).to_string() + &home.read("ready.json");
+    let bundle: Value = serde_json::from_str(&home.read("data/security/join.bundle")).unwrap();
+    for password in [home.read("data/security/admin.password").trim(), bundle["node_password"].as_str().unwrap()] {
+        assert!(!published.contains(password));
+    }
+
+    home.assert_rejected("data", &[], "was secured with --secure");
+    home.assert_rejected("data", &["--secure", "--secure-dir", &home.0.join("empty")], "previous --secure-dir");
+    let files = || ["admin.password", "ca.pem", "node.pem"].map(|name| home.read(&format!("data/security/{name}")));
+    let before = files();
+    let _node = home.start("data", &["--secure"]);
+    assert_eq!(files(), before);
+    // The profile follows the node to its new port.
+    assert!(home.success(&["consume", "orders", "--from", "@earliest", "--exit-at-end"]).contains("hello"));
+}
+
+#[test]
+fn second_node_joins_with_the_bundle_and_restarts_without_it() {
+    let home = Home::new();
+    let first = home.start("1", &["--secure", "--controller-port", "0"]);
+    let (address, bundle) = (address_to_join(&first), home.0.join("1/security/join.bundle"));
+    home.assert_rejected("2", &["--secure", "--join", &address], "--join-bundle");
+    let second = home.start("2", &["--secure", "--join", &address, "--join-bundle", &bundle]);
+    assert!(!home.0.0.join("2/security/admin.password").exists());
+    assert_eq!(second.stop().code(), Some(0));
+    let _second = home.start("2", &["--secure", "--join", &address]);
+    home.assert_replicates(2);
+}
+
+#[test]
+fn in_process_cluster_replicates() {
+    let home = Home::new();
+    let (child, lines) = home.spawn("data", &["--secure", "--nodes", "3"]);
+    let _cluster = KillOnDrop(child);
+    assert!(lines.find("3 nodes are ready").is_some(), "{:#?}", lines.all());
+    home.assert_replicates(3);
+    home.assert_rejected("data/node1", &[], "was secured with --secure");
+}
+
+#[test]
+fn existing_data_is_secured_only_without_peers_and_a_foreign_profile_is_kept() {
+    let home = Home::new();
+    let open = home.start("data", &[]);
+    home.success(&["produce", "orders", "hello", "--create", "-b", &open.kafka.to_string()]);
+    assert_eq!(open.stop().code(), Some(0));
+    home.assert_rejected("data", &["--secure", "--controller-port", "0"], "docs/security.md");
+
+    home.success(&["profile", "set", "secure", "-b", "other.example:9092"]);
+    let node = home.start("data", &["--secure"]);
+    assert!(node.lines.find("ottla profile set NAME").is_some());
+    assert!(home.read("ottla/profiles/secure.properties").contains("other.example"));
+    let settings = home.0.join("data/security/client.properties");
+    let records = home.success(&["consume", "orders", "--from", "@earliest", "--exit-at-end", "--config", &settings]);
+    assert!(records.contains("hello"));
+}
+
+#[test]
+fn node_joins_a_cluster_that_was_secured_by_hand() {
+    let home = Home::new();
+    let settings = "listeners=INTERNAL://localhost:9092
+        listener.security.protocol.map=INTERNAL:SASL_PLAINTEXT,QUORUM:SASL_PLAINTEXT
+        inter.broker.listener.name=INTERNAL
+        controller.listener.names=QUORUM
+        sasl.enabled.mechanisms=PLAIN
+        sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+        username=\"node\" password=\"secret\" user_node=\"secret\";";
+    let file = home.0.join("server.properties");
+    fs::write(&file, settings).unwrap();
+    let first = home.start("1", &["--config", &file, "--controller-port", "0"]);
+    let second = home.start("2", &["--config", &file, "--join", &address_to_join(&first)]);
+    assert_eq!(second.lines.find("Node is ready").unwrap()["node_id"], 2);
+}

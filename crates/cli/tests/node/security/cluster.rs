@@ -1,0 +1,249 @@
+//! A process with one or more nodes, in which every listener is secured.
+
+use std::io::{self, Read as _, Write as _};
+use std::net::{SocketAddr, TcpStream};
+use std::process::ExitStatus;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use std::{fs, thread};
+
+use ottla_access::acl::Operation;
+use ottla_engine::config::STANDARD_AUTHORIZER;
+use ottla_protocol::messages::ApiVersionsRequest;
+use ottla_tls::generate::{Authority, Issued};
+use ottla_tls::rustls::{ClientConnection, StreamOwned};
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+
+use super::credentials::{AUDIENCE, ISSUER, SigningKey, basic, issue, key_store, password, tls_config};
+use super::login::SCRAM;
+use crate::client::{Client, batch};
+use crate::ports::free_port;
+use crate::process::{KillOnDrop, LogLines, TEST_TIMEOUT, TempDir, spawn};
+
+/// The SASL_SSL listener, which the HTTP port and the registry mirror.
+pub(super) const CLIENT: &str = "CLIENT";
+/// The inter-broker listener, which requires a client certificate.
+pub(super) const MUTUAL: &str = "MUTUAL";
+/// The SASL_PLAINTEXT listener.
+pub(super) const CLEAR: &str = "CLEAR";
+/// The controller listener, which requires a client certificate.
+pub(super) const CONTROLLER: &str = "CONTROLLER";
+
+pub(super) const KEY_STORE: &str = "node.pem";
+pub(super) const KEY_SET: &str = "jwks.json";
+pub(super) const READY_FILE: &str = "ready.json";
+
+pub(super) type TlsClient = Client<StreamOwned<ClientConnection, TcpStream>>;
+
+/// Polls until `attempt` returns a value.
+#[track_caller]
+pub(super) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    loop {
+        if let Some(value) = attempt() {
+            return value;
+        }
+        assert!(Instant::now() < deadline, "the condition never held");
+        thread::sleep(Duration::from_millis(10));
+    }
+}
+
+/// The super users are `admin`, which has a certificate and a password, and the nodes themselves.
+pub(super) struct Cluster {
+    process: KillOnDrop,
+    pub(super) lines: Arc<LogLines>,
+    pub(super) authority: Authority,
+    /// Each node's entry in the ready file.
+    pub(super) nodes: Vec<Value>,
+    args: Vec<String>,
+    pub(super) dir: TempDir,
+}
+
+impl Cluster {
+    /// Starts the process with additional arguments, and waits until it is ready.
+    pub(super) fn start(args: &[&str]) -> Self {
+        let mut cluster = Self::spawn(args);
+        cluster.wait_until_ready();
+        cluster
+    }
+
+    pub(super) fn spawn(extra_args: &[&str]) -> Self {
+        let (dir, authority) = (TempDir::new("security"), Authority::new("Test authority").unwrap());
+        fs::write(dir.join("ca.pem"), authority.certificate_pem()).unwrap();
+        fs::write(dir.join(KEY_STORE), key_store(&issue(&authority, "node"))).unwrap();
+        fs::write(dir.join(KEY_SET), SigningKey::FIRST.key_set()).unwrap();
+        let flags = ["--data", &dir.join("data"), "--ready-file", &dir.join(READY_FILE), "--http-port", "0"];
+        let mut args = flags.map(str::to_owned).to_vec();
+        args.extend(properties(&dir).iter().map(|property| format!("--set={property}")));
+        args.extend(extra_args.iter().map(|arg| (*arg).to_owned()));
+        let (child, lines) = spawn(&args.iter().map(String::as_str).collect::<Vec<_>>());
+        Self { process: KillOnDrop(child), lines, authority, nodes: Vec::new(), args, dir }
+    }
+
+    pub(super) fn wait_until_ready(&mut self) {
+        let has_several = self.args.iter().any(|arg| arg == "--nodes");
+        self.lines.find(if has_several { "nodes are ready" } else { "Node is ready" }).expect("the process started");
+        let ready: Value = serde_json::from_slice(&fs::read(self.dir.join(READY_FILE)).unwrap()).unwrap();
+        self.nodes = ready["nodes"].as_array().cloned().unwrap_or_else(|| vec![ready]);
+    }
+
+    /// Waits for the process to exit.
+    pub(super) fn wait(&mut self) -> ExitStatus {
+        self.process.0.wait().unwrap()
+    }
+
+    pub(super) fn stop(&mut self) {
+        kill_process(Pid::from_child(&self.process.0), Signal::TERM).unwrap();
+        assert_eq!(self.wait().code(), Some(0));
+    }
+
+    /// Starts a stopped process again, without waiting until it is ready. The Kafka listeners keep their ports.
+    pub(super) fn respawn(&mut self, extra_args: &[&str]) {
+        let args: Vec<&str> = self.args.iter().map(String::as_str).chain(extra_args.iter().copied()).collect();
+        let (child, lines) = spawn(&args);
+        (self.process, self.lines) = (KillOnDrop(child), lines);
+    }
+
+    /// Replaces a file atomically.
+    pub(super) fn replace(&self, name: &str, content: &str) {
+        fs::write(self.dir.join("replacement"), content).unwrap();
+        fs::rename(self.dir.join("replacement"), self.dir.join(name)).unwrap();
+    }
+
+    /// Returns the address of a listener of the node at index `node`.
+    pub(super) fn address(&self, node: usize, listener: &str) -> SocketAddr {
+        self.nodes[node]["listeners"][listener].as_str().unwrap().parse().unwrap()
+    }
+
+    /// Opens a connection. The TLS handshake happens with its first request.
+    pub(super) fn try_connect(&self, address: SocketAddr, identity: Option<&Issued>) -> io::Result<TlsClient> {
+        let name = ottla_tls::server_name("localhost").unwrap();
+        let connection = ClientConnection::new(tls_config(&self.authority, identity), name).unwrap();
+        Ok(Client::over(StreamOwned::new(connection, Client::try_connect(address)?.stream)))
+    }
+
+    /// Connects to the first node's SASL_SSL listener, without logging in.
+    pub(super) fn connect(&self) -> TlsClient {
+        self.try_connect(self.address(0, CLIENT), None).unwrap()
+    }
+
+    /// Connects to the first node without TLS, and without logging in.
+    pub(super) fn connect_in_clear(&self, listener: &str) -> Client {
+        Client::connect(self.address(0, listener))
+    }
+
+    /// Connects with a certificate for `user`. It retries, because a slow machine may miss the authentication timeout.
+    pub(super) fn certified(&self, node: usize, listener: &str, user: &str) -> TlsClient {
+        let identity = issue(&self.authority, user);
+        eventually(|| {
+            let mut client = self.try_connect(self.address(node, listener), Some(&identity)).unwrap();
+            client.request(0, &ApiVersionsRequest::default().into()).is_ok().then_some(client)
+        })
+    }
+
+    pub(super) fn admin(&self) -> TlsClient {
+        self.certified(0, MUTUAL, "admin")
+    }
+
+    /// Logs in with SCRAM. It retries, because the node may not have applied a new user yet.
+    pub(super) fn log_in(&self, node: usize, user: &str) -> TlsClient {
+        eventually(|| {
+            let mut client = self.try_connect(self.address(node, CLIENT), None).unwrap();
+            client.log_in(SCRAM, user, &password(user)).is_ok().then_some(client)
+        })
+    }
+
+    /// Runs `attack` while an ordinary user produces and fetches on one connection. Afterwards, that user must still be
+    /// able to log in.
+    pub(super) fn while_healthy(&self, attack: impl FnOnce() + Send) {
+        self.create_user("healthy");
+        self.create_topic("healthy", &[1]);
+        self.allow("healthy", Operation::All, "healthy");
+        let round = |client: &mut TlsClient| {
+            let offset = client.produce("healthy", batch(&["well"])).unwrap().unwrap();
+            assert_eq!(client.fetch("healthy", offset).unwrap().len(), 1);
+        };
+        let mut client = self.log_in(0, "healthy");
+        thread::scope(|scope| {
+            let attack = scope.spawn(attack);
+            while !attack.is_finished() {
+                round(&mut client);
+                thread::sleep(Duration::from_millis(10));
+            }
+        });
+        round(&mut client);
+        round(&mut self.log_in(0, "healthy"));
+    }
+
+    /// Sends a request to the first node's `http` or `registry` port. Returns the status, the head and the body.
+    pub(super) fn https(&self, port: &str, line: &str, headers: &[String], body: &str) -> (u16, String, String) {
+        let address = self.nodes[0][port].as_str().unwrap().parse().unwrap();
+        let mut stream = self.try_connect(address, None).unwrap().stream;
+        let headers: String = headers.iter().map(|header| format!("{header}\r\n")).collect();
+        let request = format!(
+            "{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\n\
+             Content-Length: {}\r\n{headers}\r\n{body}",
+            body.len()
+        );
+        // The node may close the socket abruptly once it has responded, so only the response counts.
+        let mut response = Vec::new();
+        let _ = stream.write_all(request.as_bytes());
+        let _ = stream.read_to_end(&mut response);
+        let response = String::from_utf8_lossy(&response);
+        let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
+        (head.split(' ').nth(1).map_or(0, |status| status.parse().unwrap()), head.to_owned(), body.to_owned())
+    }
+
+    pub(super) fn metrics(&self) -> String {
+        let login = [format!("Authorization: {}", basic("admin", &password("admin")))];
+        eventually(|| Some(self.https("http", "GET /metrics", &login, "")).filter(|it| it.0 == 200)).2
+    }
+
+    /// Returns the value of a series, whose name includes its labels, or 0 if there is none.
+    pub(super) fn metric(&self, series: &str) -> f64 {
+        let metrics = self.metrics();
+        let value = metrics.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' '));
+        value.map_or(0.0, |value| value.parse().unwrap())
+    }
+
+    /// Waits until `count` log lines contain `text`.
+    #[track_caller]
+    pub(super) fn wait_for_lines(&self, count: usize, text: &str) {
+        let found = || self.lines.all().iter().filter(|line| line.to_string().contains(text)).count();
+        eventually(|| (found() >= count).then_some(()));
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            self.lines.all().iter().for_each(|line| eprintln!("{line}"));
+        }
+    }
+}
+
+fn properties(dir: &TempDir) -> Vec<String> {
+    let listeners = [CLIENT, MUTUAL, CLEAR, CONTROLLER].map(|name| format!("{name}://127.0.0.1:{}", free_port()));
+    let protocols = format!("{CLIENT}:SASL_SSL,{MUTUAL}:SSL,{CLEAR}:SASL_PLAINTEXT,{CONTROLLER}:SSL");
+    vec![
+        format!("listeners={}", listeners.join(",")),
+        format!("listener.security.protocol.map={protocols}"),
+        format!("inter.broker.listener.name={MUTUAL}"),
+        format!("controller.listener.names={CONTROLLER}"),
+        format!("ssl.keystore.location={}", dir.join(KEY_STORE)),
+        format!("ssl.truststore.location={}", dir.join("ca.pem")),
+        "ssl.keystore.type=PEM".to_owned(),
+        "ssl.truststore.type=PEM".to_owned(),
+        "ssl.client.auth=required".to_owned(),
+        "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/".to_owned(),
+        format!("sasl.enabled.mechanisms=PLAIN,{SCRAM},OAUTHBEARER"),
+        format!("sasl.oauthbearer.jwks.endpoint.url=file://{}", dir.join(KEY_SET)),
+        format!("sasl.oauthbearer.expected.issuer={ISSUER}"),
+        format!("sasl.oauthbearer.expected.audience={AUDIENCE}"),
+        "sasl.oauthbearer.clock.skew.seconds=0".to_owned(),
+        format!("ottla.sasl.scram.bootstrap.credentials={SCRAM}=[name=admin,password={}]", password("admin")),
+        format!("authorizer.class.name={STANDARD_AUTHORIZER}"),
+        "super.users=User:admin;User:node".to_owned(),
+    ]
+}

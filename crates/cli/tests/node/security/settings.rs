@@ -1,0 +1,97 @@
+//! Security settings are never ignored, and their secrets are never revealed.
+
+use std::fs;
+
+use ottla_protocol::messages::DescribeConfigsRequest;
+use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
+
+use super::cluster::{Cluster, KEY_STORE, READY_FILE, eventually};
+use super::credentials::{SigningKey, basic, password};
+use super::login::{PLAIN, REJECTED, SCRAM};
+use crate::process::TempDir;
+
+const BROKER_RESOURCE: i8 = 4;
+
+#[test]
+fn unsupported_settings_stop_startup() {
+    let dir = TempDir::new("jks");
+    fs::write(dir.join("node.jks"), b"\xfe\xed\xfe\xed\0\0\0\x02\0\0\0\0").unwrap();
+    let cases = [
+        ("sasl.enabled.mechanisms", "GSSAPI"),
+        ("authorizer.class.name", "com.example.Authorizer"),
+        ("principal.builder.class", "com.example.Builder"),
+        ("listener.name.client.plain.sasl.server.callback.handler.class", "com.example.Handler"),
+        ("delegation.token.secret.key", "secret"),
+        ("ssl.enabled.protocols", "TLSv1.1"),
+        ("ssl.keystore.location", &dir.join("node.jks")),
+        ("ssl.client.authentication", "required"),
+        ("listener.name.misspelled.ssl.client.auth", "required"),
+        ("sasl.oauthbearer.expected.audience", ""),
+    ];
+    for (key, value) in cases {
+        let mut cluster = Cluster::spawn(&[&format!("--set={key}={value}")]);
+        assert_eq!(cluster.lines.find("Node is ready"), None, "{key}");
+        assert!(matches!(cluster.wait().code(), Some(1 | 2)), "{key}");
+        let error = cluster.lines.all().into_iter().find(|line| line["level"] == "ERROR").unwrap().to_string();
+        assert!(error.contains(key.trim_start_matches("listener.name.client.plain.")), "{key}: {error}");
+        assert!(!value.ends_with(".jks") || error.contains("keytool"), "{error}");
+    }
+}
+
+#[test]
+fn secrets_appear_in_no_output() {
+    let module = "org.apache.kafka.common.security.plain.PlainLoginModule";
+    let mut cluster = Cluster::start(&[
+        "--log-level=trace",
+        &format!(r#"--set=listener.name.client.plain.sasl.jaas.config={module} required user_a="{}";"#, password("a")),
+        &format!("--set=ssl.key.password={}", password("the-key")),
+    ]);
+    let mut secrets = use_secrets(&cluster);
+    secrets.extend(fs::read_to_string(cluster.dir.join(KEY_STORE)).unwrap().lines().nth(2).map(str::to_owned));
+
+    let (resource_type, resource_name) = (BROKER_RESOURCE, "1".to_owned());
+    let resources =
+        vec![DescribeConfigsResource { resource_type, resource_name, configuration_keys: None, ..Default::default() }];
+    let request = DescribeConfigsRequest { resources, include_synonyms: true, ..Default::default() };
+    let configs = format!("{:?}", call!(cluster.admin(), DescribeConfigs, 4, request));
+    assert!(configs.contains("ssl.key.password"), "{configs}");
+    let (metrics, ready_file) = (cluster.metrics(), fs::read_to_string(cluster.dir.join(READY_FILE)).unwrap());
+    cluster.stop();
+    // Searching for a line that does not exist waits for the end of the log.
+    assert_eq!(cluster.lines.find("no line contains this"), None);
+    let log: String = cluster.lines.all().iter().map(|line| format!("{line}\n")).collect();
+    assert!(log.contains("authenticated") && log.contains("authentication failed"));
+
+    for (name, output) in [("log", log), ("metrics", metrics), ("ready file", ready_file), ("configs", configs)] {
+        for secret in &secrets {
+            assert_eq!(output.lines().find(|line| line.contains(secret)), None, "{secret} is in the {name}");
+        }
+    }
+}
+
+/// Logs in with right and wrong credentials in every way. Returns text that would reveal one of them.
+fn use_secrets(cluster: &Cluster) -> Vec<String> {
+    cluster.create_user("alice");
+    cluster.log_in(0, "alice");
+    let proof = cluster.connect().log_in(SCRAM, "admin", &password("admin")).unwrap().messages.remove(1);
+    let proof = String::from_utf8(proof).unwrap().rsplit_once(",p=").unwrap().1.to_owned();
+    cluster.connect().log_in(PLAIN, "a", &password("a")).unwrap();
+    assert_eq!(cluster.connect().log_in(PLAIN, "alice", &password("somebody-else")), Err(REJECTED));
+    let mut malformed = cluster.connect();
+    malformed.sasl_handshake(PLAIN).unwrap();
+    assert_eq!(malformed.sasl_message(password("alice").as_bytes()).err(), Some(REJECTED));
+
+    let tokens = [SigningKey::FIRST.token("alice"), SigningKey::FIRST.token_with("alice", "aud", "another-service")];
+    eventually(|| cluster.connect().present(&tokens[0]).ok());
+    assert_eq!(cluster.connect().present(&tokens[1]), Err(REJECTED));
+
+    let mut values = vec![basic("alice", &password("alice")), basic("alice", &password("somebody-else"))];
+    values.extend(tokens.map(|token| format!("Bearer {token}")));
+    for value in &values {
+        cluster.https("http", "GET /api/v1/groups", &[format!("Authorization: {value}")], "");
+        cluster.https("registry", "GET /subjects", &[format!("Authorization: {value}")], "");
+    }
+    // The last part is the encoded password or the token's signature. All passwords have the same prefix.
+    let last_parts = values.iter().map(|value| value.rsplit([' ', '.']).next().unwrap().to_owned());
+    last_parts.chain([proof, password("")]).collect()
+}

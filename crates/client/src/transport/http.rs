@@ -1,0 +1,166 @@
+//! A minimal HTTP/1.1 client, for OAuth endpoints and for a node's HTTP API.
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::client::conn::http1;
+use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST};
+use hyper::http::request::Builder;
+use hyper::{Method, Request, StatusCode, Uri};
+use hyper_util::rt::TokioIo;
+use ottla_client_core::Address;
+use ottla_tls::ClientTls;
+use percent_encoding::percent_decode_str;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use super::{ConnectionError, ConnectionFailure, open};
+
+/// The time limit of a request, including the connection setup.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// The size limit of a response body or a file.
+const BODY_BYTES_MAX: usize = 1024 * 1024;
+
+/// Sends requests on one connection, which closes when this is dropped.
+pub type Sender = http1::SendRequest<Full<Bytes>>;
+
+/// Why content could not be obtained.
+#[derive(Debug)]
+pub(super) struct Failure {
+    pub(super) reason: String,
+    /// Whether a later attempt may succeed with the same settings.
+    pub(super) is_retriable: bool,
+}
+
+impl Failure {
+    pub(super) const fn permanent(reason: String) -> Self {
+        Self { reason, is_retriable: false }
+    }
+
+    const fn retriable(reason: String) -> Self {
+        Self { reason, is_retriable: true }
+    }
+
+    fn of_status(status: StatusCode) -> Self {
+        let is_busy = matches!(status, StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS);
+        Self { reason: format!("the status is {status}"), is_retriable: is_busy || status.is_server_error() }
+    }
+}
+
+impl From<ConnectionError> for Failure {
+    fn from(error: ConnectionError) -> Self {
+        Self { reason: error.to_string(), is_retriable: !error.is_rejection() }
+    }
+}
+
+/// Opens an HTTP connection, with TLS if `tls` is given. The caller sets the timeout.
+///
+/// # Errors
+/// See [`ConnectionFailure`].
+pub async fn connect(address: &Address, tls: Option<&ClientTls>) -> Result<Sender, ConnectionError> {
+    let handshake = http1::handshake(TokioIo::new(open(address, tls).await?)).await;
+    let (sender, connection) =
+        handshake.map_err(|cause| ConnectionError::broken(address.clone(), std::io::Error::other(cause)))?;
+    // The sender reports the connection's errors.
+    tokio::spawn(connection);
+    Ok(sender)
+}
+
+/// Returns the content at an `http:`, `https:` or `file:` URL. Without `tls`, an `https:` server is verified with the
+/// system's root certificates. Redirects are not followed.
+///
+/// # Errors
+/// Fails if the status is not 2xx, if the content exceeds 1 MiB, or after 10 seconds.
+pub async fn get(url: &str, tls: Option<&ClientTls>) -> Result<Bytes, String> {
+    let Some(path) = url.strip_prefix("file://").or_else(|| url.strip_prefix("file:")) else {
+        return send(url, tls, Request::builder(), Bytes::new()).await.map_err(|failure| failure.reason);
+    };
+    read_file(percent_decode_str(path).decode_utf8_lossy().into_owned().into()).await
+}
+
+/// Like [`get`], but posts a URL-encoded form.
+pub(super) async fn post_form(url: &str, authorization: &str, form: String) -> Result<Bytes, Failure> {
+    let request = Request::builder().method(Method::POST).header(AUTHORIZATION, authorization);
+    send(url, None, request.header(CONTENT_TYPE, "application/x-www-form-urlencoded"), form.into()).await
+}
+
+pub(super) async fn read_file(path: PathBuf) -> Result<Bytes, String> {
+    blocking(move || {
+        let mut content = Vec::new();
+        match File::open(&path).and_then(|file| file.take(BODY_BYTES_MAX as u64 + 1).read_to_end(&mut content)) {
+            Ok(0..=BODY_BYTES_MAX) => Ok(content.into()),
+            Ok(_) => Err(format!("{} is larger than {BODY_BYTES_MAX} bytes", path.display())),
+            Err(error) => Err(format!("cannot read {}: {error}", path.display())),
+        }
+    })
+    .await
+}
+
+/// Errors name the address instead of the URL, which may contain a secret.
+async fn send(url: &str, tls: Option<&ClientTls>, request: Builder, body: Bytes) -> Result<Bytes, Failure> {
+    let uri: Uri = url.parse().map_err(|error| Failure::permanent(format!("the URL is invalid: {error}")))?;
+    let (Some(scheme @ ("http" | "https")), Some(host)) = (uri.scheme_str(), uri.host()) else {
+        return Err(Failure::permanent("the URL must start with http://, https:// or file:".into()));
+    };
+    let is_https = scheme == "https";
+    let port = uri.port_u16().unwrap_or(if is_https { 443 } else { 80 });
+    let address = Address { host: host.trim_matches(['[', ']']).into(), port };
+    let request = request
+        .uri(uri.path_and_query().map_or("/", |it| it.as_str()))
+        .header(HOST, uri.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}")))
+        .header(ACCEPT, "application/json");
+    let request = request
+        .body(Full::new(body))
+        .map_err(|error| Failure::permanent(format!("the request is invalid: {error}")))?;
+    let exchange = async {
+        let sender = match tls {
+            _ if !is_https => connect(&address, None).await?,
+            Some(tls) => connect(&address, Some(tls)).await?,
+            None => connect_with_system_roots(&address).await?,
+        };
+        let result = round_trip(sender, request).await;
+        result.map_err(|it| Failure { reason: format!("the request to {address} failed: {}", it.reason), ..it })
+    };
+    let result = timeout(TIMEOUT, Box::pin(exchange)).await;
+    result.map_err(|_| Failure::retriable(format!("{address} did not respond in time")))?
+}
+
+async fn connect_with_system_roots(address: &Address) -> Result<Sender, Failure> {
+    let tls = blocking(|| ClientTls::from_properties(&[].into()).map_err(|error| error.message)).await;
+    connect(address, Some(&tls.map_err(Failure::permanent)?)).await.map_err(|error| {
+        // The usual hints name `ssl.*` properties, which do not apply here.
+        let hint = "the server is verified with the system's root certificates, which SSL_CERT_FILE replaces";
+        let hint = (error.failure == ConnectionFailure::Tls).then_some(hint);
+        error.with_hint(hint).into()
+    })
+}
+
+async fn round_trip(mut sender: Sender, request: Request<Full<Bytes>>) -> Result<Bytes, Failure> {
+    let response = sender.send_request(request).await.map_err(|error| Failure::retriable(error.to_string()))?;
+    if !response.status().is_success() {
+        return Err(Failure::of_status(response.status()));
+    }
+    let body = Limited::new(response.into_body(), BODY_BYTES_MAX).collect().await;
+    Ok(body.map_err(|error| Failure::retriable(error.to_string()))?.to_bytes())
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, String> + Send + 'static) -> Result<T, String> {
+    spawn_blocking(work).await.map_err(|error| error.to_string())?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unavailable_server_is_retried() {
+        for (status, is_retriable) in [(302, false), (400, false), (401, false), (429, true), (500, true), (503, true)]
+        {
+            assert_eq!(Failure::of_status(status.try_into().unwrap()).is_retriable, is_retriable, "{status}");
+        }
+    }
+}

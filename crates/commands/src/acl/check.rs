@@ -1,0 +1,231 @@
+//! `ottla acl check`: decides as a broker would, and explains the decision.
+
+use std::collections::BTreeSet;
+use std::net::{IpAddr, Ipv4Addr};
+
+use clap::Args;
+use ottla_access::Principal;
+use ottla_access::acl::{
+    Acl, Acls, Action, Authorizer, Decision, HostPattern, Operation, PatternType, Permission, WILDCARD,
+    WILDCARD_PRINCIPAL,
+};
+use ottla_client::ErrorCode;
+use ottla_client::admin::{ConfigEntry, ConfigResource};
+use serde::Serialize;
+
+use super::selection::{Operations, Resources, command, parse_principal, spelling};
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table};
+
+const SUPER_USERS: &str = "super.users";
+const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla acl check --principal alice --topic orders --operation write  # exits with 10 if it is denied",
+    "ottla acl check --principal bob --consumer --topic orders --group billing  # exits with 10 if any is denied",
+]))]
+pub(super) struct CheckArgs {
+    /// The principal: NAME for User:NAME, or TYPE:NAME.
+    #[arg(long, value_parser = parse_principal)]
+    principal: Principal,
+    #[command(flatten)]
+    resources: Resources,
+    #[command(flatten)]
+    operations: Operations,
+    /// The client's IP address [default: any address that no ACL names].
+    #[arg(long, value_name = "ADDRESS")]
+    host: Option<IpAddr>,
+}
+
+/// The decision on one action.
+#[derive(Debug, Serialize)]
+struct Verdict {
+    principal: String,
+    operation: &'static str,
+    resource_type: &'static str,
+    resource_name: String,
+    is_allowed: bool,
+    reason: String,
+    /// The commands that together would allow the action.
+    fixes: Vec<String>,
+}
+
+pub(super) async fn run(args: &CheckArgs, cx: &Context) -> Result<()> {
+    let actions = args.actions()?;
+    let acls = super::load(cx, None).await?;
+    let (authorizer, mut warnings) = match describe_settings(cx).await {
+        Ok(entries) => authorizer(&entries),
+        Err(error) => {
+            let assumed = format!("assuming that the principal is not in {SUPER_USERS}, and {ALLOW_EVERYONE}=false");
+            (Authorizer::default(), vec![format!("cannot read a broker's settings ({error}); {assumed}")])
+        }
+    };
+    let effective = if args.host.is_some() { acls.iter().cloned().collect() } else { for_other_hosts(&acls) };
+    let verdicts: Vec<_> = actions.iter().map(|action| verdict(&authorizer, &effective, action)).collect();
+    for action in actions.iter().filter(|_| args.host.is_none()) {
+        let exceptions = host_exceptions(&acls, action, authorizer.decide(&effective, action));
+        warnings.extend(exceptions.map(|acl| format!("the result depends on --host, because of the ACL \"{acl}\"")));
+    }
+    cx.print(&report(&verdicts).with_warnings(distinct(&warnings)))?;
+    let Some(denied) = verdicts.iter().find(|verdict| !verdict.is_allowed) else { return Ok(()) };
+    let (operation, kind) = (spelling(denied.operation), spelling(denied.resource_type));
+    let message = format!("{} may not {operation} {kind} \"{}\"", denied.principal, denied.resource_name);
+    Err(Error::new(Exit::CheckFailed, message).why(&denied.reason))
+}
+
+impl CheckArgs {
+    fn actions(&self) -> Result<Vec<Action<'_>>> {
+        // Without `--host`, no ACL that names a host takes part, so the address does not matter.
+        let (principal, host) = (&self.principal, self.host.unwrap_or_else(|| Ipv4Addr::UNSPECIFIED.into()));
+        let mut actions = Vec::new();
+        for (resource_type, resource_name, operation) in self.operations.on(&self.resources)? {
+            let operations = if operation == Operation::All { resource_type.operations() } else { &[operation][..] };
+            let action = |&operation| Action { principal, host, operation, resource_type, resource_name };
+            actions.extend(operations.iter().map(action));
+        }
+        Ok(actions)
+    }
+}
+
+async fn describe_settings(cx: &Context) -> Result<Vec<ConfigEntry>> {
+    let admin = cx.admin().await?;
+    let broker = admin.metadata().await?.brokers.first().map(|broker| ConfigResource::Broker(broker.id));
+    let names = [SUPER_USERS, ALLOW_EVERYONE].map(str::to_owned);
+    let described = admin.describe_named_configs(broker, &names).await.into_values().next();
+    Ok(described.ok_or(ErrorCode::BrokerNotAvailable)??)
+}
+
+/// Returns the settings, and what had to be assumed. Apache Kafka lists them only if they are set, and without values.
+fn authorizer(entries: &[ConfigEntry]) -> (Authorizer, Vec<String>) {
+    let (mut authorizer, mut assumptions) = (Authorizer::default(), Vec::new());
+    let mut assume = |name, what| assumptions.push(format!("the broker does not reveal {name}; assuming that {what}"));
+    for entry in entries.iter().filter(|entry| entry.value.is_some() || entry.is_sensitive) {
+        match (entry.name.as_str(), entry.value.as_deref()) {
+            (SUPER_USERS, list) => match list.and_then(|list| Authorizer::parse_super_users(list).ok()) {
+                Some(super_users) => authorizer.super_users = super_users,
+                None => assume(SUPER_USERS, "the principal is not a super user"),
+            },
+            (ALLOW_EVERYONE, Some(it)) => authorizer.allows_if_no_acl_found = it.trim().eq_ignore_ascii_case("true"),
+            (ALLOW_EVERYONE, None) => assume(ALLOW_EVERYONE, "it is false"),
+            _ => {}
+        }
+    }
+    (authorizer, assumptions)
+}
+
+/// Makes the ACLs that name a host match no client. They are kept, because they still count as ACLs of their resource
+/// for `allow.everyone.if.no.acl.found`.
+fn for_other_hosts(acls: &[Acl]) -> Acls {
+    let host = |acl: &Acl| if acl.host == WILDCARD { WILDCARD.to_owned() } else { String::new() };
+    acls.iter().map(|acl| Acl { host: host(acl), ..acl.clone() }).collect()
+}
+
+/// Returns the ACLs that reverse `decision` for the hosts that they name.
+fn host_exceptions<'a>(acls: &'a [Acl], action: &Action<'_>, decision: Decision<'_>) -> impl Iterator<Item = &'a Acl> {
+    let reversing = match decision {
+        Decision::NotAllowed => Some(Permission::Allow),
+        Decision::ByAcl(acl) if acl.permission == Permission::Allow => Some(Permission::Deny),
+        Decision::ByAcl(_) | Decision::SuperUser | Decision::NoAclFound => None,
+    };
+    acls.iter().filter(move |acl| {
+        Some(acl.permission) == reversing
+            && matches!(HostPattern::parse(&acl.host), HostPattern::Range { .. })
+            && [action.principal.as_str(), WILDCARD_PRINCIPAL].contains(&acl.principal.as_str())
+            && acl.resource_type == action.resource_type
+            && acl.matches_name(action.resource_name)
+            && acl.covers(action.operation)
+    })
+}
+
+fn verdict(authorizer: &Authorizer, acls: &Acls, action: &Action<'_>) -> Verdict {
+    let decision = authorizer.decide(acls, action);
+    Verdict {
+        principal: action.principal.to_string(),
+        operation: action.operation.name(),
+        resource_type: action.resource_type.name(),
+        resource_name: action.resource_name.to_owned(),
+        is_allowed: decision.is_allowed(),
+        reason: decision.to_string(),
+        fixes: fixes(authorizer, acls.clone(), action),
+    }
+}
+
+/// Returns a command to remove each ACL that denies the action, and one to allow it if that is still needed.
+fn fixes(authorizer: &Authorizer, mut acls: Acls, action: &Action<'_>) -> Vec<String> {
+    let mut commands = Vec::new();
+    while let Decision::ByAcl(acl) = authorizer.decide(&acls, action)
+        && acl.permission == Permission::Deny
+    {
+        commands.extend(command("remove", acl));
+        acls = acls.iter().map(|(_, other)| other).filter(|other| *other != acl).cloned().collect();
+    }
+    if !authorizer.decide(&acls, action).is_allowed() {
+        let grant = Acl {
+            resource_type: action.resource_type,
+            resource_name: action.resource_name.to_owned(),
+            pattern_type: PatternType::Literal,
+            principal: action.principal.to_string(),
+            host: WILDCARD.to_owned(),
+            operation: action.operation,
+            permission: Permission::Allow,
+        };
+        commands.extend(command("add", &grant));
+    }
+    commands
+}
+
+fn report(verdicts: &[Verdict]) -> Report {
+    let row = |it: &Verdict| {
+        let result = if it.is_allowed { Cell::from("allowed").good() } else { Cell::from("denied").bad() };
+        let [operation, kind] = [it.operation, it.resource_type].map(|name| spelling(name).into());
+        [result, operation, kind, (&it.resource_name).into(), (&it.reason).into()]
+    };
+    let table = Table::new(["RESULT", "OPERATION", "RESOURCE", "NAME", "REASON"], verdicts.iter().map(row));
+    let report = Report::new("AclCheck", verdicts).table(table);
+    let fixes = distinct(verdicts.iter().flat_map(|verdict| &verdict.fixes));
+    if fixes.is_empty() { report } else { report.text(format!("To allow it:\n  {}", fixes.join("\n  "))) }
+}
+
+/// Drops repeated lines, and keeps the order.
+fn distinct<'a>(lines: impl IntoIterator<Item = &'a String>) -> Vec<&'a str> {
+    let mut seen = BTreeSet::new();
+    lines.into_iter().map(String::as_str).filter(|line| seen.insert(*line)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_access::acl::ResourceType;
+
+    use super::super::tests::added;
+    use super::*;
+
+    fn write<'a>(principal: &'a Principal, resource_name: &'a str) -> Action<'a> {
+        let (host, resource_type) = (Ipv4Addr::UNSPECIFIED.into(), ResourceType::Topic);
+        Action { principal, host, operation: Operation::Write, resource_type, resource_name }
+    }
+
+    #[test]
+    fn fixes_remove_every_denial_and_then_grant() {
+        let denials = ["--principal * --topic or --prefix", "--principal * --topic *"];
+        let acls = denials.iter().flat_map(|flags| added(&format!("{flags} --operation all --deny"))).collect();
+        let expected = [
+            "ottla acl remove --principal '*' --topic or --prefix --operation all --deny --host '*'",
+            "ottla acl remove --principal '*' --topic '*' --operation all --deny --host '*'",
+            "ottla acl add --principal 'User:CN=a b:c' --topic orders --operation write",
+        ];
+        assert_eq!(fixes(&Authorizer::default(), acls, &write(&Principal::user("CN=a b:c"), "orders")), expected);
+    }
+
+    #[test]
+    fn acls_with_a_host_are_exceptions_but_protect_their_resource() {
+        let acls = added("--principal a --topic t --operation read,write --host 0.0.0.0/0");
+        let (principal, effective) = (Principal::user("a"), for_other_hosts(&acls));
+        let action = write(&principal, "t");
+        let decision = Authorizer { allows_if_no_acl_found: true, ..Authorizer::default() }.decide(&effective, &action);
+        assert_eq!(decision, Decision::NotAllowed);
+        assert_eq!(Vec::from_iter(host_exceptions(&acls, &action, decision)), [&acls[1]]);
+    }
+}

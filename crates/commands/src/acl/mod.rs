@@ -1,0 +1,350 @@
+//! `ottla acl`.
+
+mod check;
+mod selection;
+
+use std::collections::BTreeSet;
+
+use clap::{Args, Subcommand};
+use ottla_access::Principal;
+use ottla_access::acl::{Acl, AclFilter, HostPattern, PatternFilter, PatternType, Permission, ResourceType, WILDCARD};
+use serde::Serialize;
+
+use self::selection::{Operations, Resources, command, parse_principal, spelling};
+use crate::confirm::{Confirm, DryRun};
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table};
+use crate::units::plural;
+use crate::watch::Watch;
+
+#[derive(Debug, Args)]
+pub(crate) struct AclArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// List the ACLs, or those that apply to a resource.
+    #[command(alias = "ls")]
+    List(ListArgs),
+    /// Allow or deny operations to a principal.
+    Add(AddArgs),
+    /// Remove ACLs.
+    Remove(RemoveArgs),
+    /// Explain whether a principal may perform an operation.
+    Check(check::CheckArgs),
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla acl list", "ottla acl list --principal alice --topic orders"]))]
+struct ListArgs {
+    /// List only the ACLs that name this principal.
+    #[arg(long, value_parser = parse_principal)]
+    principal: Option<Principal>,
+    #[command(flatten)]
+    resources: Resources,
+    /// List only the ACLs that deny.
+    #[arg(long)]
+    deny: bool,
+    #[command(flatten)]
+    watch: Watch,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla acl add --principal alice --producer --topic orders",
+    "ottla acl add --principal alice --consumer --topic orders --group billing",
+    "ottla acl add --principal bob --topic shop. --prefix --operation read,write",
+    "ottla acl add --principal '*' --topic orders --operation delete --deny",
+]))]
+struct AddArgs {
+    /// The principal: NAME for User:NAME, TYPE:NAME, or '*' for everyone.
+    #[arg(long, value_parser = parse_principal)]
+    principal: Principal,
+    #[command(flatten)]
+    resources: Resources,
+    #[command(flatten)]
+    operations: Operations,
+    /// Treat the names of the resources as prefixes.
+    #[arg(long)]
+    prefix: bool,
+    /// Deny the operations, even if another ACL allows them.
+    #[arg(long)]
+    deny: bool,
+    /// Apply only to clients at this IP address or in this CIDR range.
+    #[arg(long, value_name = "ADDRESS", default_value = WILDCARD, value_parser = parse_host)]
+    host: String,
+    #[command(flatten)]
+    dry_run: DryRun,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla acl add --principal alice --producer --topic orders",
+    "ottla acl remove --principal alice --topic orders --operation create --dry-run",
+    "ottla acl remove --principal alice --topic orders --yes",
+]))]
+struct RemoveArgs {
+    /// Remove only the ACLs that name this principal.
+    #[arg(long, value_parser = parse_principal)]
+    principal: Option<Principal>,
+    #[command(flatten)]
+    resources: Resources,
+    #[command(flatten)]
+    operations: Operations,
+    /// Remove the ACLs that have the names of the resources as prefixes.
+    #[arg(long)]
+    prefix: bool,
+    /// Remove ACLs that deny, instead of ACLs that allow.
+    #[arg(long)]
+    deny: bool,
+    /// Remove only the ACLs with exactly this host.
+    #[arg(long, value_name = "ADDRESS")]
+    host: Option<String>,
+    #[command(flatten)]
+    confirm: Confirm,
+}
+
+#[derive(Debug, Serialize)]
+struct Item<'a> {
+    principal: &'a str,
+    permission: &'static str,
+    operation: &'static str,
+    resource_type: &'static str,
+    resource_name: &'a str,
+    pattern_type: &'static str,
+    host: &'a str,
+}
+
+pub(crate) async fn run(args: AclArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::List(args) => args.watch.run(cx, async || list(&args, cx).await).await,
+        Command::Add(args) => add(&args, cx).await,
+        Command::Remove(args) => remove(&args, cx).await,
+        Command::Check(args) => check::run(&args, cx).await,
+    }
+}
+
+/// Returns the ACLs that name `principal`, or all ACLs, in order.
+pub(crate) async fn load(cx: &Context, principal: Option<&Principal>) -> Result<Vec<Acl>> {
+    let filter = AclFilter { principal: principal.map(Principal::to_string), ..AclFilter::ALL };
+    let acls = cx.admin().await?.describe_acls(&filter).await;
+    let mut acls = acls.map_err(|error| Error::from(error).context("cannot list the ACLs"))?;
+    acls.sort();
+    // Apache Kafka may store the same ACL twice.
+    acls.dedup();
+    Ok(acls)
+}
+
+async fn list(args: &ListArgs, cx: &Context) -> Result<Report> {
+    let (mut acls, resources) = (load(cx, args.principal.as_ref()).await?, args.resources.all());
+    acls.retain(|acl| {
+        let applies = |(kind, name): &(ResourceType, &str)| acl.resource_type == *kind && acl.matches_name(name);
+        (resources.is_empty() || resources.iter().any(applies)) && (!args.deny || acl.permission == Permission::Deny)
+    });
+    Ok(report(&acls).if_empty("No ACLs."))
+}
+
+/// Returns a warning for a valid ACL that probably matches nothing. A denial would then protect nothing.
+fn likely_mistake(acl: &Acl) -> Option<String> {
+    let (name, principal) = (&acl.resource_name, &acl.principal);
+    if name.contains(WILDCARD) && (name != WILDCARD || acl.pattern_type == PatternType::Prefixed) {
+        return Some(format!("the * in \"{name}\" is not a wildcard; use * on its own, or a prefix with --prefix"));
+    }
+    (!principal.starts_with("User:")).then(|| format!("{principal} matches no user, because its type is not \"User\""))
+}
+
+async fn add(args: &AddArgs, cx: &Context) -> Result<()> {
+    let acls = args.acls()?;
+    acls.iter().filter_map(likely_mistake).collect::<BTreeSet<_>>().into_iter().for_each(|warning| cx.warn(warning));
+    if !args.dry_run.is_set() {
+        let result = cx.admin().await?.create_acls(&acls).await;
+        result.map_err(|error| Error::from(error).context("cannot add the ACLs"))?;
+    }
+    cx.print(&report(&acls))?;
+    if !args.dry_run.stops(cx) {
+        cx.note(format!("Added {}.", plural(acls.len(), "ACL")));
+    }
+    Ok(())
+}
+
+async fn remove(args: &RemoveArgs, cx: &Context) -> Result<()> {
+    let filters = args.filters()?;
+    let mut acls = load(cx, args.principal.as_ref()).await?;
+    acls.retain(|acl| filters.iter().any(|filter| filter.matches(acl)));
+    if acls.is_empty() {
+        return Err(Error::new(Exit::NotFound, "no ACL matches")
+            .hint("`ottla acl list` shows them; add --deny for an ACL that denies, and --prefix for a prefixed one"));
+    }
+    cx.print(&report(&acls))?;
+    if !args.confirm.ask(cx, format!("Remove {}?", plural(acls.len(), "ACL")))? {
+        return Ok(());
+    }
+    // Name each ACL exactly, so that one that was added during the prompt is kept.
+    let removed = cx.admin().await?.delete_acls(&Vec::from_iter(acls.iter().map(exactly))).await;
+    let removed = removed.map_err(|error| Error::from(error).context("cannot remove the ACLs"))?;
+    cx.note(format!("Removed {}.", plural(removed.len(), "ACL")));
+    if let [acl] = acls.as_slice() {
+        command("add", acl).into_iter().for_each(|command| cx.note(format!("To undo: {command}")));
+    }
+    Ok(())
+}
+
+impl AddArgs {
+    fn acls(&self) -> Result<Vec<Acl>> {
+        let acls = self.operations.on(&self.resources)?.into_iter().map(|(resource_type, name, operation)| Acl {
+            resource_type,
+            resource_name: name.to_owned(),
+            pattern_type: pattern_type(resource_type, self.prefix),
+            principal: self.principal.to_string(),
+            host: self.host.clone(),
+            operation,
+            permission: if self.deny { Permission::Deny } else { Permission::Allow },
+        });
+        Ok(acls.collect())
+    }
+}
+
+impl RemoveArgs {
+    /// Returns the filters for everything but the principal. They select denials only on request, because removing a
+    /// denial grants access.
+    fn filters(&self) -> Result<Vec<AclFilter>> {
+        let permission = Some(if self.deny { Permission::Deny } else { Permission::Allow });
+        let any = AclFilter { host: self.host.clone(), permission, ..AclFilter::ALL };
+        let on = |kind, name: &str, operation| AclFilter {
+            resource_type: Some(kind),
+            resource_name: Some(name.to_owned()),
+            pattern: pattern_filter(pattern_type(kind, self.prefix)),
+            operation,
+            ..any.clone()
+        };
+        let resources = self.resources.all();
+        if !self.operations.is_empty() {
+            let selected = self.operations.on(&self.resources)?;
+            Ok(selected.into_iter().map(|(kind, name, operation)| on(kind, name, Some(operation))).collect())
+        } else if !resources.is_empty() {
+            Ok(resources.into_iter().map(|(kind, name)| on(kind, name, None)).collect())
+        } else if self.principal.is_some() && !self.prefix {
+            Ok(vec![any])
+        } else {
+            Err(Error::usage("name a principal or a resource").hint("--prefix needs a resource, such as --topic NAME"))
+        }
+    }
+}
+
+/// The cluster has a fixed name, so `--prefix` does not apply to it.
+fn pattern_type(resource_type: ResourceType, is_prefix: bool) -> PatternType {
+    if is_prefix && resource_type != ResourceType::Cluster { PatternType::Prefixed } else { PatternType::Literal }
+}
+
+const fn pattern_filter(pattern_type: PatternType) -> PatternFilter {
+    match pattern_type {
+        PatternType::Literal => PatternFilter::Literal,
+        PatternType::Prefixed => PatternFilter::Prefixed,
+    }
+}
+
+fn exactly(acl: &Acl) -> AclFilter {
+    AclFilter {
+        resource_type: Some(acl.resource_type),
+        resource_name: Some(acl.resource_name.clone()),
+        pattern: pattern_filter(acl.pattern_type),
+        principal: Some(acl.principal.clone()),
+        host: Some(acl.host.clone()),
+        operation: Some(acl.operation),
+        permission: Some(acl.permission),
+    }
+}
+
+fn report(acls: &[Acl]) -> Report {
+    let items = acls.iter().map(|acl| Item {
+        principal: &acl.principal,
+        permission: acl.permission.name(),
+        operation: acl.operation.name(),
+        resource_type: acl.resource_type.name(),
+        resource_name: &acl.resource_name,
+        pattern_type: acl.pattern_type.name(),
+        host: &acl.host,
+    });
+    let row = |acl: &Acl| {
+        let names = [acl.permission.name(), acl.operation.name(), acl.resource_type.name(), acl.pattern_type.name()];
+        let [permission, operation, kind, pattern] = names.map(|name| Cell::from(spelling(name)));
+        let permission = if acl.permission == Permission::Deny { permission.bad() } else { permission };
+        [(&acl.principal).into(), permission, operation, kind, (&acl.resource_name).into(), pattern, (&acl.host).into()]
+    };
+    let header = ["PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "NAME", "PATTERN", "HOST"];
+    Report::new("Acl", items).table(Table::new(header, acls.iter().map(row)))
+}
+
+fn parse_host(text: &str) -> Result<String, String> {
+    if HostPattern::parse(text) == HostPattern::Unmatchable {
+        return Err("expected an IP address, a CIDR range or '*'; brokers do not resolve host names".to_owned());
+    }
+    Ok(text.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::FromArgMatches;
+
+    use super::*;
+
+    fn parse<T: Args + FromArgMatches>(line: &str) -> T {
+        let matches = T::augment_args(clap::Command::new("acl").no_binary_name(true)).get_matches_from(line.split(' '));
+        T::from_arg_matches(&matches).unwrap()
+    }
+
+    pub(super) fn added(line: &str) -> Vec<Acl> {
+        parse::<AddArgs>(line).acls().unwrap()
+    }
+
+    #[test]
+    fn acls_that_probably_match_nothing_get_a_warning() {
+        let warns = |flags| likely_mistake(&added(&format!("--operation read --principal {flags}"))[0]).is_some();
+        assert!(["user:a --topic t", "a --topic shop.*", "a --topic * --prefix"].into_iter().all(warns));
+        assert!(!["* --topic *", "User:a --topic shop. --prefix"].into_iter().any(warns));
+    }
+
+    #[test]
+    fn roles_grant_what_kafka_acls_grants() {
+        let granted = |flags: &str| {
+            let acls = added(&format!("--principal a --topic t {flags}"));
+            Vec::from_iter(acls.iter().map(|acl| format!("{} {}", acl.resource_name, acl.operation))).join(",")
+        };
+        assert_eq!(granted("--consumer --group g"), "t READ,t DESCRIBE,g READ");
+        assert_eq!(granted("--producer --transactional-id x"), "t WRITE,t CREATE,t DESCRIBE,x WRITE,x DESCRIBE");
+    }
+
+    #[test]
+    fn incomplete_or_meaningless_acls_are_rejected() {
+        for flags in [
+            "--topic t",
+            "--operation read",
+            "--group g --operation write",
+            "--consumer --topic t",
+            "--producer --topic t --group g",
+        ] {
+            assert!(parse::<AddArgs>(&format!("--principal a {flags}")).acls().is_err(), "{flags}");
+        }
+    }
+
+    #[test]
+    fn removal_keeps_denials_and_prefixes_unless_they_are_named() {
+        let variants = ["read", "write", "read --deny", "read --prefix"];
+        let acls = variants.map(|flags| added(&format!("--principal a --topic t --operation {flags}")).remove(0));
+        let removed = |line: &str| {
+            let filters = parse::<RemoveArgs>(line).filters().unwrap();
+            acls.each_ref().map(|acl| filters.iter().any(|filter| filter.matches(acl)))
+        };
+        assert_eq!(removed("--topic t"), [true, true, false, false]);
+        assert_eq!(removed("--principal a"), [true, true, false, true]);
+        for (index, acl) in acls.iter().enumerate() {
+            let line = command("remove", acl).unwrap().replace("ottla acl remove ", "").replace('\'', "");
+            assert_eq!(removed(&line), [0, 1, 2, 3].map(|other| other == index), "{line}");
+        }
+        assert!(parse::<RemoveArgs>("--yes").filters().is_err());
+    }
+}

@@ -1,0 +1,320 @@
+//! `ottla quota`.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use clap::builder::NonEmptyStringValueParser;
+use clap::{Args, Subcommand};
+use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey, Quotas};
+use serde::Serialize;
+
+use crate::confirm::DryRun;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table, shell_flag};
+use crate::units::{format_bytes, parse_bytes, parse_count};
+use crate::watch::Watch;
+
+#[derive(Debug, Args)]
+pub(crate) struct QuotaArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// List the quotas.
+    #[command(alias = "ls")]
+    List(ListArgs),
+    /// Limit the rates of a user, a client id or an IP address.
+    Set(SetArgs),
+    /// Remove quotas.
+    Delete(DeleteArgs),
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&["ottla quota list", "ottla quota list --user alice"]))]
+struct ListArgs {
+    #[command(flatten)]
+    entity: EntityArgs,
+    #[command(flatten)]
+    watch: Watch,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla quota set --user alice --produce 1MiB --fetch 2MiB",
+    "ottla quota set --default-user --request-percentage 200",
+    "ottla quota set --ip 192.0.2.7 --connections 5",
+]))]
+struct SetArgs {
+    #[command(flatten)]
+    entity: EntityArgs,
+    /// Bytes produced per second to each broker, such as 10MiB.
+    #[arg(long, value_name = "SIZE", value_parser = parse_byte_rate)]
+    produce: Option<f64>,
+    /// Bytes fetched per second from each broker, such as 10MiB.
+    #[arg(long, value_name = "SIZE", value_parser = parse_byte_rate)]
+    fetch: Option<f64>,
+    /// The share of one thread's time on each broker, in percent.
+    #[arg(long, value_name = "PERCENT", value_parser = parse_number)]
+    request_percentage: Option<f64>,
+    /// Partitions created or deleted per second.
+    #[arg(long, value_name = "RATE", value_parser = parse_number)]
+    mutations: Option<f64>,
+    /// New connections per second to each broker. Only for an IP address.
+    #[arg(long, value_name = "RATE", value_parser = parse_number)]
+    connections: Option<f64>,
+    #[command(flatten)]
+    dry_run: DryRun,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla quota set --user alice --produce 1MiB --fetch 2MiB",
+    "ottla quota delete --user alice fetch",
+    "ottla quota delete --user alice",
+]))]
+struct DeleteArgs {
+    #[command(flatten)]
+    entity: EntityArgs,
+    /// The quotas to remove: produce, fetch, request-percentage, mutations or connections [default: all].
+    #[arg(value_name = "QUOTA", value_parser = parse_key)]
+    keys: Vec<QuotaKey>,
+    #[command(flatten)]
+    dry_run: DryRun,
+}
+
+/// The flags that name the clients of a quota.
+#[derive(Debug, Args)]
+struct EntityArgs {
+    /// A user.
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    user: Option<String>,
+    /// Each user that has no quota of its own.
+    #[arg(long, conflicts_with = "user")]
+    default_user: bool,
+    /// A client id. Together with a user, only that user's clients with this id.
+    #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new())]
+    client_id: Option<String>,
+    /// Each client id that has no quota of its own.
+    #[arg(long, conflicts_with = "client_id")]
+    default_client_id: bool,
+    /// An IP address.
+    #[arg(long, value_name = "ADDRESS", value_parser = parse_ip)]
+    #[arg(conflicts_with_all = ["user", "default_user", "client_id", "default_client_id"])]
+    ip: Option<String>,
+    /// Each IP address that has no quota of its own.
+    #[arg(long, conflicts_with_all = ["ip", "user", "default_user", "client_id", "default_client_id"])]
+    default_ip: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct Item<'a> {
+    /// The names by entity type. `None` stands for the default.
+    entity: BTreeMap<&'static str, Option<String>>,
+    key: &'a str,
+    value: f64,
+}
+
+#[derive(Debug, Serialize)]
+struct Change {
+    key: &'static str,
+    old_value: Option<f64>,
+    new_value: Option<f64>,
+}
+
+pub(crate) async fn run(args: QuotaArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::List(args) => args.watch.run(cx, async || Ok(list(&load(cx).await?, &args.entity.entity()))).await,
+        Command::Set(args) => {
+            let (entity, changes) = (args.entity.required()?, args.changes()?);
+            if entity.parts().any(|(_, name)| name.to_wire().is_some_and(|name| name == "<default>")) {
+                cx.warn("\"<default>\" is an ordinary name here; use --default-user or --default-client-id");
+            }
+            apply(cx, &entity, &changes, &load(cx).await?, args.dry_run).await
+        }
+        Command::Delete(args) => delete(&args, cx).await,
+    }
+}
+
+async fn load(cx: &Context) -> Result<Quotas> {
+    let quotas = cx.admin().await?.describe_quotas().await;
+    quotas.map_err(|error| Error::from(error).context("cannot list the quotas"))
+}
+
+/// Lists the quotas of the entities that have all parts of `filter`.
+fn list(quotas: &Quotas, filter: &QuotaEntity) -> Report {
+    let selected = quotas.iter().filter(|(entity, _)| filter.parts().all(|part| entity.parts().any(|it| it == part)));
+    let all: Vec<_> = selected.flat_map(|(entity, values)| values.iter().map(move |it| (entity, it))).collect();
+    let items = all.iter().map(|&(entity, (key, &value))| Item {
+        entity: entity.parts().map(|(kind, name)| (kind, name.to_wire())).collect(),
+        key,
+        value,
+    });
+    let rows = all.iter().map(|&(entity, (key, &value))| [entity.to_string().into(), key.into(), cell(key, value)]);
+    Report::new("Quota", items).table(Table::new(["ENTITY", "QUOTA", "VALUE"], rows)).if_empty("No quotas.")
+}
+
+async fn delete(args: &DeleteArgs, cx: &Context) -> Result<()> {
+    let (entity, quotas) = (args.entity.required()?, load(cx).await?);
+    let keys = QuotaKey::ALL.iter().filter(|key| args.keys.is_empty() || args.keys.contains(key));
+    let changes: Vec<_> =
+        keys.filter(|key| quotas.get(&entity, key.name()).is_some()).map(|key| (*key, None)).collect();
+    if changes.is_empty() {
+        return Err(Error::new(Exit::NotFound, format!("{entity} has no such quota")).hint("ottla quota list"));
+    }
+    apply(cx, &entity, &changes, &quotas, args.dry_run).await
+}
+
+async fn apply(
+    cx: &Context,
+    entity: &QuotaEntity,
+    changes: &[(QuotaKey, Option<f64>)],
+    before: &Quotas,
+    dry_run: DryRun,
+) -> Result<()> {
+    if !dry_run.is_set() {
+        let result = cx.admin().await?.alter_quotas(entity, changes).await;
+        result.map_err(|error| Error::from(error).context(format!("cannot change the quotas of {entity}")))?;
+    }
+    let items = changes.iter().map(|&(key, new_value)| Change {
+        key: key.name(),
+        old_value: before.get(entity, key.name()),
+        new_value,
+    });
+    let rows = items.clone().map(|Change { key, old_value, new_value }| {
+        let [old, new] = [old_value, new_value].map(|it| it.map_or_else(|| "(not set)".into(), |it| cell(key, it)));
+        [key.into(), old, new]
+    });
+    cx.print(&Report::new("QuotaChange", items).table(Table::new(["QUOTA", "OLD", "NEW"], rows)))?;
+    if !dry_run.stops(cx) {
+        undo_commands(entity, changes, before).iter().for_each(|command| cx.note(format!("To undo: {command}")));
+    }
+    Ok(())
+}
+
+fn undo_commands(entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Quotas) -> Vec<String> {
+    let (mut set, mut delete) = (Vec::new(), Vec::new());
+    for &(key, new_value) in changes {
+        match before.get(entity, key.name()) {
+            old_value if old_value == new_value => {}
+            Some(value) => set.push(format!("--{} {value}", flag(key))),
+            None => delete.push(flag(key).to_owned()),
+        }
+    }
+    let entity = entity.parts().map(|(kind, name)| match name {
+        EntityName::Named(name) => shell_flag(kind, name),
+        EntityName::Default => format!("--default-{kind}"),
+    });
+    let entity = Vec::from_iter(entity).join(" ");
+    let commands = [("set", set), ("delete", delete)].into_iter().filter(|(_, words)| !words.is_empty());
+    commands.map(|(verb, words)| format!("ottla quota {verb} {entity} {}", words.join(" "))).collect()
+}
+
+impl EntityArgs {
+    fn entity(&self) -> QuotaEntity {
+        let part = |name: Option<&String>, is_default: bool| {
+            name.cloned().map(EntityName::Named).or_else(|| is_default.then_some(EntityName::Default))
+        };
+        QuotaEntity {
+            user: part(self.user.as_ref(), self.default_user),
+            client_id: part(self.client_id.as_ref(), self.default_client_id),
+            ip: part(self.ip.as_ref(), self.default_ip),
+        }
+    }
+
+    fn required(&self) -> Result<QuotaEntity> {
+        Some(self.entity()).filter(|entity| entity.parts().next().is_some()).ok_or_else(|| {
+            Error::usage("name the clients of the quota").hint("add --user, --client-id, --ip or a --default- option")
+        })
+    }
+}
+
+impl SetArgs {
+    fn changes(&self) -> Result<Vec<(QuotaKey, Option<f64>)>> {
+        let mut changes = vec![
+            (QuotaKey::ProducerByteRate, self.produce),
+            (QuotaKey::ConsumerByteRate, self.fetch),
+            (QuotaKey::RequestPercentage, self.request_percentage),
+            (QuotaKey::ControllerMutationRate, self.mutations),
+            (QuotaKey::ConnectionCreationRate, self.connections),
+        ];
+        changes.retain(|(_, value)| value.is_some());
+        let is_ip = self.entity.entity().ip.is_some();
+        match changes.iter().find(|(key, _)| (*key == QuotaKey::ConnectionCreationRate) != is_ip) {
+            Some((key, _)) if is_ip => Err(Error::usage(format!("--{} does not apply to an IP address", flag(*key)))),
+            Some(_) => Err(Error::usage("--connections applies only to --ip and --default-ip")),
+            None if changes.is_empty() => Err(Error::usage("name a quota")
+                .hint("add --produce, --fetch, --request-percentage, --mutations or --connections")),
+            None => Ok(changes),
+        }
+    }
+}
+
+const fn flag(key: QuotaKey) -> &'static str {
+    match key {
+        QuotaKey::ProducerByteRate => "produce",
+        QuotaKey::ConsumerByteRate => "fetch",
+        QuotaKey::RequestPercentage => "request-percentage",
+        QuotaKey::ControllerMutationRate => "mutations",
+        QuotaKey::ConnectionCreationRate => "connections",
+    }
+}
+
+fn cell(key: &str, value: f64) -> Cell {
+    let text = value.to_string();
+    match text.parse() {
+        Ok(bytes) if key.ends_with("_byte_rate") => Cell::from(text).annotated(&format!("{}/s", format_bytes(bytes))),
+        Ok(_) | Err(_) => text.into(),
+    }
+}
+
+fn parse_key(text: &str) -> Result<QuotaKey, String> {
+    let key = QuotaKey::ALL.iter().copied().find(|key| flag(*key) == text).or_else(|| QuotaKey::from_name(text));
+    key.ok_or_else(|| "expected produce, fetch, request-percentage, mutations or connections".to_owned())
+}
+
+fn parse_byte_rate(text: &str) -> Result<f64, String> {
+    positive(parse_bytes(text.strip_suffix("/s").unwrap_or(text))? as f64)
+}
+
+fn parse_number(text: &str) -> Result<f64, String> {
+    positive(text.parse().or_else(|_| parse_count(text).map(|count| count as f64))?)
+}
+
+fn positive(rate: f64) -> Result<f64, String> {
+    if rate > 0.0 && rate.is_finite() { Ok(rate) } else { Err("expected a rate above 0".to_owned()) }
+}
+
+/// Keeps the spelling, because brokers compare the names of entities as text.
+fn parse_ip(text: &str) -> Result<String, String> {
+    text.parse::<IpAddr>().map(|_| text.to_owned()).map_err(|_| "expected an IP address".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rates_are_positive_and_may_have_units() {
+        assert_eq!(["1MiB", "1MiB/s"].map(parse_byte_rate), [Ok(1_048_576.0), Ok(1_048_576.0)]);
+        assert_eq!(["0.5", "2k"].map(parse_number), [Ok(0.5), Ok(2000.0)]);
+        assert!(["0", "-1", "inf", "NaN", "x"].into_iter().all(|text| parse_number(text).is_err()));
+    }
+
+    #[test]
+    fn undo_restores_old_values_and_deletes_new_ones() {
+        let user = Some(EntityName::Named("a b".to_owned()));
+        let entity = QuotaEntity { user, client_id: Some(EntityName::Default), ip: None };
+        let mut before = Quotas::default();
+        before.set(entity.clone(), "producer_byte_rate", Some(1024.0));
+        let changes = [(QuotaKey::ProducerByteRate, None), (QuotaKey::ConsumerByteRate, Some(1.0))];
+        let expected = [
+            "ottla quota set --user 'a b' --default-client-id --produce 1024",
+            "ottla quota delete --user 'a b' --default-client-id fetch",
+        ];
+        assert_eq!(undo_commands(&entity, &changes, &before), expected);
+    }
+}

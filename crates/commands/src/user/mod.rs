@@ -1,0 +1,202 @@
+//! `ottla user`: the SCRAM credentials in the cluster's metadata (KIP-554).
+
+mod password;
+
+use clap::{Args, Subcommand};
+use ottla_access::Principal;
+use ottla_access::scram::{ITERATIONS, ScramMechanism};
+use ottla_client::admin::ScramUser;
+use serde::Serialize;
+
+use self::password::PasswordArgs;
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table, shell_flag, shell_word};
+use crate::units::plural;
+use crate::watch::Watch;
+
+#[derive(Debug, Args)]
+pub(crate) struct UserArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// List the users that have SCRAM credentials.
+    #[command(alias = "ls", after_help = examples(&["ottla user list"]))]
+    List {
+        #[command(flatten)]
+        watch: Watch,
+    },
+    /// Create a user. Prompts for the password, unless an option supplies it.
+    #[command(after_help = examples(&[
+        "ottla user create alice --generate",
+        "echo 'correct horse' | ottla user create bob --password-stdin",
+    ]))]
+    Create(CredentialArgs),
+    /// Change a user's password.
+    #[command(after_help = examples(&["ottla user create alice --generate", "ottla user password alice --generate"]))]
+    Password(CredentialArgs),
+    /// Delete a user. Its ACLs and quotas remain.
+    #[command(after_help = examples(&["ottla user create alice --generate", "ottla user delete alice --yes"]))]
+    Delete {
+        /// The name of the user.
+        name: String,
+        #[command(flatten)]
+        confirm: Confirm,
+    },
+}
+
+#[derive(Debug, Args)]
+struct CredentialArgs {
+    /// The name of the user.
+    name: String,
+    #[command(flatten)]
+    password: PasswordArgs,
+    /// SCRAM-SHA-256 or SCRAM-SHA-512 [default: both for a new user, otherwise those that the user has].
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = parse_mechanism)]
+    mechanism: Vec<ScramMechanism>,
+    /// How often the password is hashed, from 4096 to 16384 [default: 4096, or the user's current count].
+    #[arg(long, value_name = "N", value_parser = parse_iterations)]
+    iterations: Option<u32>,
+}
+
+#[derive(Debug, Serialize)]
+struct Item<'a> {
+    name: &'a str,
+    credentials: Vec<Credential>,
+    /// Only a password that the command has just generated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    password: Option<&'a str>,
+}
+
+#[derive(Debug, Serialize)]
+struct Credential {
+    mechanism: &'static str,
+    iterations: u32,
+}
+
+pub(crate) async fn run(args: UserArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::List { watch } => {
+            let hint = "No users. Create one with `ottla user create NAME`.";
+            watch.run(cx, async || Ok(report(&load(cx).await?).if_empty(hint))).await
+        }
+        Command::Create(args) => create(&args, cx).await,
+        Command::Password(args) => change_password(&args, cx).await,
+        Command::Delete { name, confirm } => delete(&name, confirm, cx).await,
+    }
+}
+
+async fn create(args: &CredentialArgs, cx: &Context) -> Result<()> {
+    let name = &args.name;
+    if load(cx).await?.iter().any(|user| user.name == *name) {
+        return Err(Error::new(Exit::Conflict, format!("user \"{name}\" already exists"))
+            .hint(format!("`ottla user password {}` changes its password", shell_word(name))));
+    }
+    match name.as_str() {
+        "*" => cx.warn("an ACL for the user * applies to all users"),
+        "ANONYMOUS" => cx.warn("ACLs for the user ANONYMOUS also apply to clients that have not logged in"),
+        _ => {}
+    }
+    let defaults = Vec::from_iter(ScramMechanism::ALL.iter().map(|it| (*it, *ITERATIONS.start())));
+    set_password(args, &defaults, format!("Created user \"{name}\"."), cx).await
+}
+
+async fn change_password(args: &CredentialArgs, cx: &Context) -> Result<()> {
+    let user = find(cx, &args.name).await?;
+    set_password(args, &user.credentials, format!("Changed the password of \"{}\".", user.name), cx).await?;
+    let is_kept = |mechanism: &ScramMechanism| !args.mechanism.is_empty() && !args.mechanism.contains(mechanism);
+    for (mechanism, _) in user.credentials.iter().filter(|(mechanism, _)| is_kept(mechanism)) {
+        cx.warn(format!("the previous password still works with {mechanism}"));
+    }
+    Ok(())
+}
+
+/// `defaults` supplies the mechanisms and the iteration count, unless `args` does.
+async fn set_password(
+    args: &CredentialArgs,
+    defaults: &[(ScramMechanism, u32)],
+    summary: String,
+    cx: &Context,
+) -> Result<()> {
+    let (name, mut mechanisms) = (&args.name, args.mechanism.clone());
+    if mechanisms.is_empty() {
+        mechanisms.extend(defaults.iter().map(|(mechanism, _)| *mechanism));
+    }
+    let iterations = args.iterations.or_else(|| defaults.iter().map(|(_, iterations)| *iterations).max());
+    let iterations = iterations.unwrap_or_else(|| *ITERATIONS.start());
+    let password = args.password.obtain(cx).await?;
+    let result = cx.admin().await?.set_password(name, &mechanisms, &password, iterations).await;
+    result.map_err(|error| Error::from(error).context(format!("cannot set the password of \"{name}\"")))?;
+    let credentials = mechanisms.iter().map(|it| Credential { mechanism: it.name(), iterations }).collect();
+    let generated = args.password.generate.then_some(password.as_str());
+    let report = Report::new("User", [Item { name, credentials, password: generated }]).text(summary);
+    let Some(generated) = generated else { return cx.print(&report) };
+    cx.print(&report.fields([("Password", generated.into())]))?;
+    cx.note("Save the password now. The cluster stores only a hash of it.");
+    Ok(())
+}
+
+async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
+    let user = find(cx, name).await?;
+    // Ignore a failure to list the ACLs, because the cluster may have no authorizer.
+    let principal = Principal::user(name);
+    let acls = crate::acl::load(cx, Some(&principal)).await.unwrap_or_default();
+    let remaining = (!acls.is_empty()).then(|| {
+        let (count, flag) = (plural(acls.len(), "ACL"), shell_flag("principal", principal.as_str()));
+        format!("a new user of this name would inherit {count}; to remove them: ottla acl remove {flag}")
+    });
+    cx.print(&report(std::slice::from_ref(&user)).with_warnings(remaining))?;
+    if !confirm.ask(cx, format!("Delete user {name}?"))? {
+        return Ok(());
+    }
+    let admin = cx.admin().await?;
+    for (mechanism, _) in &user.credentials {
+        let failed = |error| Error::from(error).context(format!("cannot delete {mechanism} of user \"{name}\""));
+        admin.delete_credential(name, *mechanism).await.map_err(failed)?;
+    }
+    cx.note(format!("Deleted user \"{name}\"."));
+    Ok(())
+}
+
+async fn load(cx: &Context) -> Result<Vec<ScramUser>> {
+    let users = cx.admin().await?.describe_users(&[]).await;
+    let mut users = users.map_err(|error| Error::from(error).context("cannot list the users"))?;
+    users.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(users)
+}
+
+async fn find(cx: &Context, name: &str) -> Result<ScramUser> {
+    let mut users = load(cx).await?;
+    match users.iter().position(|user| user.name == name) {
+        Some(index) => Ok(users.swap_remove(index)),
+        None => Err(Error::not_found("user", name, users.iter().map(|user| &user.name))),
+    }
+}
+
+fn report(users: &[ScramUser]) -> Report {
+    let credential =
+        |&(mechanism, iterations): &(ScramMechanism, u32)| Credential { mechanism: mechanism.name(), iterations };
+    let items = users.iter().map(|user| Item {
+        name: &user.name,
+        credentials: user.credentials.iter().map(credential).collect(),
+        password: None,
+    });
+    let rows = users.iter().map(|ScramUser { name, credentials, .. }| {
+        [name.into(), Cell::list(credentials.iter().map(|it| it.0)), Cell::list(credentials.iter().map(|it| it.1))]
+    });
+    Report::new("User", items).table(Table::new(["NAME", "MECHANISMS", "ITERATIONS"], rows))
+}
+
+fn parse_mechanism(text: &str) -> Result<ScramMechanism, String> {
+    ScramMechanism::from_name(text).ok_or_else(|| "expected SCRAM-SHA-256 or SCRAM-SHA-512".to_owned())
+}
+
+fn parse_iterations(text: &str) -> Result<u32, String> {
+    let invalid = || format!("expected a number from {} to {}", ITERATIONS.start(), ITERATIONS.end());
+    text.parse().ok().filter(|count| ITERATIONS.contains(count)).ok_or_else(invalid)
+}

@@ -1,0 +1,105 @@
+//! Obtains a new password. No option takes one as its value, because other users can read a process's arguments.
+
+use std::fmt::Display;
+use std::io::{self, IsTerminal as _, stderr, stdin};
+
+use clap::Args;
+use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
+
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+
+/// The flags that choose the source of a password.
+#[derive(Debug, Clone, Copy, Args)]
+pub(super) struct PasswordArgs {
+    /// Read the password from standard input.
+    #[arg(long)]
+    password_stdin: bool,
+    /// Generate a random password, and print it once.
+    #[arg(long, conflicts_with = "password_stdin")]
+    pub(super) generate: bool,
+}
+
+impl PasswordArgs {
+    pub(super) async fn obtain(self, cx: &Context) -> Result<String> {
+        if self.generate {
+            let mut bytes = [0; 16];
+            let failed = |error| Error::new(Exit::Failure, "cannot generate a password").why(error);
+            getrandom::fill(&mut bytes).map_err(failed)?;
+            return Ok(format!("{:032x}", u128::from_be_bytes(bytes)));
+        }
+        if self.password_stdin {
+            return from_line(&io::read_to_string(stdin()).map_err(unreadable)?);
+        }
+        if !stdin().is_terminal() || !stderr().is_terminal() {
+            return Err(Error::usage("there is no terminal on which to ask for the password")
+                .hint("add --password-stdin or --generate"));
+        }
+        let password = from_line(&prompt(cx, "Password: ").await?)?;
+        if from_line(&prompt(cx, "Repeat the password: ").await?)? != password {
+            return Err(Error::usage("the passwords differ; nothing was changed"));
+        }
+        Ok(password)
+    }
+}
+
+async fn prompt(cx: &Context, label: &str) -> Result<String> {
+    // Catch Ctrl-C, because ending at once would leave the terminal without echo.
+    let interrupt = cx.catch_interrupt("the terminal may not echo until you run `stty echo`");
+    let _hidden = HiddenInput::start().map_err(unreadable)?;
+    anstream::eprint!("{label}");
+    let line = tokio::task::spawn_blocking(|| stdin().lines().next().unwrap_or_else(|| Ok(String::new())));
+    tokio::select! {
+        line = line => line.map_err(unreadable)?.map_err(unreadable),
+        signal = interrupt.wait() => Err(signal.into()),
+    }
+}
+
+/// Turns off the terminal's echo until it is dropped.
+struct HiddenInput(Termios);
+
+impl HiddenInput {
+    fn start() -> io::Result<Self> {
+        let original = tcgetattr(stdin())?;
+        let mut hidden = original.clone();
+        hidden.local_modes.remove(LocalModes::ECHO);
+        hidden.local_modes.insert(LocalModes::ECHONL);
+        tcsetattr(stdin(), OptionalActions::Now, &hidden)?;
+        Ok(Self(original))
+    }
+}
+
+impl Drop for HiddenInput {
+    fn drop(&mut self) {
+        // This fails only if the terminal is gone.
+        let _ = tcsetattr(stdin(), OptionalActions::Now, &self.0);
+    }
+}
+
+/// Removes the line break. Spaces are part of the password.
+fn from_line(text: &str) -> Result<String> {
+    match text.lines().collect::<Vec<_>>()[..] {
+        [] | [""] => Err(Error::usage("the password is empty")),
+        [password] => Ok(password.to_owned()),
+        _ => Err(Error::usage("the password has more than one line")),
+    }
+}
+
+fn unreadable(error: impl Display) -> Error {
+    Error::new(Exit::Failure, "cannot read the password").why(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn password_is_exactly_one_line() {
+        for text in [" a b ", " a b \n", " a b \r\n"] {
+            assert_eq!(from_line(text).unwrap(), " a b ");
+        }
+        for text in ["", "\n", "a\nb"] {
+            assert!(from_line(text).is_err(), "{text:?}");
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Recognizes the requests that only nodes send, and their denials.
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::{RequestBody, ResponseBody};
+
+use super::FIRST_BATCHED_ADD_PARTITIONS;
+use crate::input::Request;
+
+/// Returns whether a request on a broker listener claims to come from another broker. Client quotas do not apply to
+/// such a request, unless it [is denied](is_inter_node_denial).
+#[must_use]
+#[expect(clippy::wildcard_enum_match_arm, reason = "clients send all other requests too")]
+pub const fn is_inter_broker_request(request: &Request) -> bool {
+    match &request.body {
+        RequestBody::Fetch(fetch) if request.version >= 15 => fetch.replica_state.replica_id >= 0,
+        RequestBody::Fetch(fetch) => fetch.replica_id >= 0,
+        RequestBody::AddPartitionsToTxn(_) => request.version >= FIRST_BATCHED_ADD_PARTITIONS,
+        RequestBody::WriteTxnMarkers(_) => true,
+        _ => false,
+    }
+}
+
+/// Returns whether the response to a node's request is an authorization failure.
+#[must_use]
+pub fn is_inter_node_denial(response: &ResponseBody) -> bool {
+    macro_rules! first_error_code {
+        ($($api:ident)*) => {
+            match response {
+                $(ResponseBody::$api(it) => Some(it.error_code),)*
+                ResponseBody::Fetch(it) if it.error_code != 0 => Some(it.error_code),
+                ResponseBody::Fetch(it) => {
+                    it.responses.iter().flat_map(|topic| &topic.partitions).next().map(|data| data.error_code)
+                }
+                ResponseBody::WriteTxnMarkers(it) => {
+                    let topics = it.markers.iter().flat_map(|marker| &marker.topics);
+                    topics.flat_map(|topic| &topic.partitions).next().map(|partition| partition.error_code)
+                }
+                _ => None,
+            }
+        };
+    }
+    let code = first_error_code!(
+        AddPartitionsToTxn AddRaftVoter AllocateProducerIds AlterPartition AssignReplicasToDirs BeginQuorumEpoch
+        BrokerHeartbeat BrokerRegistration ControllerRegistration EndQuorumEpoch Envelope FetchSnapshot UpdateRaftVoter
+        Vote
+    );
+    let code = code.and_then(ErrorCode::from_code);
+    matches!(code, Some(ErrorCode::ClusterAuthorizationFailed | ErrorCode::TopicAuthorizationFailed))
+}

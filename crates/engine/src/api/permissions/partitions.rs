@@ -1,0 +1,72 @@
+//! Permissions of the APIs that read and write partitions.
+
+use ottla_access::acl::Operation::{ClusterAction, Delete, Describe, Read, Write};
+use ottla_protocol::messages::{
+    DeleteRecordsRequest, DescribeProducersRequest, FetchRequest, ListOffsetsRequest, OffsetForLeaderEpochRequest,
+    ProduceRequest,
+};
+use ottla_protocol::records::parse_header;
+
+use super::lists::{each, topic_ref};
+use super::{Authorize, Check, Verdict};
+use crate::api::ListenerType;
+
+impl Authorize for ProduceRequest {
+    fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        if self.transactional_id.is_some() && !has_transactional_batch(self) {
+            // Without the id, the handler rejects any transactional batch that this check has missed.
+            self.transactional_id = None;
+        }
+        if let Some(id) = &self.transactional_id {
+            check.guard.on_transactional_id(Write, id)?;
+        }
+        let version = check.version;
+        each(self, check, (|it| &mut it.topic_data, |it| &mut it.responses), |guard, topic| {
+            guard.on_topic_ref(Write, topic_ref(&topic.name, topic.topic_id, version, 13))
+        })
+    }
+}
+
+fn has_transactional_batch(request: &ProduceRequest) -> bool {
+    let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
+    let mut headers = partitions.filter_map(|data| parse_header(data.records.as_ref()?.in_memory()?).ok());
+    headers.any(|header| header.attributes.is_transactional())
+}
+
+/// On a broker listener, a consumer needs READ on each topic, and a follower needs CLUSTER_ACTION. The handler checks
+/// both, because an incremental request lists only some of its session's topics.
+impl Authorize for FetchRequest {
+    fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        if check.listener == ListenerType::Controller {
+            check.guard.on_cluster(ClusterAction)?;
+        }
+        Ok(None)
+    }
+}
+
+impl Authorize for ListOffsetsRequest {
+    fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, it| guard.on_topic(Describe, &it.name))
+    }
+}
+
+impl Authorize for OffsetForLeaderEpochRequest {
+    fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        if check.guard.access.may_on_cluster(ClusterAction) {
+            return Ok(None);
+        }
+        each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, it| guard.on_topic(Describe, &it.topic))
+    }
+}
+
+impl Authorize for DeleteRecordsRequest {
+    fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, it| guard.on_topic(Delete, &it.name))
+    }
+}
+
+impl Authorize for DescribeProducersRequest {
+    fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, it| guard.on_topic(Read, &it.name))
+    }
+}

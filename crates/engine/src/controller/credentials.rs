@@ -1,0 +1,86 @@
+//! AlterUserScramCredentials (KIP-554), and the first credentials of a cluster.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+
+use ottla_access::scram::{ITERATIONS, ScramCredential, ScramMechanism};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::alter_user_scram_credentials_request::{
+    AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
+};
+use ottla_protocol::messages::alter_user_scram_credentials_response::{
+    AlterUserScramCredentialsResponse, AlterUserScramCredentialsResult,
+};
+use ottla_protocol::messages::{MetadataRecord, RemoveUserScramCredentialRecord};
+
+use super::Controller;
+use super::configs::outcome_to_wire;
+use crate::api::ApiError;
+use crate::metadata::image::credential_record;
+
+type Alteration = Result<MetadataRecord, ApiError>;
+
+impl Controller {
+    /// Writes the configured bootstrap credentials, unless the cluster already has a credential.
+    pub(super) fn bootstrap_credentials(&mut self) {
+        if !self.image.security.has_credentials() {
+            let config = self.config.clone();
+            for (user, credential) in &config.security.bootstrap_credentials {
+                self.emit(credential_record(user, credential));
+            }
+        }
+    }
+
+    /// Handles AlterUserScramCredentials. Users succeed or fail independently. As in Kafka, a request may alter each
+    /// user only once, even for different mechanisms.
+    pub(super) fn alter_credentials(
+        &mut self,
+        request: &AlterUserScramCredentialsRequest,
+    ) -> AlterUserScramCredentialsResponse {
+        let deletions = request.deletions.iter().map(|it| (it.name.as_str(), self.check_deletion(it)));
+        let upsertions = request.upsertions.iter().map(|it| (it.name.as_str(), check_upsertion(it)));
+        let mut by_user: BTreeMap<&str, Alteration> = BTreeMap::new();
+        for (user, alteration) in deletions.chain(upsertions) {
+            let duplicate = || ApiError::new(ErrorCode::DuplicateResource, "A request may alter a user only once.");
+            let alteration = by_user.remove(user).map_or(alteration, |earlier| earlier.and_then(|_| Err(duplicate())));
+            by_user.insert(user, alteration);
+        }
+        let results = by_user.into_iter().map(|(user, alteration)| {
+            let outcome = self.check_record_limit(1).and(alteration).map(|record| self.emit(record));
+            let (error_code, error_message) = outcome_to_wire(outcome);
+            AlterUserScramCredentialsResult { user: user.into(), error_code, error_message, ..Default::default() }
+        });
+        AlterUserScramCredentialsResponse { results: results.collect(), ..Default::default() }
+    }
+
+    fn check_deletion(&self, deletion: &ScramCredentialDeletion) -> Alteration {
+        let (name, mechanism) = (deletion.name.clone(), check_user(&deletion.name, deletion.mechanism)?);
+        if self.image.security.credential(&name, mechanism).is_none() {
+            let message = format!("The user {name} has no {mechanism} credential.");
+            return Err(ApiError::new(ErrorCode::ResourceNotFound, message));
+        }
+        Ok(RemoveUserScramCredentialRecord { name, mechanism: mechanism.code(), ..Default::default() }.into())
+    }
+}
+
+fn check_upsertion(upsertion: &ScramCredentialUpsertion) -> Alteration {
+    let ScramCredentialUpsertion { name, salt, salted_password, .. } = upsertion;
+    let mechanism = check_user(name, upsertion.mechanism)?;
+    let Some(iterations) = u32::try_from(upsertion.iterations).ok().filter(|count| ITERATIONS.contains(count)) else {
+        let message = format!("The iteration count must be from {} to {}.", ITERATIONS.start(), ITERATIONS.end());
+        return Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
+    };
+    if salted_password.is_empty() {
+        return Err(ApiError::new(ErrorCode::UnacceptableCredential, "The salted password must not be empty."));
+    }
+    let credential = ScramCredential::from_salted_password(mechanism, salted_password, salt.clone(), iterations);
+    Ok(credential_record(name, &credential).into())
+}
+
+fn check_user(name: &str, mechanism: i8) -> Result<ScramMechanism, ApiError> {
+    if name.is_empty() {
+        return Err(ApiError::new(ErrorCode::UnacceptableCredential, "The user name must not be empty."));
+    }
+    let message = "Unknown SCRAM mechanism: use SCRAM-SHA-256 or SCRAM-SHA-512.";
+    ScramMechanism::from_code(mechanism).ok_or_else(|| ApiError::new(ErrorCode::UnsupportedSaslMechanism, message))
+}

@@ -1,0 +1,167 @@
+//! The audit log: denials and authentications, under the tracing target `ottla::audit`.
+//!
+//! Clients choose most of the logged text, so it is truncated and logged in string fields, which are escaped.
+
+use std::collections::{BTreeMap, HashMap};
+use std::hash::{BuildHasher as _, Hash, RandomState};
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use ottla_access::Principal;
+use ottla_access::acl::Action;
+use ottla_access::quota::TokenBucket;
+use ottla_engine::Mono;
+use ottla_engine::effect::Denial;
+use parking_lot::Mutex;
+
+use crate::driver::Clock;
+
+const TARGET: &str = "ottla::audit";
+/// Fits the longest topic name, and a rule that contains it.
+const MAX_TEXT_CHARS: usize = 512;
+const LINES_PER_SECOND: f64 = 10.0;
+/// This many seconds' worth of lines may be logged at once.
+const BURST_SECONDS: f64 = 20.0;
+/// An identical line is logged at most once in this time, because clients retry forever.
+const REPEAT_MICROS: u64 = 10_000_000;
+
+/// Logs and counts security events. Denials and failed logins have separate rate limits, so that a client without
+/// credentials cannot hide denials.
+#[derive(Debug)]
+pub(crate) struct Audit {
+    clock: Clock,
+    denial_lines: Mutex<LineLimit>,
+    failure_lines: Mutex<LineLimit>,
+    denials: AtomicU64,
+    authentications: Mutex<BTreeMap<String, Authentications>>,
+}
+
+/// The number of authentications on one listener.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Authentications {
+    pub(crate) successes: u64,
+    pub(crate) failures: u64,
+}
+
+impl Audit {
+    pub(super) fn new(clock: Clock) -> Self {
+        Self {
+            clock,
+            denial_lines: Mutex::default(),
+            failure_lines: Mutex::default(),
+            denials: AtomicU64::new(0),
+            authentications: Mutex::default(),
+        }
+    }
+
+    /// Makes a listener's counters start at zero, so that the first failure shows as an increase.
+    pub(super) fn add_listener(&self, listener: &str) {
+        self.authentications.lock().entry(listener.to_owned()).or_default();
+    }
+
+    /// Records that the authorizer denied part of a Kafka request.
+    pub(crate) fn denied(&self, denial: &Denial) {
+        let action = Action {
+            principal: &denial.principal,
+            host: denial.host,
+            operation: denial.operation,
+            resource_type: denial.resource_type,
+            resource_name: &denial.resource_name,
+        };
+        self.action_denied(denial.api.name(), &action, &denial.reason);
+    }
+
+    pub(super) fn action_denied(&self, api: &str, action: &Action<'_>, rule: &str) {
+        self.denials.fetch_add(1, Ordering::Relaxed);
+        let Action { host, operation, resource_type, .. } = *action;
+        let (principal, resource) = (truncated(action.principal.as_str()), truncated(action.resource_name));
+        let line = (principal, host, api, operation, resource_type, resource);
+        let Some(suppressed) = self.denial_lines.lock().admit(line, self.clock.mono()) else { return };
+        let rule = truncated(rule);
+        tracing::warn!(
+            target: TARGET, principal, %host, api, %operation, %resource_type, resource, rule, suppressed,
+            "access denied"
+        );
+    }
+
+    /// Records a failed handshake or login. `user` is the name that the client claimed.
+    pub(crate) fn authentication_failed(&self, listener: &str, peer: IpAddr, user: Option<&str>, reason: &str) {
+        self.authentications.lock().entry(listener.to_owned()).or_default().failures += 1;
+        let (user, reason) = (user.map(truncated), truncated(reason));
+        let line = (listener, peer, user, reason);
+        let Some(suppressed) = self.failure_lines.lock().admit(line, self.clock.mono()) else { return };
+        tracing::warn!(target: TARGET, listener, host = %peer, user, reason, suppressed, "authentication failed");
+    }
+
+    pub(super) fn authenticated(&self, listener: &str, peer: IpAddr, principal: &Principal, method: &str) {
+        self.authentications.lock().entry(listener.to_owned()).or_default().successes += 1;
+        let principal = truncated(principal.as_str());
+        tracing::debug!(target: TARGET, listener, host = %peer, principal, method, "authenticated");
+    }
+
+    /// Returns the number of denials, including those that were not logged.
+    pub(crate) fn denials(&self) -> u64 {
+        self.denials.load(Ordering::Relaxed)
+    }
+
+    /// Returns the number of authentications, by listener.
+    pub(crate) fn authentications(&self) -> BTreeMap<String, Authentications> {
+        self.authentications.lock().clone()
+    }
+}
+
+fn truncated(text: &str) -> &str {
+    text.char_indices().nth(MAX_TEXT_CHARS).map_or(text, |(end, _)| &text[..end])
+}
+
+/// Suppresses repeated lines and floods.
+#[derive(Debug, Default)]
+struct LineLimit {
+    bucket: TokenBucket,
+    /// When each recent line was logged, by its hash. The bucket bounds the number of entries.
+    logged_at_micros: HashMap<u64, u64>,
+    hash: RandomState,
+    suppressed: u64,
+}
+
+impl LineLimit {
+    /// If the line may be logged, returns the number of lines suppressed since the previous one.
+    fn admit(&mut self, line: impl Hash, now: Mono) -> Option<u64> {
+        let (line, now_micros, mut bucket) = (self.hash.hash_one(line), now.as_micros(), self.bucket);
+        let is_recent = |at_micros: u64| now_micros.saturating_sub(at_micros) < REPEAT_MICROS;
+        let is_repeat = self.logged_at_micros.get(&line).is_some_and(|at| is_recent(*at));
+        if is_repeat || bucket.take(1.0, LINES_PER_SECOND, BURST_SECONDS, now_micros) < 0.0 {
+            self.suppressed += 1;
+            return None;
+        }
+        self.bucket = bucket;
+        self.logged_at_micros.retain(|_, at| is_recent(*at));
+        self.logged_at_micros.insert(line, now_micros);
+        Some(std::mem::take(&mut self.suppressed))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repeats_do_not_use_up_the_rate_limit() {
+        let (mut limit, start) = (LineLimit::default(), Mono::from_micros(0));
+        assert_eq!((0..1000).filter_map(|_| limit.admit("a", start)).count(), 1);
+        assert_eq!(limit.admit("b", start), Some(999));
+        assert_eq!(limit.admit("a", Mono::from_micros(REPEAT_MICROS)), Some(0));
+    }
+
+    #[test]
+    fn a_flood_is_counted_and_leaves_no_debt() {
+        let mut limit = LineLimit::default();
+        assert_eq!((0..1000).filter_map(|line| limit.admit(line, Mono::from_micros(0))).count(), 200);
+        assert_eq!(limit.admit("later", Mono::from_micros(1_000_000)), Some(800));
+    }
+
+    #[test]
+    fn long_text_is_cut_at_a_character() {
+        assert_eq!(truncated(&"é".repeat(1000)), "é".repeat(MAX_TEXT_CHARS));
+    }
+}

@@ -1,0 +1,99 @@
+//! Keeps the signing keys of an OAuth provider current (RFC 7517, KIP-768).
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use ottla_client::transport::http;
+use ottla_sasl::server::{JwksSource, KeySet};
+use tokio::sync::{Notify, watch};
+use tokio::time::{sleep, timeout};
+
+use super::Shared;
+
+/// The pause after every fetch. It keeps tokens with forged key ids from flooding the provider.
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_BACKOFF: Duration = Duration::from_secs(30);
+/// How long a login with an unknown key id waits for new keys.
+const REFRESH_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The keys of one listener. Only [`Self::run`] fetches them, so at most one fetch is in flight.
+pub(super) struct Jwks {
+    listener: Arc<str>,
+    url: String,
+    interval: Duration,
+    /// Notifies after every fetch, including a failed one.
+    keys: watch::Sender<Arc<KeySet>>,
+    is_wanted: Notify,
+}
+
+impl Jwks {
+    pub(super) fn new(listener: &Arc<str>, source: &JwksSource) -> Self {
+        Self {
+            listener: Arc::clone(listener),
+            url: source.url.clone(),
+            interval: Duration::from_millis(source.refresh_ms),
+            keys: watch::Sender::default(),
+            is_wanted: Notify::new(),
+        }
+    }
+
+    /// Returns the keys from the last successful fetch. There are none before the first.
+    pub(super) fn keys(&self) -> Arc<KeySet> {
+        Arc::clone(&self.keys.borrow())
+    }
+
+    /// Requests a fetch, and waits for a limited time until one has ended.
+    pub(super) async fn refresh(&self) {
+        let mut fetches = self.keys.subscribe();
+        self.is_wanted.notify_one();
+        // After a timeout, the login is checked against the old keys.
+        let _ = timeout(REFRESH_TIMEOUT, fetches.changed()).await;
+    }
+
+    /// Fetches the keys at once, then periodically and on request.
+    pub(super) async fn run(self: Arc<Self>, shared: Arc<Shared>) {
+        let (listener, mut backoff, mut last_error) = (&*self.listener, MIN_INTERVAL, None);
+        loop {
+            let wait = match Box::pin(self.fetch()).await {
+                Ok(keys) => {
+                    self.keys.send_replace(Arc::new(keys));
+                    if last_error.take().is_some() {
+                        tracing::info!(listener, "Fetched the OAuth provider's keys");
+                    }
+                    backoff = MIN_INTERVAL;
+                    self.interval
+                }
+                Err(error) => {
+                    self.keys.send_modify(|_| {});
+                    shared.jwks_failures.fetch_add(1, Ordering::Relaxed);
+                    if last_error.as_ref() != Some(&error) {
+                        tracing::warn!(
+                            listener,
+                            "Cannot fetch sasl.oauthbearer.jwks.endpoint.url; only tokens with known keys are accepted \
+                             until a retry succeeds: {error}"
+                        );
+                    }
+                    last_error = Some(error);
+                    backoff = MAX_BACKOFF.min(backoff * 2);
+                    backoff
+                }
+            };
+            sleep(MIN_INTERVAL).await;
+            let _ = timeout(wait.saturating_sub(MIN_INTERVAL), self.is_wanted.notified()).await;
+        }
+    }
+
+    /// Trusts only the system's roots. The listener's truststore holds the authorities of clients, which must not be
+    /// able to vouch for the provider.
+    async fn fetch(&self) -> Result<KeySet, String> {
+        KeySet::parse(&Box::pin(http::get(&self.url, None)).await?)
+    }
+}
+
+impl fmt::Debug for Jwks {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Jwks").field("listener", &self.listener).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,69 @@
+//! The server's side of the TLS handshake.
+
+use std::io::ErrorKind;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use ottla_access::{Principal, SecurityProtocol};
+use ottla_engine::config::Properties;
+use ottla_tls::{ServerTls, TlsError};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
+
+use super::Shared;
+
+/// The TLS settings of one listener.
+#[derive(Debug)]
+pub(crate) struct ListenerTls {
+    listener: Arc<str>,
+    /// Whether SASL follows the handshake, and determines the principal.
+    precedes_sasl: bool,
+    pub(super) server: ServerTls,
+    shared: Arc<Shared>,
+}
+
+impl ListenerTls {
+    pub(super) fn new(
+        listener: &Arc<str>,
+        protocol: SecurityProtocol,
+        properties: &Properties,
+        shared: &Arc<Shared>,
+    ) -> Result<Self, TlsError> {
+        Ok(Self {
+            listener: Arc::clone(listener),
+            precedes_sasl: protocol.uses_sasl(),
+            server: ServerTls::from_properties(properties)?,
+            shared: Arc::clone(shared),
+        })
+    }
+
+    /// Performs the handshake, and returns the principal of the client's certificate, or the anonymous one. The caller
+    /// sets the timeout.
+    ///
+    /// # Errors
+    /// The reason, which has already been audited.
+    pub(crate) async fn accept(
+        &self,
+        socket: TcpStream,
+        peer: IpAddr,
+    ) -> Result<(TlsStream<TcpStream>, Principal), String> {
+        let audit = &self.shared.audit;
+        let failed = |reason: String| {
+            audit.authentication_failed(&self.listener, peer, None, &reason);
+            reason
+        };
+        let stream = Box::pin(TlsAcceptor::from(self.server.config()).accept(socket)).await.map_err(|error| {
+            let reason = format!("the TLS handshake failed: {error}");
+            // TCP health checks connect and disconnect all the time.
+            let has_left = matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset);
+            if has_left { reason } else { failed(reason) }
+        })?;
+        let name = self.server.principal_name(stream.get_ref().1).map_err(|error| failed(error.to_string()))?;
+        let principal = name.map(|name| Principal::user(&name));
+        if let Some(principal) = principal.as_ref().filter(|_| !self.precedes_sasl) {
+            audit.authenticated(&self.listener, peer, principal, "SSL");
+        }
+        Ok((stream, principal.unwrap_or_else(Principal::anonymous)))
+    }
+}
