@@ -11,8 +11,10 @@ pub mod journal;
 pub mod records;
 pub mod recovery;
 pub mod registry;
+pub mod sasl;
 pub mod schemas;
 pub mod seeds;
+pub mod tls;
 
 /// A fuzz target with its entry point and seed inputs.
 #[derive(Debug, Clone, Copy)]
@@ -22,7 +24,7 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-pub const TARGETS: [Target; 8] = [
+pub const TARGETS: [Target; 10] = [
     Target { name: "records", run: records::run, seeds: seeds::records },
     Target { name: "compression", run: compression::run, seeds: seeds::compression },
     Target { name: "frames", run: frames::run, seeds: seeds::frames },
@@ -31,4 +33,6 @@ pub const TARGETS: [Target; 8] = [
     Target { name: "clients", run: clients::run, seeds: seeds::clients },
     Target { name: "schemas", run: schemas::run, seeds: seeds::schemas },
     Target { name: "registry", run: registry::run, seeds: seeds::registry },
+    Target { name: "tls", run: tls::run, seeds: seeds::tls },
+    Target { name: "sasl", run: sasl::run, seeds: seeds::sasl },
 ];

@@ -158,3 +158,32 @@ LOG {"keytype":"CLEAR_SUBJECT","subject":"a","magic":0} {"subject":"a"}
 LOG {"keytype":"NOOP","magic":0}"#;
     [evolve, import, replay].map(|session| session.as_bytes().to_vec()).into()
 }
+
+/// Returns a certificate with an unusual subject, a key with its certificate, and mapping rules with a name.
+pub fn tls() -> Vec<Vec<u8>> {
+    let key = include_str!("../../crates/tls/testdata/ec.key");
+    let certificate = include_str!("../../crates/tls/testdata/ec.pem");
+    vec![
+        include_bytes!("../../crates/tls/testdata/names.der").to_vec(),
+        [key, certificate].concat().into_bytes(),
+        b"RULE:^CN=(.*?),OU=(?<unit>.*)$/$1@${unit}/L\nCN=alice,OU=Sales".to_vec(),
+    ]
+}
+
+/// Returns each kind of SASL message and document, with a token for every signature algorithm.
+pub fn sasl() -> Vec<Vec<u8>> {
+    use crate::sasl::{JWKS, PLAIN_MODULE, TOKENS};
+    let jaas = format!("/* a */ {PLAIN_MODULE} // b\n username=alice password=\"s\\\"\\101\";");
+    let texts = [
+        jaas.as_str(),
+        "SCRAM-SHA-256=[name=alice,iterations=4096,salt=c2FsdA==,saltedpassword=\"c2FsdA==\"];",
+        "alice\0alice\0secret",
+        "n,a=a=2C,n=a=2C,r=nonce,x=y\nc=biws,r=nonce,p=c2FsdA==",
+        "$server,s=c2FsdA==,i=4096\nv=c2FsdA==",
+        r#"{"access_token":"e30.eyJleHAiOjl9.","expires_in":60}"#,
+        JWKS,
+    ]
+    .map(str::to_owned);
+    let logins = TOKENS.lines().map(|token| format!("n,,\x01auth=Bearer {token}\x01a=b\x01\x01\n\x01"));
+    texts.into_iter().chain(logins).map(String::into_bytes).collect()
+}
