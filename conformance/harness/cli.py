@@ -10,6 +10,7 @@ import time
 
 from . import brokers, expected, install, replicated, stages
 from .paths import WORK_DIR, HarnessError
+from .security import suite as security
 
 DESCRIPTION = """Runs real clients, Kafka's tools and raw requests, and compares the results with Apache Kafka 4.4.
 
@@ -59,21 +60,33 @@ def parse_args():
 
 
 def select_cases(patterns):
-    return [case for case in stages.all_cases() if not patterns or any(fnmatch.fnmatchcase(case, p) for p in patterns)]
+    cases = [*stages.all_cases(), *security.CASES]
+    return [case for case in cases if not patterns or any(fnmatch.fnmatchcase(case, p) for p in patterns)]
 
 
 def run_on(name, cases, options):
-    """Runs the cases on a fresh broker and returns {case: trace}."""
-    broker = (
-        brokers.BROKERS[name](RUN_DIR) if options.nodes == 1 else replicated.ReplicatedBroker(RUN_DIR, options.nodes)
-    )
+    """Runs the cases on fresh brokers, first an open one and then a secured one. Returns {case: trace}."""
+    outcomes = {}
+    if selected := [case for case in cases if case not in security.CASES]:
+        is_single = options.nodes == 1
+        broker = brokers.BROKERS[name](RUN_DIR) if is_single else replicated.ReplicatedBroker(RUN_DIR, options.nodes)
+        outcomes |= run_stages(broker, stages.stages(selected, broker), options)
+    if selected := [case for case in cases if case in security.CASES]:
+        broker = security.new_broker(name, RUN_DIR, options.nodes)
+        outcomes |= run_stages(broker, security.stages(selected, broker), options)
+    return outcomes
+
+
+def run_stages(broker, broker_stages, options):
+    """Starts the broker, runs the stages and stops the broker. Returns {case: trace}."""
+    name = broker.name
     start_time = time.monotonic()
     outcomes = {}
     try:
         broker.start()
         print(f"{name} is ready after {time.monotonic() - start_time:.1f} s on {broker.bootstrap}", flush=True)
         with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-            for stage in stages.stages(cases, broker):
+            for stage in broker_stages:
                 for traces in pool.map(lambda task: task(), stage):
                     outcomes.update(traces)
                     if options.record:

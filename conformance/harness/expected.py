@@ -13,7 +13,9 @@ def diff_lines(value):
 
 def path(case):
     group, name = case.split("/", 1)
-    return EXPECTED_DIR / f"{group}.json" if group != "wire" else EXPECTED_DIR / "wire" / f"{name}.json"
+    if group in ("wire", "security"):
+        return EXPECTED_DIR / group / f"{name.split('/')[0]}.json"
+    return EXPECTED_DIR / f"{group}.json"
 
 
 def write(outcomes):
@@ -54,7 +56,7 @@ def report(broker, actual, reference, max_lines):
             failed += 1
             print(f"FAILED {broker} {case} (- Apache Kafka, + {broker})")
             rows = list(difflib.unified_diff(diff_lines(reference[case]), diff_lines(outcome), lineterm="", n=2))[2:]
-            print("\n".join("    " + row[:300] for row in rows[:max_lines]))
+            print("\n".join("    " + row[:600] for row in rows[:max_lines]))
             if len(rows) > max_lines:
                 print(f"    ... {len(rows) - max_lines} more lines")
         else:

@@ -135,6 +135,7 @@ INSTALLERS = {
     "java": java_clients,
     "tools": java_clients,
     "wire": java_clients,
+    "security": java_clients,
     "kcat": kcat,
 }
 

@@ -53,7 +53,7 @@ class ReplicatedBroker:
 
     def __init__(self, run_dir, count):
         self.dir = run_dir / self.name
-        self.nodes = [Node(self.dir, "ottla", number, Loopback()) for number in range(1, count + 1)]
+        self.nodes = [Node(self.dir, self.name, number, Loopback()) for number in range(1, count + 1)]
         self.ports = [node.port for node in self.nodes]
         self.port, self.data = self.nodes[0].port, self.nodes[0].data
         self.bootstrap = f"127.0.0.1:{self.port}"
@@ -79,7 +79,7 @@ class ReplicatedBroker:
 
     def start(self):
         self.start_nodes(self.nodes)
-        if self.is_new:
+        if self.is_new and len(self.nodes) > 1:
             # The quorum formed with all voters running. Now kill node 1, so that another node becomes the controller.
             self.nodes[0].kill()
             topics.wait_until(self.is_node_1_fenced, lambda: "node 1 is not fenced")

@@ -191,7 +191,10 @@ def count_served(port, name, partitions):
 
 def metadata(host, port):
     """Returns the broker IDs and {TOPIC-PARTITION: (leader, replicas, ISR)} from a broker's Metadata response."""
-    response = Cursor(exchange(port, METADATA, 1, struct.pack(">i", -1), host))
+    return parse_metadata(Cursor(exchange(port, METADATA, 1, struct.pack(">i", -1), host)))
+
+
+def parse_metadata(response):
     ids, partitions = lambda: response.array(lambda: response.read("i")), {}
 
     def partition(topic):

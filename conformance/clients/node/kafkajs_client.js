@@ -1,5 +1,6 @@
 // The kafkajs agent, with all compression codecs registered.
 'use strict';
+const fs = require('node:fs');
 const readline = require('node:readline');
 const { Kafka, CompressionTypes, CompressionCodecs, logLevel } = require('kafkajs');
 const Batch = require('kafkajs/src/consumer/batch');
@@ -37,10 +38,35 @@ CompressionCodecs[CompressionTypes.ZSTD] = () => ({
   decompress: async (data) => Buffer.from((await zstd).decompress(data)),
 });
 
+// See harness/secure/logins.py.
+const security = JSON.parse(process.env.CLIENT_SECURITY ?? '{}');
+const readFile = (path) => path && fs.readFileSync(path);
+const ssl = security.ca && { ca: readFile(security.ca), cert: readFile(security.cert), key: readFile(security.key) };
+const sasl = security.mechanism && {
+  mechanism: security.mechanism.toLowerCase(),
+  username: security.user,
+  password: security.password,
+  oauthBearerProvider: requestToken,
+};
+
+async function requestToken() {
+  const response = await fetch(security.token_url, {
+    method: 'POST',
+    headers: { authorization: `Basic ${btoa(`${security.user}:${security.password}`)}` },
+    body: new URLSearchParams({ grant_type: 'client_credentials' }),
+  });
+  if (!response.ok) throw new Error(`the token endpoint responded with status ${response.status}`);
+  return { value: (await response.json()).access_token };
+}
+
 const connection = (clientId) =>
   new Kafka({
     brokers: [bootstrap],
     clientId,
+    ssl,
+    sasl,
+    // The default is longer than the sessions in the re-authentication cases.
+    reauthenticationThreshold: 1000,
     logLevel: logLevel.NOTHING,
     requestTimeout: 30000,
     retry: { initialRetryTime: 50, maxRetryTime: 500, retries: 20 },
@@ -172,8 +198,8 @@ async function connectCluster() {
       maxInFlightRequests: null,
       offsets: new Map(),
       reauthenticationThreshold: 10000,
-      ssl: false,
-      sasl: null,
+      ssl,
+      sasl,
       isolationLevel: 1,
       instrumentationEmitter: null,
     });

@@ -2,7 +2,11 @@
 
 import base64
 import json
+import os
 import sys
+
+# The client's security properties. See harness/secure/logins.py.
+SECURITY = json.loads(os.environ.get("CLIENT_SECURITY", "{}"))
 
 
 def decode(text):

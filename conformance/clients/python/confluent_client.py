@@ -7,9 +7,9 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
 
 import members
-from agent import ClientError, decode, row, serve
+from agent import SECURITY, ClientError, decode, row, serve
 
-BOOTSTRAP = sys.argv[1]
+CONNECTION = {"bootstrap.servers": sys.argv[1], **SECURITY}
 MAX_BYTES = 16 << 20
 producers = {}
 
@@ -21,7 +21,7 @@ def producer(request):
     if key not in producers:
         producers[key] = Producer(
             {
-                "bootstrap.servers": BOOTSTRAP,
+                **CONNECTION,
                 "acks": request["acks"],
                 "compression.type": request["codec"],
                 "enable.idempotence": request["idempotent"],
@@ -62,7 +62,7 @@ def produce(request):
 def consumer(reset="error", isolation="read_committed", group="unused"):
     return Consumer(
         {
-            "bootstrap.servers": BOOTSTRAP,
+            **CONNECTION,
             "group.id": group,
             "isolation.level": isolation,
             "enable.auto.commit": False,
@@ -121,7 +121,7 @@ def offsets(request):
 
 
 def init_transactions(request):
-    settings = {"bootstrap.servers": BOOTSTRAP, "transactional.id": request["transactional_id"]}
+    settings = {**CONNECTION, "transactional.id": request["transactional_id"]}
     producers[request["producer"]] = Producer(settings)
     producer(request).init_transactions(30)
 
@@ -160,7 +160,7 @@ TRANSACTION_OPERATIONS = {name: transaction_operation(action) for name, action i
 class Member(members.Member):
     def open(self, request):
         settings = {
-            "bootstrap.servers": BOOTSTRAP,
+            **CONNECTION,
             "client.id": request["member"],
             "group.id": request["group"],
             "enable.auto.commit": False,
@@ -225,7 +225,19 @@ def set_config(request):
     results(admin.incremental_alter_configs(config(request, change)))
 
 
-admin = AdminClient({"bootstrap.servers": BOOTSTRAP})
+def authenticate(_):
+    """Connects, and reports the first error. The other operations retry a failed login until they time out."""
+    errors = []
+    client = Producer({**CONNECTION, "error_cb": errors.append})
+    while not errors:
+        try:
+            return list(client.list_topics(timeout=0.5).topics)
+        except KafkaException:
+            client.poll(0)
+    raise ClientError(f"{errors[0].name()}: {errors[0].str()}")
+
+
+admin = AdminClient(CONNECTION)
 ADMIN_OPERATIONS = {
     "create_topic": lambda r: results(admin.create_topics([NewTopic(r["topic"], r["count"], 1)])),
     "list_topics": lambda r: list(admin.list_topics(timeout=20).topics),
@@ -244,6 +256,7 @@ serve(
         "produce": produce,
         "consume": consume,
         "offsets": offsets,
+        "authenticate": authenticate,
         **TRANSACTION_OPERATIONS,
         **ADMIN_OPERATIONS,
         **members.operations(Member),

@@ -11,6 +11,8 @@ from collections import Counter
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
+from agent import SECURITY
+
 BOOTSTRAP, PLAN = sys.argv[1], json.loads(sys.argv[2])
 PARTITIONS = [(topic, partition) for topic, count in PLAN["topics"].items() for partition in range(count)]
 # Use a short socket timeout, because a paused node neither responds nor closes its connections.
@@ -18,6 +20,7 @@ COMMON = {
     "bootstrap.servers": BOOTSTRAP,
     "reconnect.backoff.max.ms": 500,
     "socket.timeout.ms": PLAN["timeout_ms"] + 1000,
+    **SECURITY,
 }
 SESSION = {"classic": {"session.timeout.ms": 6000, "max.poll.interval.ms": 10_000}, "consumer": {}}
 CLOSE_TIMEOUT = 20  # seconds

@@ -24,25 +24,30 @@ class Driver:
         raise NotImplementedError
 
     def run(self, keep):
-        """Runs the test, stops all processes and prints the result. Returns whether the test passed."""
+        """Runs the test and prints the result. Returns whether the test passed."""
+        report = self.test_and_close()
+        if report:
+            print("\n".join(report))
+        if report or keep:
+            print(f"data, logs and client events: {self.dir}")
+        else:
+            shutil.rmtree(self.dir)
+        print("failed" if report else "passed")
+        return not report
+
+    def test_and_close(self):
+        """Runs the test and stops all processes. Returns the lines that explain a failure, or an empty list."""
         try:
             violations = self.test()
-        except (ClusterFailure, agents.AgentDied) as failure:
+        except (ClusterFailure, agents.AgentDied, OSError) as failure:
             violations = [str(failure), *(self.load.violations() if self.load else [])]
         finally:
             warnings = [f"last warning of {node}: {node.last_warning()}" for node in self.cluster.nodes]
             self.close()
-        if violations:
-            print("\n".join(f"FAILED {item}" for item in violations[:MAX_REPORTED]))
-            if len(violations) > MAX_REPORTED:
-                print(f"... and {len(violations) - MAX_REPORTED} more")
-            print("\n".join(warnings))
-        if violations or keep:
-            print(f"data, logs and client events: {self.dir}")
-        else:
-            shutil.rmtree(self.dir)
-        print("failed" if violations else "passed")
-        return not violations
+        report = [f"FAILED {item}" for item in violations[:MAX_REPORTED]]
+        if len(violations) > MAX_REPORTED:
+            report.append(f"... and {len(violations) - MAX_REPORTED} more")
+        return report and report + warnings
 
     def log(self, text):
         print(f"{time.monotonic() - self.start_time:5.0f} s  {text}", flush=True)
@@ -64,7 +69,8 @@ class Driver:
 
     def tool(self, name, *args):
         """Runs one of Kafka's tools and returns its stdout."""
-        bootstrap = [] if name == "kafka-storage" else ["--bootstrap-server", self.cluster.bootstrap]
+        connection = ["--bootstrap-server", self.cluster.bootstrap, *self.cluster.tool_options]
+        bootstrap = [] if name == "kafka-storage" else connection
         response = self.agent.request(
             op="tool", **{"class": tools.CLASSES[name]}, arguments=bootstrap + [str(item) for item in args]
         )

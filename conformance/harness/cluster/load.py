@@ -58,23 +58,39 @@ class Load:
     def __init__(self, clients, cluster, acks, directory):
         self.history = History(compacted={"compacted"})
         self.events = directory / "load.events"
+        self.clients, self.cluster, self.acks, self.dir = clients, cluster, acks, directory
+        self.start("")
+
+    def restart(self):
+        """After `finish`, starts new clients that use the cluster's current address and continue the same history."""
+        self.history.stored.clear()
+        self.history.counts["produced"] = 0
+        self.start("-restarted")
+
+    def start(self, name_suffix):
+        clients, cluster = self.clients, self.cluster
         timing = FAST_TIMING if cluster.uses_short_timeouts else TIMING
         lines, out = os.pipe()
         self.processes = {}
         for client in clients:
             plan = {
-                "name": client,
+                "name": client + name_suffix,
                 "topics": TOPICS,
                 "groups": GROUPS,
                 "count": 2 if len(clients) == 1 else 1,
                 "watches": client == clients[0],
-                "acks": acks,
+                "acks": self.acks,
                 "keys": 50,
                 **timing,
             }
-            with open(directory / f"load-{client}.log", "wb") as log:
+            with open(self.dir / f"load-{client}.log", "ab") as log:
                 self.processes[client] = subprocess.Popen(
-                    command(client, cluster.bootstrap, plan), stdin=subprocess.PIPE, stdout=out, stderr=log, text=True
+                    command(client, cluster.bootstrap, plan),
+                    stdin=subprocess.PIPE,
+                    stdout=out,
+                    stderr=log,
+                    text=True,
+                    env=os.environ | cluster.load_environment(client),
                 )
         os.close(out)
         self.reader = threading.Thread(target=self.read_events, args=[lines], daemon=True)
@@ -82,7 +98,7 @@ class Load:
 
     def read_events(self, lines):
         start_time = time.monotonic()
-        with open(lines) as lines, open(self.events, "w") as events_file:
+        with open(lines) as lines, open(self.events, "a") as events_file:
             for line in lines:
                 events_file.write(f"{time.monotonic() - start_time:8.3f} {line}")
                 self.history.handle(line)

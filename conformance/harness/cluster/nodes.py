@@ -68,6 +68,7 @@ class Node:
         self.data = self.dir / "data"
         self.config = self.dir / "server.properties"
         self.port, self.controller_port = free_port(), free_port()
+        self.environment = ENVIRONMENT
         self.process = None
         self.is_up = False
         self.dir.mkdir(parents=True)
@@ -90,7 +91,9 @@ class Node:
     def start(self):
         with open(self.dir / "node.log", "ab") as log:
             command = self.network.wrap_command(self.number, self.command())
-            self.process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=ENVIRONMENT)
+            self.process = subprocess.Popen(
+                command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=self.environment
+            )
         self.is_up = True
 
     def signal(self, number):
@@ -130,6 +133,8 @@ class Cluster:
     `overrides` holds properties that take precedence over all other settings on every node.
     """
 
+    tool_options = ()  # for Kafka's tools, in addition to the bootstrap address
+
     def __init__(self, directory, controllers, broker_kinds, network, overrides=()):
         self.overrides = dict(overrides)
         self.brokers = [Node(directory, kind, i + 1, network) for i, kind in enumerate(broker_kinds)]
@@ -138,25 +143,20 @@ class Cluster:
         ] or self.brokers
         self.nodes = self.brokers if self.controllers is self.brokers else [*self.controllers, *self.brokers]
         self.uses_short_timeouts = {node.kind for node in self.nodes} == {"ottla"}
-        self.bootstrap = ",".join(f"{node.host}:{node.port}" for node in self.brokers)
         self.id = brokers.new_cluster_id()
         for node in self.nodes:
             self.configure(node)
 
+    @property
+    def bootstrap(self):
+        return ",".join(f"{node.host}:{node.port}" for node in self.brokers)
+
     def configure(self, node):
-        listeners = {}
-        if node in self.brokers:
-            listeners["broker"] = f"PLAINTEXT://{node.host}:{node.port}"
-        if node in self.controllers:
-            listeners["controller"] = f"CONTROLLER://{node.host}:{node.controller_port}"
+        roles = {"broker": self.brokers, "controller": self.controllers}
         values = {
-            "process.roles": ",".join(listeners),
+            "process.roles": ",".join(role for role, nodes in roles.items() if node in nodes),
             "node.id": node.number,
-            "listeners": ",".join(listeners.values()),
-            "controller.quorum.voters": ",".join(
-                f"{voter.number}@{voter.host}:{voter.controller_port}" for voter in self.controllers
-            ),
-            "controller.listener.names": "CONTROLLER",
+            **self.listener_settings(node),
             "log.dirs": node.data,
             **SETTINGS,
         }
@@ -169,6 +169,30 @@ class Cluster:
             values["ottla.cluster.id"] = self.id
         node.config.write_text("".join(f"{key}={value}\n" for key, value in values.items()))
 
+    def listener_settings(self, node):
+        listeners = []
+        if node in self.brokers:
+            listeners.append(f"PLAINTEXT://{node.host}:{node.port}")
+        if node in self.controllers:
+            listeners.append(f"CONTROLLER://{node.host}:{node.controller_port}")
+        return {
+            "listeners": ",".join(listeners),
+            "controller.quorum.voters": ",".join(
+                f"{voter.number}@{voter.host}:{voter.controller_port}" for voter in self.controllers
+            ),
+            "controller.listener.names": "CONTROLLER",
+        }
+
+    def load_environment(self, client):
+        """Returns additional environment variables for a load client."""
+        return {}
+
+    def ping_controller(self, node):
+        socket.create_connection((node.host, node.controller_port), timeout=5).close()
+
+    def metadata(self, node):
+        return topics.metadata(node.host, node.port)
+
     def check_balanced(self):
         """Like `check_in_sync`, but also requires the preferred replicas to lead."""
         return self.check_in_sync(lambda leader, replicas: leader == replicas[0])
@@ -177,14 +201,14 @@ class Cluster:
         """Returns None if all nodes respond and every partition has a leader and a full ISR, otherwise the problem."""
         for node in self.controllers:
             try:
-                socket.create_connection((node.host, node.controller_port), timeout=5).close()
-            except OSError:
-                return f"{node} does not respond"
+                self.ping_controller(node)
+            except OSError as error:
+                return f"{node} does not respond: {error}"
         for node in self.brokers:
             try:
-                broker_ids, partitions = topics.metadata(node.host, node.port)
-            except (OSError, struct.error):
-                return f"{node} does not respond"
+                broker_ids, partitions = self.metadata(node)
+            except (OSError, struct.error) as error:
+                return f"{node} does not respond: {error}"
             if unknown := [str(other) for other in self.brokers if other.number not in broker_ids]:
                 return f"{node} does not list {', '.join(unknown)}"
             for name, (leader, replicas, isr) in sorted(partitions.items()):

@@ -82,8 +82,8 @@ def parse_args():
 
 
 class Runner(Driver):
-    def __init__(self, options, directory, net):
-        super().__init__(directory, Cluster(directory, options.controllers, options.brokers, net))
+    def __init__(self, options, directory, cluster, net):
+        super().__init__(directory, cluster)
         self.options, self.network = options, net
 
     def test(self):
@@ -110,6 +110,9 @@ class Runner(Driver):
                 3,
                 *settings,
             )
+        self.start_load()
+
+    def start_load(self):
         self.load = Load(self.options.clients, self.cluster, self.options.acks, self.dir)
         self.wait_for_records("before the first fault")
         self.wait(self.cluster.check_balanced, "before the first fault")
@@ -141,17 +144,21 @@ class Runner(Driver):
             count += 1
         self.wait(self.cluster.check_balanced, "after the last fault")
 
-    def finish(self):
-        """Stops the load and the nodes, and returns all violations."""
-        history = self.load.history
+    def stop_load(self):
+        """Stops the producers, lets the groups catch up, and compares the logs with what was acknowledged and read."""
         self.load.advance()
         self.wait(
             lambda: not self.load.producers_done() and "the producers are still waiting for acks",
             "after the last fault",
         )
-        self.wait(lambda: ", ".join(history.lagging_groups(GROUPS)), "after the last record")
+        self.wait(lambda: ", ".join(self.load.history.lagging_groups(GROUPS)), "after the last record")
         self.load.finish()
-        history.check()
+        self.load.history.check()
+
+    def finish(self):
+        """Stops the load and the nodes, and returns all violations."""
+        history = self.load.history
+        self.stop_load()
         violations = history.violations() + self.check_with_tools()
         for node in [*self.cluster.brokers, *self.cluster.controllers]:
             node.stop()
@@ -210,7 +217,8 @@ def main():
     options = parse_args()
     install.install([*options.clients, "java"])
     directory = WORK_DIR / "run" / str(os.getpid())
-    runner = Runner(options, directory, network.create())
+    net = network.create()
+    runner = Runner(options, directory, Cluster(directory, options.controllers, options.brokers, net), net)
     if options.minutes or options.faults:
         print(f"repeat these faults with --seed {options.seed}", flush=True)
     return 0 if runner.run(options.keep) else 1

@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"conformance"
+	"conformance/securekgo"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,7 +14,7 @@ import (
 type admin struct{ client *kadm.Client }
 
 func openAdmin() (conformance.Admin, func(), error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(os.Args[1]))
+	client, err := securekgo.NewClient(kgo.SeedBrokers(os.Args[1]))
 	if err != nil {
 		return nil, nil, err
 	}

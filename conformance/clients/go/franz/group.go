@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"conformance"
+	"conformance/securekgo"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -42,7 +43,7 @@ func join(r *conformance.Request, view *conformance.View) (conformance.Consumer,
 	if r.Protocol == "consumer" {
 		options = append(options, kgo.ServerSideBalancer())
 	}
-	client, err := kgo.NewClient(options...)
+	client, err := securekgo.NewClient(options...)
 	if err != nil {
 		return nil, err
 	}

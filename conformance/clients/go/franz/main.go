@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"conformance"
+	"conformance/securekgo"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,7 +49,7 @@ func producer(r *conformance.Request) (*kgo.Client, error) {
 	if !r.Idempotent {
 		options = append(options, kgo.DisableIdempotentWrite())
 	}
-	client, err := kgo.NewClient(options...)
+	client, err := securekgo.NewClient(options...)
 	producers[r.ProducerKey()] = client
 	return client, err
 }
@@ -104,7 +105,7 @@ func consume(r *conformance.Request) (any, error) {
 	if r.Isolation == "read_committed" {
 		isolation = kgo.ReadCommitted()
 	}
-	client, err := kgo.NewClient(
+	client, err := securekgo.NewClient(
 		kgo.SeedBrokers(os.Args[1]),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: partitions}),
 		kgo.ConsumeResetOffset(reset),
@@ -147,7 +148,7 @@ func consume(r *conformance.Request) (any, error) {
 }
 
 func offsets(r *conformance.Request) (any, error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(os.Args[1]))
+	client, err := securekgo.NewClient(kgo.SeedBrokers(os.Args[1]))
 	if err != nil {
 		return nil, err
 	}

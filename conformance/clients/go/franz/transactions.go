@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"conformance"
+	"conformance/securekgo"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -27,7 +28,7 @@ func openTransactional(r *conformance.Request) (conformance.TransactionalProduce
 		}
 		return groupSession{session}, register(r, session.Client())
 	}
-	client, err := kgo.NewClient(options...)
+	client, err := securekgo.NewClient(options...)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"conformance/securekgo"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -49,7 +51,7 @@ func milliseconds(count int) time.Duration { return time.Duration(count) * time.
 
 // connect creates a client with short timeouts, because a paused node neither responds nor closes its connections.
 func connect(p *plan, name string, options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(
+	client, err := securekgo.NewClient(append(
 		options,
 		kgo.SeedBrokers(
 			strings.Split(os.Args[1], ",")...),

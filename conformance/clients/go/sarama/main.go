@@ -32,6 +32,7 @@ func settings() *sarama.Config {
 	config := sarama.NewConfig()
 	config.Version = sarama.MaxVersion
 	config.Metadata.Retry.Max, config.Metadata.Retry.Backoff = 100, 100*time.Millisecond
+	secure(config)
 	return config
 }
 
@@ -197,6 +198,7 @@ func offsets(r *conformance.Request) (any, error) {
 func main() {
 	operations := conformance.Members(join)
 	operations["produce"], operations["consume"], operations["offsets"] = produce, consume, offsets
+	operations["authenticate"] = authenticate
 	conformance.AddAdminOperations(operations, openAdmin)
 	conformance.AddTransactionOperations(operations, openTransactional, normalizeError)
 	conformance.Serve(operations)

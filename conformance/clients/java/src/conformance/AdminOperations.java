@@ -25,7 +25,7 @@ final class AdminOperations {
 
     JsonNode handle(JsonNode request) throws Exception {
         if (admin == null) {
-            admin = Admin.create(Map.of("bootstrap.servers", bootstrap));
+            admin = Admin.create(Security.addTo(Map.of("bootstrap.servers", bootstrap)));
         }
         try {
             return Agent.JSON.valueToTree(execute(request, request.path("topic").asText()));

@@ -50,10 +50,10 @@ final class Clients {
             acks + codec + idempotent,
             key
             -> new KafkaProducer<>(
-                Map.of(
+                Security.addTo(Map.of(
                     "bootstrap.servers", bootstrap, "acks", acks, "compression.type", codec, "enable.idempotence",
                     idempotent, "max.request.size", MAX_BYTES, "linger.ms", 20, "batch.size", 1 << 20, "max.block.ms",
-                    30000),
+                    30000)),
                 new ByteArraySerializer(), new ByteArraySerializer()));
     }
 
@@ -93,7 +93,7 @@ final class Clients {
             "max.block.ms", 30000);
         producers.put(
             request.get("producer").asText(),
-            new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer()));
+            new KafkaProducer<>(Security.addTo(settings), new ByteArraySerializer(), new ByteArraySerializer()));
         return transact(request, KafkaProducer::initTransactions);
     }
 
@@ -102,7 +102,7 @@ final class Clients {
             new TopicPartition(request.get("topic").asText(), 0),
             new OffsetAndMetadata(request.get("offset").asLong()));
         try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(
-                 Map.of("bootstrap.servers", bootstrap, "group.id", request.get("group").asText()),
+                 Security.addTo(Map.of("bootstrap.servers", bootstrap, "group.id", request.get("group").asText())),
                  new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
             ConsumerGroupMetadata group = consumer.groupMetadata();
             return transact(request, producer -> producer.sendOffsetsToTransaction(offsets, group));
@@ -121,10 +121,10 @@ final class Clients {
 
     private KafkaConsumer<byte[], byte[]> consumer(String reset, String isolation) {
         return new KafkaConsumer<>(
-            Map.of(
+            Security.addTo(Map.of(
                 "bootstrap.servers", bootstrap, "enable.auto.commit", false, "auto.offset.reset", reset,
                 "fetch.max.wait.ms", 100, "max.partition.fetch.bytes", MAX_BYTES, "fetch.max.bytes", 4 * MAX_BYTES,
-                "isolation.level", isolation),
+                "isolation.level", isolation)),
             new ByteArrayDeserializer(), new ByteArrayDeserializer());
     }
 

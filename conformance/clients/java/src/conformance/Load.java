@@ -119,10 +119,10 @@ public final class Load {
      */
     private void produce(String name) throws InterruptedException {
         String acks = plan.get("acks").asText();
-        Map<String, Object> settings = Map.of(
+        Map<String, Object> settings = Security.addTo(Map.of(
             "bootstrap.servers", bootstrap, "client.id", name, "acks", acks, "enable.idempotence", acks.equals("all"),
             "linger.ms", 5, "batch.size", 500, "request.timeout.ms", milliseconds("timeout_ms"), "delivery.timeout.ms",
-            milliseconds("delivery_timeout_ms"));
+            milliseconds("delivery_timeout_ms")));
         Random rng = new Random(name.hashCode());
         Map<TopicPartition, Integer> numbers = new HashMap<>();
         AtomicInteger unacked = new AtomicInteger();
@@ -155,7 +155,7 @@ public final class Load {
     }
 
     private KafkaConsumer<String, String> consumer(Map<String, Object> overrides) {
-        Map<String, Object> settings = new HashMap<>(overrides);
+        Map<String, Object> settings = Security.addTo(overrides);
         settings.putAll(Map.of(
             "bootstrap.servers", bootstrap, "enable.auto.commit", false, "auto.offset.reset", "earliest",
             "fetch.max.wait.ms", 200, "request.timeout.ms", milliseconds("timeout_ms"), "default.api.timeout.ms",

@@ -40,7 +40,7 @@ final class Members {
     }
 
     JsonNode join(JsonNode request) {
-        Map<String, Object> settings = new HashMap<>(Map.of(
+        Map<String, Object> settings = Security.addTo(Map.of(
             "bootstrap.servers", bootstrap, "client.id", request.get("member").asText(), "group.id",
             request.get("group").asText(), "enable.auto.commit", false, "auto.offset.reset",
             request.get("reset").asText(), "fetch.max.wait.ms", 100, "group.protocol",

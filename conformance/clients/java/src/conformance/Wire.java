@@ -37,7 +37,7 @@ final class Wire {
      * the version does not support a field.
      *
      * <p>With "wait": false, returns without reading the response. A later call without "body", on the same
-     * "connection", reads the response.
+     * "connection", reads the response. A new connection goes to "port", or else to the bootstrap port.
      */
     JsonNode exchange(JsonNode request) throws Exception {
         ApiMessageType api = ApiMessageType.valueOf(request.get("api").asText());
@@ -106,7 +106,7 @@ final class Wire {
         String name = request.path("connection").asText("main");
         Socket socket = sockets.get(name);
         if (socket == null) {
-            socket = new Socket(host, port);
+            socket = new Socket(host, request.path("port").asInt(port));
             socket.setTcpNoDelay(true);
             sockets.put(name, socket);
         }

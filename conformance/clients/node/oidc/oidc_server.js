@@ -1,0 +1,58 @@
+// An OpenID Connect server that issues JWTs for the client credentials grant. Its argument is the port. Like an agent,
+// it reads one JSON request per line on stdin:
+//
+//   configure {clients: {ID: {secret, audience}}}   replaces the clients and the signing key
+'use strict';
+const crypto = require('node:crypto');
+const { once } = require('node:events');
+const http = require('node:http');
+const readline = require('node:readline');
+
+const port = Number(process.argv[2]);
+
+function signingKey() {
+  const { privateKey } = crypto.generateKeyPairSync('rsa', { modulusLength: 2048 });
+  return { ...privateKey.export({ format: 'jwk' }), kid: crypto.randomUUID(), alg: 'RS256', use: 'sig' };
+}
+
+function configuration(clients) {
+  return {
+    jwks: { keys: [signingKey()] },
+    clients: Object.entries(clients).map(([id, { secret }]) => ({
+      client_id: id,
+      client_secret: secret,
+      grant_types: ['client_credentials'],
+      redirect_uris: [],
+      response_types: [],
+    })),
+    ttl: { ClientCredentials: 3600 },
+    features: {
+      devInteractions: { enabled: false },
+      clientCredentials: { enabled: true },
+      resourceIndicators: {
+        enabled: true,
+        defaultResource: () => 'urn:conformance',
+        getResourceServerInfo: (_context, _resource, client) => ({
+          scope: '',
+          audience: clients[client.clientId].audience,
+          accessTokenFormat: 'jwt',
+        }),
+      },
+    },
+  };
+}
+
+async function main() {
+  // The library prints notices to stdout, which is reserved for responses.
+  console.info = console.log = console.error;
+  const { Provider } = await import('oidc-provider');
+  let handle;
+  const server = http.createServer((request, response) => handle(request, response));
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  for await (const line of readline.createInterface({ input: process.stdin })) {
+    handle = new Provider(`http://127.0.0.1:${port}`, configuration(JSON.parse(line).clients)).callback();
+    process.stdout.write('{"ok": null}\n');
+  }
+  process.exit(0);
+}
+main();

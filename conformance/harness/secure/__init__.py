@@ -1,0 +1,1 @@
+"""Tests of secured brokers and clusters with real clients (`conformance/security`)."""

@@ -1,0 +1,46 @@
+"""A TCP relay in front of a listener, which shows whether clients keep their connections."""
+
+import contextlib
+import select
+import socket
+import socketserver
+import threading
+
+from ..paths import free_port
+
+
+class Relay(socketserver.ThreadingTCPServer):
+    """`closed_by` gets an entry, "client" or "broker", for each connection that ends."""
+
+    daemon_threads = True
+    block_on_close = False
+
+    def __init__(self, target_port):
+        self.port, self.target_port, self.closed_by = free_port(), target_port, []
+        super().__init__(("127.0.0.1", self.port), Forwarder)
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def close(self):
+        self.shutdown()
+        self.server_close()
+
+
+class Forwarder(socketserver.BaseRequestHandler):
+    def handle(self):
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.server.target_port)) as broker:
+            ended = forward(self.request, broker)
+            self.server.closed_by.append("broker" if ended is broker else "client")
+
+
+def forward(first, second):
+    """Copies data in both directions, and returns the socket that ended first."""
+    peers = {first: second, second: first}
+    while True:
+        for source in select.select(list(peers), [], [])[0]:
+            try:
+                data = source.recv(1 << 16)
+                peers[source].sendall(data)
+            except OSError:
+                return source
+            if not data:
+                return source
