@@ -46,19 +46,33 @@ def run(*command, **options):
 
 
 class Broker:
-    """A broker process that starts with an empty data directory."""
+    """A broker process that starts with an empty data directory. As a context manager, it starts and stops itself.
+
+    It listens for PLAINTEXT on `port`, and for each of the other security `protocols` on `ports[protocol]`.
+    """
 
     name = "?"
     cluster_id = None
 
-    def __init__(self, settings=None):
+    def __init__(self, settings=None, name=None, protocols=()):
         self.settings = settings or {}
+        self.name = name or self.name
         self.dir = WORK_DIR / "data" / self.name
         shutil.rmtree(self.dir, ignore_errors=True)
         self.dir.mkdir(parents=True)
         self.port = free_port()
+        self.ports = {"PLAINTEXT": self.port, **{protocol: free_port() for protocol in protocols}}
         self.process = None
         self.topics = []
+
+    def __enter__(self):
+        return self.start()
+
+    def __exit__(self, *_):
+        self.stop()
+
+    def listeners(self):
+        return ",".join(f"{protocol}://127.0.0.1:{port}" for protocol, port in self.ports.items())
 
     def launch(self, command):
         self.log = open(self.dir / "log.txt", "ab")
@@ -67,7 +81,8 @@ class Broker:
 
     def cpu(self):
         """Returns the process's total CPU time, in seconds."""
-        return sum(self.cpu_times())
+        # Linux's ID of the process's CPU clock (see clock_getcpuclockid), which is finer than the ticks in /proc.
+        return time.clock_gettime(~self.process.pid << 3 | 2)
 
     def cpu_times(self):
         """Returns the process's user CPU time and its system CPU time, in seconds."""
@@ -168,6 +183,8 @@ class Ottla(Broker):
     def start(self):
         self.ready_file.unlink(missing_ok=True)
         sets = [part for k, v in self.settings.items() for part in ("--set", f"{k}={v}")]
+        if len(self.ports) > 1:
+            sets += ["--set", f"listeners={self.listeners()}"]
         if self.cluster_id:
             sets += ["--set", f"ottla.cluster.id={self.cluster_id}"]
         self.launch(
@@ -236,8 +253,9 @@ class Kafka(Broker):
                 "process.roles": "broker,controller",
                 "node.id": 1,
                 "controller.quorum.voters": f"1@127.0.0.1:{controller}",
-                "listeners": f"PLAINTEXT://127.0.0.1:{self.port},CONTROLLER://127.0.0.1:{controller}",
+                "listeners": f"{self.listeners()},CONTROLLER://127.0.0.1:{controller}",
                 "controller.listener.names": "CONTROLLER",
+                "listener.security.protocol.map": "".join(f"{p}:{p}," for p in self.ports) + "CONTROLLER:PLAINTEXT",
                 "log.dirs": self.dir / "data",
                 "offsets.topic.replication.factor": 1,
                 "transaction.state.log.replication.factor": 1,
@@ -324,6 +342,11 @@ def string(text):
     return struct.pack(">h", len(text)) + text.encode()
 
 
+def encode_acl(resource_type, name, pattern_type, principal, host, operation, permission):
+    resource = bytes([resource_type]) + string(name) + bytes([pattern_type])
+    return resource + string(principal) + string(host) + bytes([operation, permission])
+
+
 class Connection:
     """A minimal client for setting up measurements. Uses old, non-flexible API versions."""
 
@@ -364,6 +387,27 @@ class Connection:
         code = struct.unpack(">h", response[-2:])[0]
         if code:
             raise SystemExit(f"deleting {topic} failed with error {code}")
+
+    def create_acls(self, acls):
+        """Creates ACLs, each given as the fields of a CreateAcls entry."""
+        response = self.call(30, 1, struct.pack(">i", len(acls)) + b"".join(encode_acl(*acl) for acl in acls))
+        position = 8
+        for acl in acls:
+            code, message_length = struct.unpack_from(">hh", response, position)
+            if code:
+                raise SystemExit(f"creating {acl} failed with error {code}")
+            position += 4 + max(0, message_length)
+
+    def has_acl(self, acl):
+        return string(acl.principal) in self.call(29, 1, encode_acl(*acl))
+
+    def set_quota(self, client_id, key, value):
+        entity = struct.pack(">i", 1) + string("client-id") + string(client_id)
+        change = struct.pack(">i", 1) + string(key) + struct.pack(">d?", value, False)
+        response = self.call(49, 0, struct.pack(">i", 1) + entity + change + struct.pack(">?", False))
+        code = struct.unpack(">h", response[8:10])[0]
+        if code:
+            raise SystemExit(f"setting {key} for {client_id} failed with error {code}")
 
     def produce(self, topic, partition, batch):
         """Produces with acks=all and returns the partition's error code."""

@@ -26,3 +26,19 @@ def summary(values, reference=None, digits=2):
     base = statistics.median(reference) if reference else None
     ratio = f" ({median / base:.2f}x)" if base else ""
     return f"{median:,.{digits}f} ±{spread / 2:.0f}%{ratio}"
+
+
+def compare(cell, variants, rounds):
+    """Runs the variants alternately, and prints each metric relative to the first variant."""
+    samples = {}
+    for name in order(list(variants), rounds):
+        for metric, value in variants[name]().items():
+            samples.setdefault(metric, {}).setdefault(name, []).append(value)
+    for metric, by_variant in samples.items():
+        baseline = next(iter(by_variant.values()))
+        for name, values in by_variant.items():
+            print_row(cell, metric, name, summary(values, None if values is baseline else baseline))
+
+
+def print_row(*columns):
+    print(f"| {' | '.join(columns)} |", flush=True)

@@ -35,8 +35,9 @@ def client(*command, timeout=240):
     return json.loads(process.stdout.strip().splitlines()[-1])
 
 
-def rdk(mode, broker, topic, size, seconds, *settings):
-    return client(WORK_DIR / "rdk", mode, f"127.0.0.1:{broker.port}", topic, 6, size, seconds, *settings)
+def rdk(mode, broker, topic, size, seconds, *settings, partitions=6, port=None):
+    address = f"127.0.0.1:{port or broker.port}"
+    return client(WORK_DIR / "rdk", mode, address, topic, partitions, size, seconds, *settings)
 
 
 def load(mode, broker, topic, **flags):

@@ -19,6 +19,7 @@
  *   -c 0|1        whether librdkafka copies each value when it is queued (default 1)
  *   -w 0|1        whether to warm up before measuring (default 0): a producer writes one record to each partition, and
  *                 a consumer fetches the topic's metadata
+ *   -s SECONDS    report as steady_bytes what was delivered from this time until the time limit (default 0: nothing)
  *   -f FILE       the value of every produced record, instead of the generated one; must have SIZE bytes
  *   -X key=value  a librdkafka property
  */
@@ -37,6 +38,8 @@
 static uint64_t delivered, failed, delivered_bytes, checksum;
 static double first_record_seconds;
 static uint64_t max_records = UINT64_MAX, run_length = 64, batch_records = BATCH_MAX, copies = 1, warms_up;
+static uint64_t steady_after_seconds, steady_bytes;
+static double steady_from, steady_until;
 static const char *value_path;
 
 static double now(void) {
@@ -49,6 +52,21 @@ static double cpu(void) {
     struct rusage u;
     getrusage(RUSAGE_SELF, &u);
     return (double)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) + (double)(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
+}
+
+/* Starts the measured interval, and returns the time. */
+static double begin(double limit) {
+    double start = now();
+    steady_from = start + (double)steady_after_seconds;
+    steady_until = start + limit;
+    return start;
+}
+
+static void count_bytes(size_t bytes) {
+    delivered_bytes += bytes;
+    if (!steady_after_seconds) return;
+    double time = now();
+    if (time >= steady_from && time < steady_until) steady_bytes += bytes;
 }
 
 static void on_ack(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque) {
@@ -65,7 +83,7 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
         failed++;
     } else {
         delivered++;
-        delivered_bytes += m->len;
+        count_bytes(m->len);
     }
 }
 
@@ -77,9 +95,9 @@ static void die(const char *what) {
 static void report(const char *mode, double seconds, double used) {
     printf(
         "{\"mode\":\"%s\",\"records\":%llu,\"bytes\":%llu,\"failed\":%llu,\"seconds\":%.4f,\"client_cpu\":%.3f,"
-        "\"checksum\":%llu,\"first_record_seconds\":%.4f}\n",
+        "\"checksum\":%llu,\"first_record_seconds\":%.4f,\"steady_bytes\":%llu}\n",
         mode, (unsigned long long)delivered, (unsigned long long)delivered_bytes, (unsigned long long)failed, seconds,
-        used, (unsigned long long)checksum, first_record_seconds);
+        used, (unsigned long long)checksum, first_record_seconds, (unsigned long long)steady_bytes);
 }
 
 static void enqueue(rd_kafka_t *rk, rd_kafka_topic_t *t, int32_t partition, char *value, size_t size) {
@@ -109,7 +127,7 @@ static void produce(rd_kafka_t *rk, const char *topic, int partitions, size_t si
         if (rd_kafka_flush(rk, 60000) || failed) die("the warm-up records were not delivered");
         delivered = delivered_bytes = 0;
     }
-    double start = now(), used = cpu();
+    double start = begin(limit), used = cpu();
     for (uint64_t n = 0; n < max_records; n++) {
         if ((n & 1023) == 0 && now() - start > limit) break;
         enqueue(rk, t, (int32_t)((n / run_length) % (uint64_t)partitions), value, size);
@@ -139,7 +157,7 @@ static void consume(rd_kafka_t *rk, const char *topic, int partitions, double li
     }
     /* A numeric offset saves one ListOffsets request per partition. */
     int64_t from = warms_up ? 0 : RD_KAFKA_OFFSET_BEGINNING;
-    double start = now(), used = cpu(), last = start;
+    double start = begin(limit), used = cpu(), last = start;
     for (int p = 0; p < partitions; p++)
         if (rd_kafka_consume_start_queue(t, p, from, queue)) die("consume_start");
     int ended = 0;
@@ -156,7 +174,7 @@ static void consume(rd_kafka_t *rk, const char *topic, int partitions, double li
                 failed++;
             } else {
                 if (delivered++ == 0) first_record_seconds = now() - start;
-                delivered_bytes += batch[i]->len;
+                count_bytes(batch[i]->len);
                 checksum += (uint64_t)batch[i]->offset + (batch[i]->len ? *(const uint8_t *)batch[i]->payload : 0);
                 last = 0;
             }
@@ -173,6 +191,7 @@ static uint64_t *numeric_option(const char *name) {
     if (!strcmp(name, "-b")) return &batch_records;
     if (!strcmp(name, "-c")) return &copies;
     if (!strcmp(name, "-w")) return &warms_up;
+    if (!strcmp(name, "-s")) return &steady_after_seconds;
     return NULL;
 }
 
