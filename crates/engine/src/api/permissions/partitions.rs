@@ -1,6 +1,7 @@
 //! Permissions of the APIs that read and write partitions.
 
 use ottla_access::acl::Operation::{ClusterAction, Delete, Describe, Read, Write};
+use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
     DeleteRecordsRequest, DescribeProducersRequest, FetchRequest, ListOffsetsRequest, OffsetForLeaderEpochRequest,
     ProduceRequest,
@@ -13,12 +14,12 @@ use crate::api::ListenerType;
 
 impl Authorize for ProduceRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
-        if self.transactional_id.is_some() && !has_transactional_batch(self) {
+        if has_transactional_batch(self) {
+            let id = self.transactional_id.as_deref().ok_or(ErrorCode::TransactionalIdAuthorizationFailed)?;
+            check.guard.on_transactional_id(Write, id)?;
+        } else {
             // Without the id, the handler rejects any transactional batch that this check has missed.
             self.transactional_id = None;
-        }
-        if let Some(id) = &self.transactional_id {
-            check.guard.on_transactional_id(Write, id)?;
         }
         let version = check.version;
         each(self, check, (|it| &mut it.topic_data, |it| &mut it.responses), |guard, topic| {
