@@ -8,12 +8,12 @@ use clap::{Args, Subcommand};
 use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey, Quotas};
 use serde::Serialize;
 
-use crate::confirm::DryRun;
+use crate::confirm::{Confirm, DryRun};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output::{Cell, Report, Table, shell_flag};
-use crate::units::{format_bytes, parse_bytes, parse_count};
+use crate::units::{format_bytes, parse_bytes, parse_count, plural};
 use crate::watch::Watch;
 
 #[derive(Debug, Args)]
@@ -73,8 +73,8 @@ struct SetArgs {
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
     "ottla quota set --user alice --produce 1MiB --fetch 2MiB",
-    "ottla quota delete --user alice fetch",
-    "ottla quota delete --user alice",
+    "ottla quota delete --user alice fetch --yes",
+    "ottla quota delete --user alice --yes",
 ]))]
 struct DeleteArgs {
     #[command(flatten)]
@@ -83,7 +83,7 @@ struct DeleteArgs {
     #[arg(value_name = "QUOTA", value_parser = parse_key)]
     keys: Vec<QuotaKey>,
     #[command(flatten)]
-    dry_run: DryRun,
+    confirm: Confirm,
 }
 
 /// The flags that name the clients of a quota.
@@ -128,13 +128,7 @@ struct Change {
 pub(crate) async fn run(args: QuotaArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::List(args) => args.watch.run(cx, async || Ok(list(&load(cx).await?, &args.entity.entity()))).await,
-        Command::Set(args) => {
-            let (entity, changes) = (args.entity.required()?, args.changes()?);
-            if entity.parts().any(|(_, name)| name.to_wire().is_some_and(|name| name == "<default>")) {
-                cx.warn("\"<default>\" is an ordinary name here; use --default-user or --default-client-id");
-            }
-            apply(cx, &entity, &changes, &load(cx).await?, args.dry_run).await
-        }
+        Command::Set(args) => set(&args, cx).await,
         Command::Delete(args) => delete(&args, cx).await,
     }
 }
@@ -146,6 +140,7 @@ async fn load(cx: &Context) -> Result<Quotas> {
 
 /// Lists the quotas of the entities that have all parts of `filter`.
 fn list(quotas: &Quotas, filter: &QuotaEntity) -> Report {
+    let filter = quotas.as_stored(filter.clone());
     let selected = quotas.iter().filter(|(entity, _)| filter.parts().all(|part| entity.parts().any(|it| it == part)));
     let all: Vec<_> = selected.flat_map(|(entity, values)| values.iter().map(move |it| (entity, it))).collect();
     let items = all.iter().map(|&(entity, (key, &value))| Item {
@@ -157,28 +152,41 @@ fn list(quotas: &Quotas, filter: &QuotaEntity) -> Report {
     Report::new("Quota", items).table(Table::new(["ENTITY", "QUOTA", "VALUE"], rows)).if_empty("No quotas.")
 }
 
+async fn set(args: &SetArgs, cx: &Context) -> Result<()> {
+    let (entity, changes) = (args.entity.required()?, args.changes()?);
+    if entity.parts().any(|(_, name)| name.to_wire().is_some_and(|name| name == "<default>")) {
+        cx.warn("\"<default>\" is an ordinary name here; use --default-user or --default-client-id");
+    }
+    let quotas = load(cx).await?;
+    let entity = quotas.as_stored(entity);
+    if !args.dry_run.stops(cx) {
+        apply(cx, &entity, &changes, &quotas).await?;
+    }
+    cx.print(&report(&entity, &changes, &quotas))
+}
+
 async fn delete(args: &DeleteArgs, cx: &Context) -> Result<()> {
     let (entity, quotas) = (args.entity.required()?, load(cx).await?);
+    let entity = quotas.as_stored(entity);
     let keys = QuotaKey::ALL.iter().filter(|key| args.keys.is_empty() || args.keys.contains(key));
     let changes: Vec<_> =
         keys.filter(|key| quotas.get(&entity, key.name()).is_some()).map(|key| (*key, None)).collect();
     if changes.is_empty() {
         return Err(Error::new(Exit::NotFound, format!("{entity} has no such quota")).hint("ottla quota list"));
     }
-    apply(cx, &entity, &changes, &quotas, args.dry_run).await
+    cx.print(&report(&entity, &changes, &quotas))?;
+    let question = format!("Delete {} of {entity}?", plural(changes.len(), "quota"));
+    if args.confirm.ask(cx, question)? { apply(cx, &entity, &changes, &quotas).await } else { Ok(()) }
 }
 
-async fn apply(
-    cx: &Context,
-    entity: &QuotaEntity,
-    changes: &[(QuotaKey, Option<f64>)],
-    before: &Quotas,
-    dry_run: DryRun,
-) -> Result<()> {
-    if !dry_run.is_set() {
-        let result = cx.admin().await?.alter_quotas(entity, changes).await;
-        result.map_err(|error| Error::from(error).context(format!("cannot change the quotas of {entity}")))?;
-    }
+async fn apply(cx: &Context, entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Quotas) -> Result<()> {
+    let result = cx.admin().await?.alter_quotas(entity, changes).await;
+    result.map_err(|error| Error::from(error).context(format!("cannot change the quotas of {entity}")))?;
+    undo_commands(entity, changes, before).iter().for_each(|command| cx.note(format!("To undo: {command}")));
+    Ok(())
+}
+
+fn report(entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Quotas) -> Report {
     let items = changes.iter().map(|&(key, new_value)| Change {
         key: key.name(),
         old_value: before.get(entity, key.name()),
@@ -188,11 +196,7 @@ async fn apply(
         let [old, new] = [old_value, new_value].map(|it| it.map_or_else(|| "(not set)".into(), |it| cell(key, it)));
         [key.into(), old, new]
     });
-    cx.print(&Report::new("QuotaChange", items).table(Table::new(["QUOTA", "OLD", "NEW"], rows)))?;
-    if !dry_run.stops(cx) {
-        undo_commands(entity, changes, before).iter().for_each(|command| cx.note(format!("To undo: {command}")));
-    }
-    Ok(())
+    Report::new("QuotaChange", items).table(Table::new(["QUOTA", "OLD", "NEW"], rows))
 }
 
 fn undo_commands(entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Quotas) -> Vec<String> {
@@ -288,7 +292,7 @@ fn positive(rate: f64) -> Result<f64, String> {
     if rate > 0.0 && rate.is_finite() { Ok(rate) } else { Err("expected a rate above 0".to_owned()) }
 }
 
-/// Keeps the spelling, because brokers compare the names of entities as text.
+/// Keeps the spelling, because Apache Kafka compares the names of entities as text.
 fn parse_ip(text: &str) -> Result<String, String> {
     text.parse::<IpAddr>().map(|_| text.to_owned()).map_err(|_| "expected an IP address".to_owned())
 }

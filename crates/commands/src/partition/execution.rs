@@ -7,6 +7,7 @@ use ottla_client::admin::Election;
 use ottla_client::{Admin, ErrorCode};
 use ottla_operations::reassign::{Move, Plan, Progress};
 
+use super::throttle::{self, REMOVE_HINT, format_rate, parse_rate};
 use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -29,6 +30,12 @@ pub(crate) struct Execution {
     /// By default, the command waits for as long as the moves take. --timeout limits each request, not that wait.
     #[arg(long)]
     no_wait: bool,
+    /// Limit the copying to this many bytes per second for each broker, such as 50MiB [default: no limit].
+    ///
+    /// The limit must exceed the rate at which the moving partitions are written, or the moves never finish. The
+    /// command removes the throttle when they do. `ottla partition throttle` changes it in the meantime.
+    #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    throttle: Option<u64>,
     #[command(flatten)]
     confirm: Confirm,
 }
@@ -40,67 +47,96 @@ impl Execution {
 
     /// `if_empty` explains a plan without moves.
     pub(crate) async fn run(self, cx: &Context, plan: &Plan, if_empty: &str) -> Result<()> {
-        let report = Report::new("ReassignmentPlan", [plan]).table(moves_table(&plan.moves));
+        let mut plan = plan.clone();
+        plan.moves.iter_mut().for_each(|it| it.set_throttle(self.throttle));
+        let report = Report::new("ReassignmentPlan", [&plan]).table(moves_table(&plan.moves));
         if plan.moves.is_empty() {
             return cx.print(&report.text(if_empty));
         }
-        let loads = plan.brokers.iter().map(|it| {
-            let change = |before, after| {
-                Cell::from(if before == after { format!("{after}") } else { format!("{before} -> {after}") })
-            };
-            [
-                it.broker.into(),
-                change(it.replicas_before, it.replicas_after),
-                change(it.leaders_before, it.leaders_after),
-            ]
-        });
-        let report = report.table(Table::new(["BROKER", "REPLICAS", "LEADERS"], loads)).text(summary(plan));
-        let shrinking = plan.moves.iter().filter(|it| it.to.len() < it.from.len()).count();
-        let metadata = cx.admin().await?.metadata().await?;
-        let blocked = plan.moves.iter().filter(|it| !it.blocking_brokers(&metadata).is_empty());
-        let blocked = abbreviate(&Vec::from_iter(blocked.map(Move::topic_partition)));
-        let blocked = (!blocked.is_empty()).then(|| format!("moving {blocked} has to wait for a broker that is down"));
-        let warning = format!("this lowers the replication factor of {}", plural(shrinking, "partition"));
-        cx.print(&report.with_warnings(blocked).with_warnings((shrinking > 0).then_some(warning)))?;
+        let report = report.table(loads_table(&plan)).text(summary(&plan, self.throttle));
+        cx.print(&report.with_warnings(warnings(cx, &plan).await?))?;
         if !self.confirm.ask(cx, format!("Reassign {}?", plural(plan.moves.len(), "partition")))? {
             return Ok(());
         }
-        all_succeeded("move", "partition", plan.start(&cx.admin().await?).await).map_err(|error| {
-            if error.exit() == Exit::Partial {
-                error.hint(format!("the other moves continue; {FOLLOW_HINT}"))
-            } else {
-                error
-            }
-        })?;
+        self.start(cx, &plan).await?;
         if self.no_wait {
             cx.note(format!("Started {}; {FOLLOW_HINT}.", plural(plan.moves.len(), "move")));
+            note_remaining_throttle(cx, &plan.moves);
             return Ok(());
         }
         follow(cx, &plan.moves).await?;
         elect_leaders(cx, &plan.moves).await
     }
+
+    async fn start(self, cx: &Context, plan: &Plan) -> Result<()> {
+        if let Some(bytes_per_second) = self.throttle {
+            throttle::set(cx, &plan.moves, bytes_per_second).await?;
+        }
+        let Err(error) = all_succeeded("move", "partition", plan.start(&cx.admin().await?).await) else {
+            return Ok(());
+        };
+        if self.throttle.is_some() {
+            throttle::remove_ended(cx, &plan.moves).await;
+        }
+        if error.exit() != Exit::Partial {
+            return Err(error);
+        }
+        note_remaining_throttle(cx, &plan.moves);
+        Err(error.hint(format!("the other moves continue; {FOLLOW_HINT}")))
+    }
 }
 
 pub(super) fn moves_table(moves: &[Move]) -> Table {
     let rows = moves.iter().map(|it| {
-        let copied = it.size_bytes.filter(|_| it.added().next().is_some()).map(Cell::bytes);
-        [(*it.topic).into(), it.partition.into(), Cell::list(&it.from), Cell::list(&it.to), copied.into()]
+        let copied = it.size_bytes.filter(|_| it.copies_data()).map(Cell::bytes);
+        let rate = it.throttle_bytes_per_second.map(Cell::bytes);
+        [(*it.topic).into(), it.partition.into(), Cell::list(&it.from), Cell::list(&it.to), copied.into(), rate.into()]
     });
-    Table::new(["TOPIC", "PARTITION", "FROM", "TO", "SIZE"], rows)
+    Table::new(["TOPIC", "PARTITION", "FROM", "TO", "SIZE", "THROTTLE/S"], rows)
 }
 
-/// Waits until the moves are complete. They continue in the cluster if this fails or is interrupted.
+fn loads_table(plan: &Plan) -> Table {
+    let change =
+        |before, after| Cell::from(if before == after { format!("{after}") } else { format!("{before} -> {after}") });
+    let loads = plan.brokers.iter().map(|it| {
+        [it.broker.into(), change(it.replicas_before, it.replicas_after), change(it.leaders_before, it.leaders_after)]
+    });
+    Table::new(["BROKER", "REPLICAS", "LEADERS"], loads)
+}
+
+async fn warnings(cx: &Context, plan: &Plan) -> Result<Vec<String>> {
+    let metadata = cx.admin().await?.metadata().await?;
+    let blocked = plan.moves.iter().filter(|it| !it.blocking_brokers(&metadata).is_empty());
+    let blocked = abbreviate(&Vec::from_iter(blocked.map(Move::topic_partition)));
+    let blocked = (!blocked.is_empty()).then(|| format!("moving {blocked} has to wait for a broker that is down"));
+    let shrinking = plan.moves.iter().filter(|it| it.to.len() < it.from.len()).count();
+    let warning = format!("this lowers the replication factor of {}", plural(shrinking, "partition"));
+    Ok(blocked.into_iter().chain((shrinking > 0).then_some(warning)).collect())
+}
+
+/// Notes that throttled moves keep their throttle, because this command ends before they do.
+fn note_remaining_throttle(cx: &Context, moves: &[Move]) {
+    if moves.iter().any(|it| it.throttle_bytes_per_second.is_some()) {
+        cx.note(format!("The throttle stays in place; {REMOVE_HINT}."));
+    }
+}
+
+/// Waits until the moves have ended, and removes their throttles. If this fails or is interrupted, the moves continue
+/// and stay throttled.
 pub(super) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
     let (admin, interrupt, started) = (cx.admin().await?, cx.catch_interrupt("the moves continue"), Instant::now());
     let progress = tokio::select! {
         progress = poll(cx, &admin, moves) => progress.map_err(|error| {
+            note_remaining_throttle(cx, moves);
             Error::from(error).context("cannot follow the moves").hint(format!("they continue; {FOLLOW_HINT}"))
         })?,
         signal = interrupt.wait() => {
             cx.note(format!("The moves continue; {FOLLOW_HINT}."));
+            note_remaining_throttle(cx, moves);
             return Err(signal.into());
         }
     };
+    throttle::remove_ended(cx, moves).await;
     if progress.stopped > 0 {
         let message = format!("{} of {} did not complete", progress.stopped, plural(moves.len(), "move"));
         return Err(
@@ -125,7 +161,9 @@ async fn poll(cx: &Context, admin: &Admin, moves: &[Move]) -> ottla_client::Resu
         bar.set_total(progress.total_bytes.saturating_add(moves.len() as u64));
         bar.set_position(progress.copied_bytes.saturating_add(progress.completed as u64));
         let [copied, total] = [progress.copied_bytes, progress.total_bytes].map(format_bytes);
-        bar.set_message(format!("{} of {}, {copied} of {total}", progress.completed, plural(moves.len(), "partition")));
+        let partitions = format!("{} of {}", progress.completed, plural(moves.len(), "partition"));
+        let limit = progress.throttle_bytes_per_second.map(|rate| format!(", throttled to {}", format_rate(rate)));
+        bar.set_message(format!("{partitions}, {copied} of {total}{}", limit.unwrap_or_default()));
         if progress.waiting_for_brokers != down && !progress.waiting_for_brokers.is_empty() {
             cx.warn(format!(
                 "the moves are waiting for brokers that are down: {}",
@@ -148,12 +186,13 @@ async fn elect_leaders(cx: &Context, moves: &[Move]) -> Result<()> {
     Ok(())
 }
 
-fn summary(plan: &Plan) -> String {
+fn summary(plan: &Plan, throttle: Option<u64>) -> String {
+    let speed = throttle.map_or_else(|| "full speed".to_owned(), |it| format!("up to {} per broker", format_rate(it)));
     match (plan.new_replicas(), plan.copy_bytes()) {
         (0, _) => "No data is copied.".to_owned(),
         (count, Some(bytes)) => {
-            format!("This copies {}, {} in total, at full speed.", plural(count, "replica"), format_bytes(bytes))
+            format!("This copies {}, {} in total, at {speed}.", plural(count, "replica"), format_bytes(bytes))
         }
-        (count, None) => format!("This copies {} at full speed.", plural(count, "replica")),
+        (count, None) => format!("This copies {} at {speed}.", plural(count, "replica")),
     }
 }

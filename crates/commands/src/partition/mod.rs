@@ -2,6 +2,7 @@
 
 mod elect;
 mod execution;
+mod throttle;
 
 use std::collections::BTreeSet;
 
@@ -42,14 +43,19 @@ enum Command {
     Elect(elect::ElectArgs),
     /// Show the moves that are in progress.
     Status(StatusArgs),
-    /// Cancel the moves that are in progress.
+    /// Change the throttle of the moves that are in progress, or remove throttles.
+    ///
+    /// A rate applies to all throttled moves on the brokers of the selected moves. `off` also removes the throttles
+    /// that ended moves have left behind, and any others that list single replicas.
+    Throttle(throttle::ThrottleArgs),
+    /// Cancel the moves that are in progress, and remove their throttles.
     Cancel(CancelArgs),
 }
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
     "ottla partition move orders --partition 0 --to 3,1,2 --yes",
-    "ottla partition move orders --partition 1,2 --to 2,3 --dry-run",
+    "ottla partition move orders --partition 1,2 --to 2,3 --throttle 50MiB --dry-run",
 ]))]
 struct MoveArgs {
     /// The topic.
@@ -80,7 +86,8 @@ struct BalanceArgs {
 #[derive(Debug, Args)]
 #[command(after_help = examples(&["ottla partition status", "ottla partition status --wait"]))]
 struct StatusArgs {
-    /// Show their progress until they are complete, even if that takes longer than --timeout.
+    /// Show their progress until they are complete, even if that takes longer than --timeout. Then remove their
+    /// throttles.
     #[arg(long, conflicts_with = "watch")]
     wait: bool,
     #[command(flatten)]
@@ -116,6 +123,7 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
         }
         Command::Elect(args) => elect::run(args, cx).await,
         Command::Status(args) => status(args, cx).await,
+        Command::Throttle(args) => throttle::run(args, cx).await,
         Command::Cancel(args) => cancel(args, cx).await,
     }
 }
@@ -143,17 +151,24 @@ fn moves_report(moves: &[Move]) -> Report {
 }
 
 async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
-    let (admin, selected) = (cx.admin().await?, partitions_of(cx, &args.topics).await?);
-    let mut moves = Move::list_running(&admin).await?;
-    moves.retain(|it| selected.is_none() || args.topics.iter().any(|topic| **topic == *it.topic));
+    let (admin, moves) = (cx.admin().await?, running_moves(cx, &args.topics).await?);
     cx.print(&moves_report(&moves))?;
     let count = plural(moves.len(), "move");
     if !moves.is_empty() && args.confirm.ask(cx, format!("Cancel {count}, and discard what has been copied?"))? {
         let results = admin.alter_partition_reassignments(moves.iter().map(|it| (it.topic_partition(), None))).await;
+        throttle::remove_ended(cx, &moves).await;
         all_succeeded("cancel", "move", results)?;
         cx.note(format!("Cancelled {count}."));
     }
     Ok(())
+}
+
+/// Returns the running moves of the topics that the user named, or of all topics if there are no names.
+async fn running_moves(cx: &Context, topics: &[String]) -> Result<Vec<Move>> {
+    let selected = partitions_of(cx, topics).await?;
+    let mut moves = Move::list_running(&cx.admin().await?).await?;
+    moves.retain(|it| selected.is_none() || topics.iter().any(|topic| **topic == *it.topic));
+    Ok(moves)
 }
 
 /// Returns the partitions of the topics that the user named, or `None` if there are no names.
@@ -205,7 +220,7 @@ mod tests {
 
     #[test]
     fn only_moves_from_the_same_replicas_have_an_undo_command() {
-        let moved = |partition, from| Move { topic: "t".into(), partition, from, to: vec![3], size_bytes: None };
+        let moved = |partition, from| Move { topic: "t".into(), partition, from, to: vec![3], ..Move::default() };
         let command = undo_command(&[moved(0, vec![2, 1]), moved(4, vec![2, 1])]);
         assert_eq!(command.as_deref(), Some("ottla partition move t --partition 0,4 --to 2,1"));
         assert_eq!(undo_command(&[moved(0, vec![2, 1]), moved(4, vec![1, 2])]), None);

@@ -2,7 +2,8 @@
 //!
 //! [`Layout::read`] takes a snapshot of the cluster, from which [`Layout::plan_move`], [`Layout::plan_drain`] and
 //! [`Layout::plan_balance`] compute a [`Plan`] without I/O. [`Plan::start`] hands the moves to the controller, which
-//! carries them out whether or not the client stays connected, and [`Progress::read`] follows them.
+//! carries them out whether or not the client stays connected, and [`Progress::read`] follows them. [`throttle`]
+//! limits their rate.
 
 mod balance;
 mod draft;
@@ -11,6 +12,7 @@ mod plan;
 mod progress;
 #[cfg(test)]
 mod tests;
+pub mod throttle;
 
 use ottla_client::admin::{Metadata, Results};
 use ottla_client::{Admin, NodeId, TopicPartition};
@@ -35,7 +37,8 @@ impl Layout {
 }
 
 impl Plan {
-    /// Starts all moves, and returns for each whether the controller accepted it.
+    /// Starts all moves, and returns for each whether the controller accepted it. Their throttle, if any, must be set
+    /// first, with [`throttle::set`].
     pub async fn start(&self, admin: &Admin) -> Results<TopicPartition, ()> {
         let target = |it: &Move| (it.topic_partition(), Some(it.to.iter().copied().map(NodeId::new).collect()));
         admin.alter_partition_reassignments(Vec::from_iter(self.moves.iter().map(target))).await

@@ -36,7 +36,7 @@ pub struct Plan {
 }
 
 /// The reassignment of one partition.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Move {
     /// The topic name.
     pub topic: Arc<str>,
@@ -48,6 +48,8 @@ pub struct Move {
     pub to: Vec<i32>,
     /// The size of one replica, if known.
     pub size_bytes: Option<u64>,
+    /// The rate of the move's throttle, if it is known to have one. All throttled moves on a broker share its rate.
+    pub throttle_bytes_per_second: Option<u64>,
 }
 
 /// The load of a broker before and after a plan.
@@ -128,7 +130,14 @@ impl Layout {
             }
             if to != *replicas {
                 let (topic, partition) = (Arc::clone(&partition.topic), partition.partition.get());
-                moves.push(Move { topic, partition, from: replicas.clone(), to, size_bytes: *size_bytes });
+                moves.push(Move {
+                    topic,
+                    partition,
+                    from: replicas.clone(),
+                    to,
+                    size_bytes: *size_bytes,
+                    ..Move::default()
+                });
             }
         }
         Plan { moves, brokers: loads.into_iter().map(|(broker, load)| BrokerLoad { broker, ..load }).collect() }
@@ -159,5 +168,16 @@ impl Move {
     /// Returns the brokers that get a new replica. There are none if only the order of the replicas changes.
     pub fn added(&self) -> impl Iterator<Item = i32> {
         self.to.iter().copied().filter(|broker| !self.from.contains(broker))
+    }
+
+    /// Returns whether the move adds a replica.
+    #[must_use]
+    pub fn copies_data(&self) -> bool {
+        self.added().next().is_some()
+    }
+
+    /// Records the intended throttle, without changing the cluster. A move that copies no data has none.
+    pub fn set_throttle(&mut self, bytes_per_second: Option<u64>) {
+        self.throttle_bytes_per_second = bytes_per_second.filter(|_| self.copies_data());
     }
 }

@@ -7,7 +7,7 @@ use ottla_client::admin::{LogDir, Metadata, Reassignment, Results};
 use ottla_client::{Admin, NodeId, Result, TopicPartition};
 use serde::Serialize;
 
-use super::Move;
+use super::{Move, throttle};
 use crate::{DETAIL_TIMEOUT, ids};
 
 /// How far some moves have come.
@@ -26,6 +26,8 @@ pub struct Progress {
     pub total_bytes: u64,
     /// The brokers that are down although a running move needs them.
     pub waiting_for_brokers: Vec<i32>,
+    /// The current rate of the first running move that started with a throttle, if it is known.
+    pub throttle_bytes_per_second: Option<u64>,
 }
 
 impl Progress {
@@ -42,7 +44,14 @@ impl Progress {
             // If this request fails, a move adds to `copied_bytes` only once it is complete.
             log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await.unwrap_or_default();
         }
-        Ok(Self::new(moves, &running, &metadata, &log_dirs))
+        let mut progress = Self::new(moves, &running, &metadata, &log_dirs);
+        // One move stands for all, so that polling does not read the configs of every topic.
+        let is_throttled = |it: &&Move| it.throttle_bytes_per_second.is_some();
+        if let Some(it) = moves.iter().filter(is_throttled).find(|it| running.contains_key(&it.topic_partition())) {
+            let rates = throttle::read_rates(&admin.limited_to(DETAIL_TIMEOUT), std::slice::from_ref(it)).await;
+            progress.throttle_bytes_per_second = rates.unwrap_or_default().pop().flatten();
+        }
+        Ok(progress)
     }
 
     fn new(
@@ -93,16 +102,25 @@ impl Move {
     /// # Errors
     /// Fails if the controller does not respond in time.
     pub async fn list_running(admin: &Admin) -> Result<Vec<Self>> {
-        let running = admin.list_partition_reassignments().await?;
-        let partitions: Vec<_> = running.keys().cloned().collect();
-        let log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await;
-        let sizes = crate::topics::partition_sizes(&log_dirs);
-        let moves = running.into_iter().map(|(partition, it)| {
+        let (mut moves, admin) = (Self::list(admin).await?, admin.limited_to(DETAIL_TIMEOUT));
+        let partitions: Vec<_> = moves.iter().map(Self::topic_partition).collect();
+        let sizes = crate::topics::partition_sizes(&admin.describe_log_dirs(Some(&partitions)).await);
+        // Like the sizes, the rates are optional details.
+        let mut rates = throttle::read_rates(&admin, &moves).await.unwrap_or_default().into_iter();
+        for it in &mut moves {
+            it.size_bytes = sizes.get(&it.topic_partition()).copied();
+            it.set_throttle(rates.next().flatten());
+        }
+        Ok(moves)
+    }
+
+    /// Like [`Self::list_running`], but without sizes and throttles.
+    pub(super) async fn list(admin: &Admin) -> Result<Vec<Self>> {
+        let moves = admin.list_partition_reassignments().await?.into_iter().map(|(partition, it)| {
             let without =
                 |nodes: &[NodeId]| it.replicas.iter().filter(|it| !nodes.contains(it)).map(|it| it.get()).collect();
-            let size_bytes = sizes.get(&partition).copied();
             let (from, to) = (without(&it.adding), without(&it.removing));
-            Self { topic: partition.topic, partition: partition.partition.get(), from, to, size_bytes }
+            Self { topic: partition.topic, partition: partition.partition.get(), from, to, ..Self::default() }
         });
         Ok(moves.collect())
     }
@@ -123,6 +141,7 @@ mod tests {
             from: vec![1],
             to: vec![2],
             size_bytes: Some(100),
+            throttle_bytes_per_second: None,
         });
         let partitions = (0..).zip([2, 1, 1]).map(|(index, broker)| PartitionDescription {
             id: PartitionId::new(index),
@@ -138,8 +157,15 @@ mod tests {
         let dir = LogDir { path: String::new(), is_online: true, total_bytes: None, usable_bytes: None, replica_bytes };
         let progress = Progress::new(&moves, &running, &metadata, &[(NodeId::new(2), Ok(vec![dir]))].into());
         let waiting_for_brokers = vec![1, 2];
-        let expected =
-            Progress { completed: 1, running: 1, stopped: 1, copied_bytes: 230, total_bytes: 300, waiting_for_brokers };
+        let expected = Progress {
+            completed: 1,
+            running: 1,
+            stopped: 1,
+            copied_bytes: 230,
+            total_bytes: 300,
+            waiting_for_brokers,
+            throttle_bytes_per_second: None,
+        };
         assert_eq!(progress, expected);
     }
 }

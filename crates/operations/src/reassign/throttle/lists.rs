@@ -1,0 +1,182 @@
+//! The lists of throttled replicas of some topics, and the config changes that add moves to them or remove moves.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use ottla_client::NodeId;
+use ottla_client::admin::ConfigResource;
+
+use crate::reassign::Move;
+
+/// The configs to set or remove, by resource.
+pub(super) type Changes = BTreeMap<ConfigResource, Vec<(String, Option<String>)>>;
+
+/// The end of a copy at which a throttle applies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Side {
+    Leader,
+    Follower,
+}
+
+impl Side {
+    pub(super) const BOTH: [Self; 2] = [Self::Leader, Self::Follower];
+
+    /// Returns the topic config that lists the throttled replicas.
+    pub(super) const fn list_config(self) -> &'static str {
+        match self {
+            Self::Leader => "leader.replication.throttled.replicas",
+            Self::Follower => "follower.replication.throttled.replicas",
+        }
+    }
+
+    /// Returns the broker config that holds the rate.
+    pub(super) const fn rate_config(self) -> &'static str {
+        match self {
+            Self::Leader => "leader.replication.throttled.rate",
+            Self::Follower => "follower.replication.throttled.rate",
+        }
+    }
+
+    /// Returns a move's brokers on this side. Every current replica counts as a leader, because any may become one.
+    pub(super) fn brokers(self, it: &Move) -> Vec<i32> {
+        match self {
+            Self::Leader => it.from.clone(),
+            Self::Follower => it.added().collect(),
+        }
+    }
+}
+
+/// The throttled replicas of some topics.
+#[derive(Debug, Default)]
+pub(super) struct Lists {
+    /// The listed brokers, by partition.
+    pairs: BTreeMap<(Arc<str>, Side), BTreeMap<i32, BTreeSet<i32>>>,
+    /// The lists that are `*`. No move sets this value, so it is never changed.
+    wildcards: BTreeSet<(Arc<str>, Side)>,
+}
+
+impl Lists {
+    /// Adds the value of a topic's config, which the controller has validated.
+    pub(super) fn insert(&mut self, topic: &str, side: Side, value: &str) {
+        if value.trim() == "*" {
+            self.wildcards.insert((topic.into(), side));
+        }
+        let parse = |pair: &str| {
+            let (partition, broker) = pair.trim().split_once(':')?;
+            partition.parse().ok().zip(broker.parse().ok())
+        };
+        for (partition, broker) in value.split(',').filter_map(parse) {
+            self.pairs.entry((topic.into(), side)).or_default().entry(partition).or_default().insert(broker);
+        }
+    }
+
+    /// Returns the brokers at which a move is throttled, and on which side.
+    pub(super) fn throttled_brokers(&self, it: &Move) -> Vec<(Side, i32)> {
+        let all = Side::BOTH.into_iter().flat_map(|side| side.brokers(it).into_iter().map(move |id| (side, id)));
+        all.filter(|(side, id)| self.is_wildcard(it, *side) || self.listed(it, *side).is_some_and(|it| it.contains(id)))
+            .collect()
+    }
+
+    /// Returns whether a move has a throttle that should end with it.
+    pub(super) fn has_temporary_throttle(&self, it: &Move) -> bool {
+        // A broker may not show the lists yet if the move ended right after they were set.
+        let is_expected = |side| it.throttle_bytes_per_second.is_some() && !self.is_wildcard(it, side);
+        Side::BOTH.into_iter().any(|side| self.listed(it, side).is_some() || is_expected(side))
+    }
+
+    /// Reconstructs the moves that the lists were written for, as far as their throttles are concerned.
+    pub(super) fn listed_moves(&self) -> Vec<Move> {
+        let partitions = self.pairs.iter().flat_map(|((topic, _), list)| list.keys().map(move |index| (topic, *index)));
+        let moves = BTreeSet::from_iter(partitions).into_iter().map(|(topic, partition)| {
+            let it = Move { topic: Arc::clone(topic), partition, ..Move::default() };
+            let [from, to] = Side::BOTH.map(|side| self.listed(&it, side).into_iter().flatten().copied().collect());
+            Move { from, to, ..it }
+        });
+        moves.collect()
+    }
+
+    /// Replaces the entries of the partitions of `moves` with the replicas that `brokers` returns. Returns the changes
+    /// that store the affected lists.
+    pub(super) fn replace(&mut self, moves: &[&Move], brokers: impl Fn(Side, &Move) -> Vec<i32>) -> Changes {
+        let mut changed = BTreeSet::new();
+        for (it, side) in moves.iter().flat_map(|it| Side::BOTH.map(|side| (*it, side))) {
+            let key = (Arc::clone(&it.topic), side);
+            self.pairs.entry(key.clone()).or_default().insert(it.partition, BTreeSet::from_iter(brokers(side, it)));
+            changed.insert(key);
+        }
+        let mut changes = Changes::new();
+        for key @ (topic, side) in changed.difference(&self.wildcards) {
+            let list = self.pairs.get(key).into_iter().flatten();
+            let pairs = list.flat_map(|(partition, ids)| ids.iter().map(move |id| format!("{partition}:{id}")));
+            let value = Some(pairs.collect::<Vec<_>>().join(",")).filter(|value| !value.is_empty());
+            let configs = changes.entry(ConfigResource::Topic(topic.to_string())).or_default();
+            configs.push((side.list_config().to_owned(), value));
+        }
+        changes
+    }
+
+    fn listed(&self, it: &Move, side: Side) -> Option<&BTreeSet<i32>> {
+        self.pairs.get(&(Arc::clone(&it.topic), side))?.get(&it.partition)
+    }
+
+    fn is_wildcard(&self, it: &Move, side: Side) -> bool {
+        self.wildcards.contains(&(Arc::clone(&it.topic), side))
+    }
+}
+
+/// Returns the changes that set both rates of each broker, or remove them if `bytes_per_second` is `None`.
+pub(super) fn rate_changes(brokers: impl IntoIterator<Item = i32>, bytes_per_second: Option<u64>) -> Changes {
+    let configs = Side::BOTH.map(|side| (side.rate_config().to_owned(), bytes_per_second.map(|it| it.to_string())));
+    brokers.into_iter().map(|id| (ConfigResource::Broker(NodeId::new(id)), configs.to_vec())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn moved(partition: i32, from: &[i32], to: &[i32]) -> Move {
+        Move { topic: "t".into(), partition, from: from.to_vec(), to: to.to_vec(), ..Move::default() }
+    }
+
+    fn lists(leader: &str, follower: &str) -> Lists {
+        let mut lists = Lists::default();
+        lists.insert("t", Side::Leader, leader);
+        lists.insert("t", Side::Follower, follower);
+        lists
+    }
+
+    /// Returns the new values, the leader's list first.
+    fn values(changes: Changes) -> Vec<String> {
+        changes.into_values().flatten().map(|(_, value)| value.unwrap_or_else(|| "removed".to_owned())).collect()
+    }
+
+    #[test]
+    fn sources_are_throttled_as_leaders_and_new_replicas_as_followers() {
+        let changes = lists("7:1", "").replace(&[&moved(0, &[1, 2], &[2, 3])], Side::brokers);
+        assert_eq!(values(changes), ["0:1,0:2,7:1", "0:3"]);
+    }
+
+    #[test]
+    fn removal_keeps_the_entries_of_other_partitions() {
+        let changes = lists("0:1,0:2,7:1", "0:3").replace(&[&moved(0, &[1, 2], &[2, 3])], |_, _| Vec::new());
+        assert_eq!(values(changes), ["7:1", "removed"]);
+    }
+
+    #[test]
+    fn wildcard_throttles_every_move_and_outlives_it() {
+        let it = Move { throttle_bytes_per_second: Some(1), ..moved(0, &[1], &[2]) };
+        assert_eq!(lists("", "*").throttled_brokers(&it), [(Side::Follower, 2)]);
+        assert_eq!(values(lists("", "*").replace(&[&it], Side::brokers)), ["0:1"]);
+        assert!(!lists("*", "*").has_temporary_throttle(&it));
+        assert!(lists("", "").has_temporary_throttle(&it));
+    }
+
+    #[test]
+    fn only_listed_partitions_have_a_throttle() {
+        let (lists, listed, other) = (lists("0:1", "0:2"), moved(0, &[1], &[2]), moved(1, &[1], &[2]));
+        assert_eq!(lists.throttled_brokers(&listed), [(Side::Leader, 1), (Side::Follower, 2)]);
+        assert!(lists.throttled_brokers(&other).is_empty());
+        assert!(lists.has_temporary_throttle(&listed) && !lists.has_temporary_throttle(&other));
+        assert_eq!(lists.listed_moves(), [listed]);
+    }
+}
