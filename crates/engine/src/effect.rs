@@ -15,6 +15,7 @@ use ottla_protocol::messages::{ApiKey, ResponseBody};
 use ottla_protocol::records::{SchemaRules, ValidationRules};
 
 use crate::input::RequestId;
+pub use crate::metadata::{DeferredResponse, SnapshotJob};
 use crate::peer::Call;
 
 /// How the driver completes a request.
@@ -74,13 +75,17 @@ pub enum SecurityChange {
 ///
 /// The driver executes effects in order. Disk jobs may run concurrently, but jobs with the same ordering key stay in
 /// order. Some jobs, such as fetch reads and compaction, have no key (see [`DiskJob::ordering_key`]).
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub enum Effect {
     /// Complete a request.
     Respond(RequestId, Response),
+    /// Complete a request with a response that is too slow to build inside a step.
+    RespondLater(RequestId, Box<DeferredResponse>),
     /// Validate record batches. CRC checks and decompression are too slow to run inside a step. The result arrives as
     /// `Input::RecordsChecked`.
     CheckRecords(Ticket, Vec<CheckJob>),
+    /// Encode a metadata snapshot. The result arrives as [`Input::SnapshotEncoded`](crate::Input::SnapshotEncoded).
+    EncodeSnapshot(Box<SnapshotJob>),
     /// Run a disk job. The result arrives as [`Input::Disk`](crate::Input::Disk).
     Disk(DiskJob),
     /// Send a request to another node. A result always arrives, as either

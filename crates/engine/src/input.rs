@@ -6,12 +6,16 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::net::IpAddr;
 
+use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_protocol::log::{DiskReport, StartupScan, Ticket};
-use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_protocol::messages::RequestBody;
 use ottla_protocol::records::{CheckedBatch, ValidationError};
+use ottla_protocol::wire::EncodeError;
 
 use crate::peer::CallId;
+pub use crate::peer_response::VerifiedResponse;
+use crate::raft::snapshot_file::SnapshotId;
 
 /// Identifies a request in flight. Assigned by the driver and unique within a node's incarnation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -66,12 +70,14 @@ pub enum Input {
     PeerDisconnected(ConnectionId),
     /// The result of [`Effect::CheckRecords`](crate::Effect::CheckRecords): one entry per job, in order.
     RecordsChecked(Ticket, Vec<Result<CheckedBatch, ValidationError>>),
+    /// The result of [`Effect::EncodeSnapshot`](crate::Effect::EncodeSnapshot): the snapshot's batches.
+    SnapshotEncoded(SnapshotId, Result<Bytes, EncodeError>),
     /// The result of [`Effect::Disk`](crate::Effect::Disk). Results for one log arrive in the order of their jobs.
     Disk(DiskReport),
     /// The result of [`Effect::Call`](crate::Effect::Call). `None` if the peer is unreachable, the connection broke,
     /// the request timed out or the peer does not support the request. Even with `None`, the peer may have executed the
-    /// request.
-    PeerResponse(CallId, Option<Box<ResponseBody>>),
+    /// request. For a response, use [`Input::peer_response`].
+    PeerResponse(CallId, Option<VerifiedResponse>),
     /// The result of [`Effect::Call`](crate::Effect::Call) if the connection was refused. The request was not sent.
     ConnectionRefused(CallId),
     /// The deadline returned by `next_deadline` has passed.

@@ -24,6 +24,7 @@ mod leader_calls;
 pub mod metadata;
 pub mod node;
 pub mod peer;
+mod peer_response;
 mod produce;
 mod query;
 pub mod raft;

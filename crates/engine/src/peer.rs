@@ -7,6 +7,7 @@ use alloc::format;
 use alloc::string::String;
 use core::fmt;
 
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiVersionsRequest, RequestBody};
 
 /// Where a node listens for other nodes.
@@ -49,8 +50,9 @@ pub enum Link {
     Partitions,
     /// To the controller: all other requests, including those forwarded for clients (Envelope, KIP-590).
     Forwarding,
-    /// To the leader of a partition that this node follows: Fetch.
-    Replicas,
+    /// To the leader of a partition that this node follows: Fetch. There are `num.replica.fetchers` such links, each
+    /// with its own index.
+    Replicas(u32),
     /// From the controller to a broker that may have crashed: ApiVersions, to check whether it is still listening.
     Liveness,
     /// From the controller to a replica of a leaderless partition: OffsetForLeaderEpoch, for unclean recovery.
@@ -59,6 +61,14 @@ pub enum Link {
     Markers,
     /// From a partition leader to a transaction coordinator: AddPartitionsToTxn.
     Verification,
+}
+
+/// Identifies a replica fetcher.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FetcherId {
+    pub(crate) leader: NodeId,
+    /// The index of the fetcher's [`Link::Replicas`].
+    pub(crate) index: u32,
 }
 
 /// Identifies a request to another node, and matches the response to that request. Unique until this node restarts.

@@ -17,6 +17,7 @@ pub mod metadata;
 pub mod properties;
 pub mod random;
 pub mod records;
+mod response_errors;
 mod throttle;
 pub mod transaction;
 pub mod wire;

@@ -3,9 +3,11 @@
 pub mod config;
 pub mod descriptors;
 pub mod driver;
+mod histogram;
 pub mod http;
 pub mod join;
 pub mod lag;
+mod line_limit;
 mod listen;
 mod listeners;
 pub mod net;

@@ -1,9 +1,33 @@
-//! Socket and memory calls that differ between operating systems: a Linux implementation and a portable fallback.
+//! Socket, memory and process calls that differ between operating systems: a Linux implementation and a portable
+//! fallback.
+
+use std::time::Duration;
+
+use rustix::time::{ClockId, clock_gettime};
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
-pub(crate) use linux::{advise_huge_pages, send_file, send_vectored};
+pub(crate) use linux::{advise_huge_pages, memory, send_file, send_vectored};
 #[cfg(any(not(target_os = "linux"), ottla_portable))]
-pub(crate) use portable::{advise_huge_pages, send_file, send_vectored};
+pub(crate) use portable::{advise_huge_pages, memory, send_file, send_vectored};
+
+/// The memory of this process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Memory {
+    pub(crate) resident_bytes: u64,
+    pub(crate) virtual_bytes: u64,
+}
+
+/// Returns the user and system CPU time of this process.
+pub(crate) fn cpu_time() -> Duration {
+    Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default()
+}
+
+/// Returns the number of open file descriptors of this process, or `None` if they cannot be listed.
+pub(crate) fn open_descriptors() -> Option<usize> {
+    let path = if cfg!(target_os = "linux") { "/proc/self/fd" } else { "/dev/fd" };
+    // The listing includes the descriptor that reads it.
+    std::fs::read_dir(path).ok()?.count().checked_sub(1)
+}
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
 mod linux {
@@ -13,6 +37,18 @@ mod linux {
     use memmap2::{Advice, MmapMut};
     use rustix::io::Errno;
     use rustix::net::{SendAncillaryBuffer, SendFlags, sendmsg};
+
+    use super::Memory;
+
+    /// Returns the memory of this process, or `None` if `/proc` is not readable.
+    pub(crate) fn memory() -> Option<Memory> {
+        let status = std::fs::read_to_string("/proc/self/status").ok()?;
+        let bytes = |key: &str| {
+            let kib = status.lines().find_map(|line| line.strip_prefix(key))?.trim().strip_suffix(" kB")?;
+            kib.parse::<u64>().ok()?.checked_mul(1024)
+        };
+        Some(Memory { resident_bytes: bytes("VmRSS:")?, virtual_bytes: bytes("VmSize:")? })
+    }
 
     /// Sends buffers with one system call and returns the number of bytes sent. With `has_more`, the kernel holds back
     /// a partial packet until the next call fills it.
@@ -52,6 +88,12 @@ mod portable {
     use std::os::fd::BorrowedFd;
 
     use memmap2::MmapMut;
+
+    /// POSIX has no call for the current memory use.
+    #[cfg(any(not(target_os = "linux"), ottla_portable))]
+    pub(crate) const fn memory() -> Option<super::Memory> {
+        None
+    }
 
     /// `MSG_NOSIGNAL` is not needed: Rust programs start with `SIGPIPE` ignored.
     pub(crate) fn send_vectored(socket: BorrowedFd<'_>, buffers: &[IoSlice<'_>], _has_more: bool) -> io::Result<usize> {

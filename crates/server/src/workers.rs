@@ -13,8 +13,10 @@ use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle, Runtime};
 
-/// The maximum number of threads for blocking work. They are created on demand.
-const MAX_BLOCKING_THREADS: usize = 64;
+/// The maximum number of threads for blocking work is this plus `BLOCKING_THREADS_PER_WORKER` per worker. They are
+/// created on demand. The maximum exceeds the sum of the limits of the driver's pools, so no pool waits for another.
+const BASE_BLOCKING_THREADS: usize = 64;
+const BLOCKING_THREADS_PER_WORKER: usize = 4;
 /// How long an idle blocking thread is kept alive.
 const BLOCKING_THREAD_IDLE: Duration = Duration::from_secs(2);
 /// How long a worker may be busy before another one is woken.
@@ -29,7 +31,7 @@ pub fn start(count: usize) -> io::Result<Runtime> {
     let (parking, woken) = (Arc::clone(&watchdog), Arc::clone(&watchdog));
     let runtime = Builder::new_multi_thread()
         .worker_threads(count)
-        .max_blocking_threads(MAX_BLOCKING_THREADS)
+        .max_blocking_threads(BASE_BLOCKING_THREADS + BLOCKING_THREADS_PER_WORKER * count)
         .thread_keep_alive(BLOCKING_THREAD_IDLE)
         .thread_name("ottla")
         .on_thread_park(move || parking.on_park())

@@ -25,11 +25,6 @@ impl DirtyTracker {
         self.persisted.try_lock().is_none_or(|persisted| *persisted < self.version.load(Ordering::Acquire))
     }
 
-    /// Returns whether there are unpersisted changes. Waits for a write in progress.
-    pub(crate) fn is_dirty(&self) -> bool {
-        *self.persisted.lock() < self.version.load(Ordering::Acquire)
-    }
-
     /// Persists all changes marked before this call, calling `write` if necessary. After an error, the state remains
     /// dirty.
     pub(crate) fn persist<E>(&self, write: impl FnOnce() -> Result<(), E>) -> Result<(), E> {
@@ -65,12 +60,12 @@ mod tests {
         assert_eq!(persist(false), Ok(()));
         tracker.mark_dirty();
         tracker.mark_dirty();
-        assert!(tracker.is_dirty());
+        assert!(tracker.is_dirty_or_writing());
         assert_eq!(persist(true), Err(()));
         assert_eq!(persist(false), Ok(()));
         assert_eq!(persist(false), Ok(()));
         assert_eq!(writes, 2);
-        assert!(!tracker.is_dirty());
+        assert!(!tracker.is_dirty_or_writing());
     }
 
     #[test]

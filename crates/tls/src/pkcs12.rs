@@ -9,7 +9,7 @@ use crate::der::{EXPLICIT_0, OCTET_STRING, SEQUENCE, encode};
 pub(crate) struct Archive(Pkcs12Archive);
 
 impl Archive {
-    /// `password_key` is the property that an error tells the user to check.
+    /// `password_key` is the property to name in an error.
     pub(crate) fn open(bytes: &[u8], password: Option<&str>, password_key: &str) -> Result<Self, String> {
         Pkcs12Archive::from_pkcs12(bytes, password.unwrap_or_default()).map(Self).map_err(|error| {
             if matches!(error, Error::MacError(_) | Error::UnpadError | Error::Pkcs5Error(_)) {

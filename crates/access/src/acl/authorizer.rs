@@ -1,10 +1,11 @@
 //! Decides whether a principal may perform an operation.
 
 use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
 use core::fmt;
 use core::net::IpAddr;
 
-use super::index::{Entries, Entry};
+use super::index::Entry;
 use super::{Acl, Acls, Operation, PatternType, Permission, ResourceType, WILDCARD};
 use crate::Principal;
 
@@ -84,10 +85,10 @@ impl Authorizer {
         if self.super_users.contains(action.principal) {
             return Decision::SuperUser;
         }
-        let (mut has_acls, mut allowing) = (false, None);
-        for entries in acls.matching(action.resource_type, action.resource_name) {
-            has_acls = true;
-            for acl in applicable(entries, action) {
+        let Action { resource_type, resource_name, .. } = *action;
+        let mut allowing = None;
+        for entries in acls.of_principal(action.principal.as_str()) {
+            for acl in applicable(entries.matching(resource_type, resource_name), action) {
                 match acl.permission {
                     Permission::Deny => return Decision::ByAcl(acl),
                     Permission::Allow => allowing = allowing.or(Some(acl)),
@@ -96,7 +97,7 @@ impl Authorizer {
         }
         match allowing {
             Some(acl) => Decision::ByAcl(acl),
-            None if !has_acls && self.allows_if_no_acl_found => Decision::NoAclFound,
+            None if self.allows_if_no_acl_found && !acls.protects(resource_type, resource_name) => Decision::NoAclFound,
             None => Decision::NotAllowed,
         }
     }
@@ -110,28 +111,28 @@ impl Authorizer {
         if for_all != Decision::NotAllowed {
             return for_all;
         }
+        let own = || acls.of_principal(action.principal.as_str());
         let is_not_overridden = |acl: &&Acl| match acl.pattern_type {
             PatternType::Literal => {
                 acl.resource_name != WILDCARD
                     && self.decide(acls, &Action { resource_name: &acl.resource_name, ..*action }).is_allowed()
             }
-            PatternType::Prefixed => acls
-                .prefixes_of(acl.resource_type, &acl.resource_name)
-                .flat_map(|entries| applicable(entries, action))
-                .all(|other| other.permission == Permission::Allow),
+            PatternType::Prefixed => {
+                let prefixes = own().flat_map(|entries| entries.prefixes_of(acl.resource_type, &acl.resource_name));
+                applicable(prefixes, action).all(|other| other.permission == Permission::Allow)
+            }
         };
-        let own = acls.of_principal(action.principal.as_str()).filter(|entry| applies(entry, action));
-        let mut allowing = own
-            .map(|entry| &*entry.acl)
-            .filter(|acl| acl.resource_type == action.resource_type && acl.permission == Permission::Allow);
+        let of_type = own().flat_map(|entries| entries.of_type(action.resource_type));
+        let mut allowing = applicable(of_type, action).filter(|acl| acl.permission == Permission::Allow);
         allowing.find(is_not_overridden).map_or(Decision::NotAllowed, Decision::ByAcl)
     }
 }
 
-fn applicable<'a>(entries: &'a Entries, action: &Action<'_>) -> impl Iterator<Item = &'a Acl> {
-    entries.of_principal(action.principal.as_str()).filter(|entry| applies(entry, action)).map(|entry| &*entry.acl)
-}
-
-fn applies(entry: &Entry, action: &Action<'_>) -> bool {
-    entry.acl.covers(action.operation) && entry.host.matches(action.host)
+/// Returns the ACLs on these patterns that decide the action's operation from its host.
+fn applicable<'a>(
+    patterns: impl Iterator<Item = &'a Vec<Entry>>,
+    action: &Action<'_>,
+) -> impl Iterator<Item = &'a Acl> {
+    let Action { operation, host, .. } = *action;
+    patterns.flatten().filter(move |it| it.acl.covers(operation) && it.host.matches(host)).map(|it| &*it.acl)
 }

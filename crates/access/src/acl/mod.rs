@@ -4,6 +4,7 @@ mod authorizer;
 mod filter;
 mod host;
 mod index;
+mod patterns;
 #[cfg(test)]
 mod tests;
 

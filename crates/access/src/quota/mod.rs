@@ -158,20 +158,37 @@ impl Quotas {
         Some(Limit { rate, bucket: (key, QuotaEntity { user, client_id, ip: None }) })
     }
 
-    /// Returns the connection rate quota for an address. An IPv6 address may be spelled as in Rust or as in Java.
+    /// Returns the connection rate quota for an address.
     #[must_use]
     pub fn for_ip(&self, address: IpAddr) -> Option<Limit> {
         let key = QuotaKey::ConnectionCreationRate;
-        let entity = |name: Option<String>| QuotaEntity { ip: Some(name.into()), ..QuotaEntity::default() };
-        let address = address.to_canonical();
-        let uncompressed = match address {
-            IpAddr::V4(_) => None,
-            IpAddr::V6(address) => Some(address.segments().map(|segment| alloc::format!("{segment:x}")).join(":")),
-        };
-        let mut names = [address.to_string()].into_iter().chain(uncompressed).map(Some).chain([None]);
-        let rate = names.find_map(|name| self.get(&entity(name), key.name()))?;
-        Some(Limit { rate, bucket: (key, entity(Some(address.to_string()))) })
+        let mut entities = spellings(address).chain([ip_entity(None)]);
+        let rate = entities.find_map(|entity| self.get(&entity, key.name()))?;
+        Some(Limit { rate, bucket: (key, ip_entity(Some(address.to_canonical().to_string()))) })
     }
+
+    /// Respells the address of an entity as in its existing quota, if it has one, so that all spellings of an address
+    /// name one entity. Records keep the client's spelling, because Apache Kafka compares names as text.
+    #[must_use]
+    pub fn as_stored(&self, entity: QuotaEntity) -> QuotaEntity {
+        let address = entity.ip.as_ref().and_then(|name| name.to_wire()?.parse().ok());
+        let address = address.filter(|_| !self.0.contains_key(&entity));
+        address.into_iter().flat_map(spellings).find(|it| self.0.contains_key(it)).unwrap_or(entity)
+    }
+}
+
+/// Returns the entities that name an address. An IPv6 address may be spelled as in Rust or as in Java.
+fn spellings(address: IpAddr) -> impl Iterator<Item = QuotaEntity> {
+    let address = address.to_canonical();
+    let uncompressed = match address {
+        IpAddr::V4(_) => None,
+        IpAddr::V6(address) => Some(address.segments().map(|segment| alloc::format!("{segment:x}")).join(":")),
+    };
+    [address.to_string()].into_iter().chain(uncompressed).map(|name| ip_entity(Some(name)))
+}
+
+fn ip_entity(name: Option<String>) -> QuotaEntity {
+    QuotaEntity { ip: Some(name.into()), ..QuotaEntity::default() }
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The log line that tells the operator how to add a node.
+//! The log line that shows how to add a node.
 
 use ottla_access::SecurityProtocol;
 use ottla_server::Addresses;

@@ -100,10 +100,11 @@ pub(super) fn add_credentials(sources: &mut Sources, dir: &Path, credentials: &C
     for prefix in LISTENER_PREFIXES {
         sources.put(&format!("{prefix}plain.sasl.jaas.config"), &jaas, FLAG);
     }
-    if let Some(password) = &credentials.admin_password {
-        let entries = [512, 256].map(|bits| format!("SCRAM-SHA-{bits}=[name={ADMIN_USER},password={password}]"));
-        sources.put(BOOTSTRAP_CREDENTIALS, entries.join(";"), FLAG);
-    }
+    // A node without the admin's password sets an empty value, so that as a controller it protects the last user.
+    let entries = credentials.admin_password.iter().flat_map(|password| {
+        [512, 256].map(|bits| format!("SCRAM-SHA-{bits}=[name={ADMIN_USER},password={password}]"))
+    });
+    sources.put(BOOTSTRAP_CREDENTIALS, Vec::from_iter(entries).join(";"), FLAG);
 }
 
 pub(super) fn key_store(dir: &Path) -> [(&'static str, String); 2] {
@@ -141,6 +142,14 @@ mod tests {
         assert_eq!(settings.node.listeners[0].to_string(), "SASL_SSL://:9092");
         assert!(settings.node.security.authorizer.is_some() && check_http(&settings.node).is_ok());
         assert!(settings.node.controller_client_properties()["sasl.jaas.config"].contains("password=\"n\""));
+    }
+
+    #[test]
+    fn joined_node_also_protects_the_last_user() {
+        let (mut sources, authority) = (enabled(&[]).unwrap(), Authority::new("test").unwrap());
+        let credentials = Credentials { authority, node_password: "n".into(), admin_password: None };
+        add_credentials(&mut sources, Path::new("/security"), &credentials);
+        assert!(resolve(&sources).unwrap().node.security.uses_bootstrap_credentials);
     }
 
     #[test]

@@ -96,7 +96,8 @@ fn quotas_are_set_listed_and_deleted() {
     it.admin("quota set --ip 192.0.2.7 --connections 5").success();
     it.admin("quota set --user bob --produce 1MiB --mutations 10").success();
     await_quotas(json!([quota("controller_mutation_rate", 10.0), quota("producer_byte_rate", 1_048_576.0)]));
-    it.admin("quota delete --user bob produce").success();
+    it.admin("quota delete --user bob produce").failure(11);
+    it.admin("quota delete --user bob produce --yes").success();
     await_quotas(json!([quota("controller_mutation_rate", 10.0)]));
     it.admin("quota delete --user bob fetch").failure(3);
     it.admin("quota set --user bob --connections 5").failure(2);

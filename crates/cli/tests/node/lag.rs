@@ -76,16 +76,14 @@ fn every_node_reports_every_group_and_unknown_lag_is_null() {
         wait_for_json(node, "/api/v1/groups/other", &json!({ "error": "group 'other' does not exist" }));
     }
     wait_until(|| samples(&first, "lag_seconds").len() == 4);
-    assert!(
-        samples(&first, "lag_records").contains(&r#"group="billing",topic="remote",partition="0"} 4.0"#.to_owned())
-    );
+    assert!(samples(&first, "lag_records").contains(&r#"group="billing",topic="remote",partition="0"} 4"#.to_owned()));
     assert!(!second.get("/metrics").1.contains("billing"), "only the coordinator exports a group");
 
     second.kill();
     let offline = json!({ "lag_records": null, "lag_ms": null, "verdict": "partition_offline" });
     wait_for_json(&first, "/api/v1/groups", &json!({ "groups": [offline, offline] }));
     wait_until(|| samples(&first, "lag_records").len() == 1);
-    assert_eq!(samples(&first, "lag_unknown_partitions"), [r#"group="audit"} 1.0"#, r#"group="billing"} 2.0"#]);
+    assert_eq!(samples(&first, "lag_unknown_partitions"), [r#"group="audit"} 1"#, r#"group="billing"} 2"#]);
     assert!(first.metrics()["ottla_partitions_leaderless"] >= 2.0);
 
     let second = join(&first, &dir, "2");

@@ -16,6 +16,8 @@ mod listeners;
 mod live;
 mod logging;
 mod members;
+mod metrics;
+mod monitoring;
 #[cfg(target_os = "linux")]
 mod open_files;
 mod outage;

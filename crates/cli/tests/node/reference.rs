@@ -1,20 +1,15 @@
 //! Generates the pages in docs/reference from the code, and checks that the committed pages are current.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 use std::path::Path;
-use std::time::{Instant, SystemTime};
 
 use ottla_engine::api::ListenerType::{Broker, Controller};
 use ottla_engine::config::{CLIENT_METRICS, ConfigKey, GROUP, Status, Validator, broker, topic};
 use ottla_protocol::api::ApiKey;
-use ottla_tls::generate::Authority;
+use ottla_server::http::Metric;
 
-use super::client::{Client, batch};
 use super::help::HelpPage;
-use super::members::SoleMember;
-use super::process::{Node, TEST_TIMEOUT};
 
 /// Compares a page with the generated text, or overwrites it when run by `cargo xtask docs`.
 fn assert_current(name: &str, text: &str) {
@@ -152,56 +147,26 @@ const METRICS: &str = "\
 # Metrics reference
 
 Every node serves these metrics at `/metrics` on its HTTP port, in the Prometheus and OpenMetrics text formats.
-[Operating a cluster](../operating.md) suggests which ones to alert on.
+[Monitoring](../monitoring.md) explains which ones to alert on.
 
-| Metric | Type | Labels | Description |
-|---|---|---|---|
+**Series limit.** A node exports at most `ottla.metrics.max.series` series of each metric with a `topic` or `group`
+label: the first ones in the order of their names. `ottla_metrics_series_omitted` counts the rest. All other metrics are
+always complete. A node exports the topics and partitions that it has a replica of, and the groups that it coordinates.
+
+**JMX.** The last column names the closest MBean of Apache Kafka, with the attribute in parentheses where it matters.
+Where Kafka has a rate, such as `BytesInPerSec`, apply `rate()` to the counter. Durations are in seconds.
 ";
 
 #[test]
 fn metrics_reference_is_current() {
-    // The page takes each metric's labels from a sample. Add a TLS listener and a group with lag, so that their metrics
-    // have samples.
-    let validity = SystemTime::now() - TEST_TIMEOUT..SystemTime::now() + 100 * TEST_TIMEOUT;
-    let issued = Authority::new("CA").unwrap().issue("node", &["localhost".to_owned()], validity).unwrap();
-    let settings = [
-        "ottla.group.lag.interval.ms=1000".to_owned(),
-        "listeners=PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0".to_owned(),
-        "ottla.http.security.protocol=PLAINTEXT".to_owned(),
-        format!("ssl.keystore.key={}", issued.key_pem),
-        format!("ssl.keystore.certificate.chain={}", issued.certificate_pem),
-    ];
-    let args: Vec<&str> = settings.iter().flat_map(|setting| ["--set", setting]).chain(["--ephemeral"]).collect();
-    let node = Node::start(&args);
-    let mut client = Client::connect(node.kafka);
-    client.create_topic("target", &[]);
-    client.produce("target", batch(&["a", "b"])).unwrap().unwrap();
-    SoleMember::join(node.kafka, "group").commit(1);
-
-    let deadline = Instant::now() + TEST_TIMEOUT;
-    let rows = loop {
-        let exposition = node.get("/metrics").1;
-        match metric_rows(&exposition) {
-            Some(rows) => break rows,
-            None => assert!(Instant::now() < deadline, "a metric has no sample:\n{exposition}"),
+    let mut text = METRICS.to_owned();
+    for (subject, metrics) in ottla_server::http::METRICS {
+        let header = "| Metric | Type | Labels | Description | Kafka's JMX name |\n|---|---|---|---|---|";
+        write!(text, "\n## {subject}\n\n{header}\n").unwrap();
+        for Metric { name, kind, help, labels, jmx, .. } in *metrics {
+            let (labels, jmx) = (labels.join(", "), jmx.map(|jmx| format!("`{jmx}`")).unwrap_or_default());
+            writeln!(text, "| `{name}` | {} | {labels} | {} | {jmx} |", kind.name(), escape(help)).unwrap();
         }
-        std::thread::sleep(std::time::Duration::from_millis(50));
-    };
-    assert_current("metrics.md", &format!("{METRICS}{rows}"));
-}
-
-/// Returns one table row per metric, or `None` if a metric has no sample yet.
-fn metric_rows(exposition: &str) -> Option<String> {
-    let comments = |prefix| -> BTreeMap<&str, &str> {
-        exposition.lines().filter_map(|line| line.strip_prefix(prefix)?.split_once(' ')).collect()
-    };
-    let types = comments("# TYPE ");
-    let row = |(name, help): (&str, &str)| {
-        let sample_name = if types[name] == "histogram" { format!("{name}_count") } else { name.to_owned() };
-        let mut samples = exposition.lines().filter_map(|line| line.strip_prefix(&sample_name));
-        let sample = samples.find(|rest| rest.starts_with([' ', '{']))?;
-        let labels: Vec<&str> = sample.split(['{', ',']).filter_map(|pair| Some(pair.split_once('=')?.0)).collect();
-        Some(format!("| `{name}` | {} | {} | {} |\n", types[name], labels.join(", "), escape(help)))
-    };
-    comments("# HELP ").into_iter().map(row).collect()
+    }
+    assert_current("metrics.md", &text);
 }

@@ -23,7 +23,7 @@ const DEADLINE_SLACK_US: u64 = 10;
 enum Report {
     Input(Input),
     Responded(Address),
-    /// A broker serves the client, as far as the client can tell.
+    /// A broker serves the client, as far as the client knows.
     Admitted,
     Failed(ConnectionError),
     /// A connection has ended before a Produce request was written.

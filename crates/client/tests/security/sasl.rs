@@ -17,7 +17,7 @@ fn plain(broker: &Broker) -> AdminBuilder {
     ])
 }
 
-/// Returns a response that the test can tell from others.
+/// Returns a response that the test can distinguish from others.
 fn numbered(error_code: i16) -> ListGroupsResponse {
     ListGroupsResponse { error_code, ..Default::default() }
 }

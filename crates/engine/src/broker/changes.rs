@@ -2,6 +2,7 @@
 
 use alloc::format;
 use alloc::vec::Vec;
+use core::slice;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
@@ -9,10 +10,11 @@ use ottla_protocol::log::{DiskJob, LogId};
 
 use super::Broker;
 use super::lifecycle::BrokerState;
+use crate::config::TopicConfig;
 use crate::context::Context;
 use crate::effect::{Effect, SecurityChange};
 use crate::event::{Cause, EventKind};
-use crate::metadata::{self, Change, HostedPartition};
+use crate::metadata::{Change, HostedPartition, TopicConfigs};
 use crate::replica::Replica;
 
 impl Broker {
@@ -20,16 +22,13 @@ impl Broker {
     /// because the broker reads the whole image once it is registered.
     pub(crate) fn apply(&mut self, change: Change, cx: &mut Context<'_>) {
         match change {
+            Change::AclsChanged => self.fetches.on_acls_changed(cx),
             Change::QuotasChanged => {
                 cx.effects.push(Effect::SecurityChanged(SecurityChange::Quotas(cx.image.security.quotas().clone())));
             }
             Change::UserDeleted(user) => cx.effects.push(Effect::SecurityChanged(SecurityChange::UserDeleted(user))),
             _ if matches!(self.state, BrokerState::New | BrokerState::Starting | BrokerState::Registering) => {}
-            Change::PartitionsAdded(partitions) => {
-                for hosted in partitions {
-                    self.open(&hosted, cx);
-                }
-            }
+            Change::PartitionsAdded(partitions) => self.open(&partitions, cx),
             Change::PartitionChanged(hosted) => {
                 self.on_partition_changed(&hosted, cx);
                 self.exclude_withdrawn_followers(hosted.log, cx);
@@ -43,22 +42,32 @@ impl Broker {
                 self.groups.on_topic_deleted(&name, topic_id, cx);
             }
             Change::BrokerChanged(node) => self.on_broker_changed(node, cx),
-            Change::TopicConfigChanged(topic_id) => self.configure(topic_id, cx),
+            Change::TopicConfigChanged(topic_id) => self.configure(&[topic_id], cx),
             Change::BrokerConfigChanged => {
                 let mut topics: Vec<_> = self.replicas.iter().map(|replica| replica.log.topic_id).collect();
                 topics.dedup();
-                for topic_id in topics {
-                    self.configure(topic_id, cx);
-                }
+                self.configure(&topics, cx);
             }
         }
     }
 
-    pub(super) fn open(&mut self, hosted: &HostedPartition, cx: &mut Context<'_>) {
+    /// Creates the replicas that do not exist yet, and opens their logs.
+    pub(super) fn open(&mut self, partitions: &[HostedPartition], cx: &mut Context<'_>) {
+        let mut configs = TopicConfigs::new(cx.image);
+        for of_topic in partitions.chunk_by(|a, b| a.log.topic_id == b.log.topic_id) {
+            // If the topic has already been deleted from the image, the `TopicDeleted` change follows.
+            let Some(config) = configs.get(of_topic[0].log.topic_id, &self.properties) else { continue };
+            for hosted in of_topic {
+                self.open_replica(hosted, config, cx);
+            }
+        }
+    }
+
+    fn open_replica(&mut self, hosted: &HostedPartition, config: &TopicConfig, cx: &mut Context<'_>) {
         if self.replicas.get(hosted.log).is_some() {
             return;
         }
-        let Some(replica) = self.new_replica(hosted, cx) else { return };
+        let replica = self.new_replica(hosted, config.clone(), cx);
         if !self.deletions.must_wait(&replica.name, hosted.log) {
             cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
         }
@@ -66,19 +75,17 @@ impl Broker {
         self.replicas.insert(replica);
     }
 
-    /// Returns `None` if the topic has already been deleted from the image. The `TopicDeleted` change follows.
-    pub(super) fn new_replica(&self, hosted: &HostedPartition, cx: &Context<'_>) -> Option<Replica> {
-        let config = metadata::topic_config(cx.image, &self.properties, cx.image.topics.by_id(hosted.log.topic_id)?);
-        Some(Replica::new(self.node, hosted, config, cx.config.replication.lag_time_max_ms, cx.now))
+    pub(super) fn new_replica(&self, hosted: &HostedPartition, config: TopicConfig, cx: &Context<'_>) -> Replica {
+        Replica::new(self.node, hosted, config, cx.config.replication.lag_time_max_ms, cx.now)
     }
 
     fn on_partition_changed(&mut self, hosted: &HostedPartition, cx: &mut Context<'_>) {
         let log = hosted.log;
-        let Some(replica) = self.replicas.get(log) else { return self.open(hosted, cx) };
+        let Some(replica) = self.replicas.get(log) else { return self.open(slice::from_ref(hosted), cx) };
         let previous = (replica.leader(), replica.leader_epoch());
         if hosted.leader.is_some_and(|leader| leader != self.node) && self.missing_log_dir.remove(&log) {
             self.replicas.remove(log);
-            return self.open(hosted, cx);
+            return self.open(slice::from_ref(hosted), cx);
         }
         self.with_replica(log, cx, |replica, done, cx| {
             (replica.on_state_changed(hosted, cx.now, done, cx.effects, &mut cx.events), None)
@@ -140,9 +147,16 @@ impl Broker {
         }
     }
 
-    fn configure(&mut self, topic_id: TopicId, cx: &mut Context<'_>) {
-        let Some(topic) = cx.image.topics.by_id(topic_id) else { return };
-        let config = metadata::topic_config(cx.image, &self.properties, topic);
+    fn configure(&mut self, topics: &[TopicId], cx: &mut Context<'_>) {
+        let mut configs = TopicConfigs::new(cx.image);
+        for topic_id in topics {
+            if let Some(config) = configs.get(*topic_id, &self.properties) {
+                self.configure_topic(*topic_id, config, cx);
+            }
+        }
+    }
+
+    fn configure_topic(&mut self, topic_id: TopicId, config: &TopicConfig, cx: &mut Context<'_>) {
         for log in self.replicas.logs_for_topic(topic_id) {
             let changed = self.replicas.get_mut(log).and_then(|replica| replica.configure(config.clone()));
             if let Some(settings) = changed {

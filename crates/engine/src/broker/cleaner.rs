@@ -5,18 +5,25 @@
 //! | idle | the log was opened, rolled a segment or was reconfigured | scheduled |
 //! | scheduled | its timer fired | queued |
 //! | queued | fewer than `log.cleaner.threads` logs are being cleaned | running |
+//! | running | the job has used its I/O budget | paused |
+//! | paused | the cleaner is within its I/O limit | running |
 //! | running | the log was cleaned or will become cleanable later, or the disk is full | scheduled |
 //! | running | there is nothing to clean, the log is offline or missing, or an I/O error occurred | idle |
 //! | running | the log is corrupt | uncleanable until the node restarts |
 //! | any | the log was deleted | removed |
 //!
 //! Only the storage layer can decide whether a log needs cleaning, so one disk job both checks and cleans it.
+//!
+//! `log.cleaner.io.max.bytes.per.second` is enforced between jobs: each job does a bounded amount of I/O, and no job
+//! starts while the throttle is in debt. A paused log counts against `log.cleaner.threads`, because its round keeps its
+//! share of the dedupe buffer.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ottla_protocol::log::LogId;
 
 use crate::context::{Timer, Timers};
+use crate::replica::Throttle;
 use crate::time::Mono;
 
 /// Decides the order in which logs are compacted.
@@ -24,11 +31,17 @@ use crate::time::Mono;
 pub(crate) struct Cleaner {
     /// The deadline of each scheduled log.
     scheduled: BTreeMap<LogId, Mono>,
-    /// Logs whose timer has fired, oldest first.
+    /// Logs whose timer has fired, oldest first. An entry that is not in `queued` is skipped.
     queue: VecDeque<LogId>,
-    /// Logs with a cleaning job in flight.
+    queued: BTreeSet<LogId>,
+    /// Logs with a cleaning job in flight or a paused round.
     running: BTreeSet<LogId>,
+    /// Logs whose round waits for its next job, oldest first.
+    paused: VecDeque<LogId>,
     uncleanable: BTreeSet<LogId>,
+    /// Limits the bytes that all jobs read and write.
+    pub(crate) throttle: Throttle,
+    is_throttle_timer_set: bool,
 }
 
 impl Cleaner {
@@ -45,23 +58,51 @@ impl Cleaner {
 
     /// Moves a log from the schedule to the queue.
     pub(crate) fn on_timer(&mut self, log: LogId) {
-        if self.scheduled.remove(&log).is_some() && !self.queue.contains(&log) {
+        if self.scheduled.remove(&log).is_some() && self.queued.insert(log) {
             self.queue.push_back(log);
         }
     }
 
-    /// Marks the next queued log as running and returns it, unless `max_running` logs are running already.
+    /// Returns whether jobs must wait for the throttle. If any job is waiting, sets a timer to check again.
+    pub(crate) fn wait_for_throttle(&mut self, now: Mono, timers: &mut Timers) -> bool {
+        let is_exceeded = self.throttle.is_exceeded(now);
+        let has_work = !self.paused.is_empty() || !self.queued.is_empty();
+        if is_exceeded && has_work && !self.is_throttle_timer_set {
+            self.is_throttle_timer_set = true;
+            timers.set(self.throttle.available_at(now), Timer::CleanerThrottle);
+        }
+        is_exceeded
+    }
+
+    pub(crate) const fn on_throttle_timer(&mut self) {
+        self.is_throttle_timer_set = false;
+    }
+
+    /// Returns the next paused log. If there is none, marks the next queued log as running and returns it, unless
+    /// `max_running` logs are running already.
     pub(crate) fn begin(&mut self, max_running: usize) -> Option<LogId> {
+        if let Some(log) = self.paused.pop_front() {
+            return Some(log);
+        }
         if self.running.len() >= max_running {
             return None;
         }
-        let at = self.queue.iter().position(|log| !self.running.contains(log))?;
-        let log = self.queue.remove(at)?;
-        self.running.insert(log);
-        Some(log)
+        loop {
+            let at = self.queue.iter().position(|log| !self.running.contains(log))?;
+            let log = self.queue.remove(at)?;
+            if self.queued.remove(&log) {
+                self.running.insert(log);
+                return Some(log);
+            }
+        }
     }
 
-    /// Marks a log's cleaning job as finished.
+    /// Marks a log's round as waiting for another job.
+    pub(crate) fn pause(&mut self, log: LogId) {
+        self.paused.push_back(log);
+    }
+
+    /// Marks a log's round as finished.
     pub(crate) fn end(&mut self, log: LogId) {
         self.running.remove(&log);
     }
@@ -72,12 +113,12 @@ impl Cleaner {
         self.uncleanable.insert(log);
     }
 
-    /// Removes a deleted log. A running job stays registered until the storage reports its result.
+    /// Removes a deleted log. A running or paused round stays registered until [`Self::end`].
     pub(crate) fn forget(&mut self, log: LogId, timers: &mut Timers) {
         if let Some(at) = self.scheduled.remove(&log) {
             timers.cancel(at, Timer::Clean(log));
         }
-        self.queue.retain(|queued| *queued != log);
+        self.queued.remove(&log);
         self.uncleanable.remove(&log);
     }
 }

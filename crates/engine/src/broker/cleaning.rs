@@ -1,5 +1,7 @@
 //! Starts compaction jobs and handles their results.
 
+use core::ops::RangeInclusive;
+
 use ottla_protocol::log::{CleanReport, CleanerStats, DiskJob, LogClean, LogId, StorageError, StorageErrorKind};
 
 use super::Broker;
@@ -10,6 +12,13 @@ use crate::event::{Cause, EventKind};
 
 /// The lower bound for `log.cleaner.backoff.ms`. Prevents a busy loop while cleaning waits for a flush.
 const MIN_BACKOFF_MS: i64 = 100;
+
+/// The bounds of a job's I/O budget. The lower one limits the number of jobs. The upper one lets a new limit apply to a
+/// round that began without one.
+const JOB_BYTES: RangeInclusive<f64> = 65_536.0..=67_108_864.0;
+
+/// A job's I/O budget, in seconds of `log.cleaner.io.max.bytes.per.second`.
+const JOB_SECONDS: f64 = 0.1;
 
 impl Broker {
     /// Schedules a log that may have become cleanable.
@@ -26,17 +35,22 @@ impl Broker {
         }
     }
 
-    /// Starts jobs for queued logs, up to `log.cleaner.threads` at a time.
+    /// Starts jobs for paused and queued logs, up to `log.cleaner.threads` at a time, if the I/O limit allows it.
     pub(super) fn start_due_cleanings(&mut self, cx: &mut Context<'_>) {
-        if self.state == BrokerState::Stopping {
+        let rate = cx.config.log_cleaner_io_max_bytes_per_second;
+        self.cleaner.throttle.set_rate(rate);
+        if self.state == BrokerState::Stopping || self.cleaner.wait_for_throttle(cx.now.mono, cx.timers) {
             return;
         }
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the value is clamped")]
+        let max_io_bytes = (rate * JOB_SECONDS).clamp(*JOB_BYTES.start(), *JOB_BYTES.end()) as u64;
         let threads = cx.config.log_cleaner_threads;
         while let Some(log) = self.cleaner.begin(threads as usize) {
             let replica = self.replicas.get(log);
             if replica.is_some_and(|replica| replica.is_online() && replica.config.log.cleanup_policy.compact) {
                 let dedupe_buffer_bytes = cx.config.log_cleaner_dedupe_buffer_size / u64::from(threads.max(1));
-                cx.effects.push(Effect::Disk(DiskJob::Clean(LogClean { log, now: cx.now.wall, dedupe_buffer_bytes })));
+                let job = LogClean { log, now: cx.now.wall, dedupe_buffer_bytes, max_io_bytes };
+                cx.effects.push(Effect::Disk(DiskJob::Clean(job)));
             } else {
                 self.cleaner.end(log);
             }
@@ -50,17 +64,25 @@ impl Broker {
         result: Result<CleanReport, StorageError>,
         cx: &mut Context<'_>,
     ) {
-        self.cleaner.end(log);
         match result {
-            Ok(CleanReport { cleaned, next_check_at: again_at }) => {
+            Ok(CleanReport { cleaned, next_check_at: again_at, is_paused, io_bytes }) => {
+                self.cleaner.throttle.record(cx.now.mono, io_bytes);
+                if is_paused {
+                    self.cleaner.pause(log);
+                } else {
+                    self.cleaner.end(log);
+                }
                 if let Some(cleaned) = cleaned {
                     self.report_cleaned(log, &cleaned, cx);
+                    // Retention skips a log during a round, and throttled rounds can follow each other for hours.
+                    self.apply_retention_to(log, cx);
                 }
                 if let Some(at) = again_at {
                     self.schedule_cleaning_in(log, at.get().saturating_sub(cx.now.wall.get()), cx);
                 }
             }
             Err(error) => {
+                self.cleaner.end(log);
                 match error.kind {
                     // Retention may free space.
                     StorageErrorKind::Full => {

@@ -1,7 +1,9 @@
 //! ISR management for the partitions that this broker leads. Proposals are batched into AlterPartition requests, with
 //! one request in flight at a time (KIP-497).
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
@@ -15,7 +17,7 @@ use super::Broker;
 use super::channel::Purpose;
 use crate::context::{Context, Timer};
 use crate::metadata::{Cause, Image};
-use crate::replica::{IsrOutcome, IsrProposal, Replica};
+use crate::replica::{IsrOutcome, IsrProposal, Replica, Replicas};
 
 /// The backoff before a proposal with an unknown outcome is sent again, in ms.
 const RETRY_BACKOFF_MS: i64 = 50;
@@ -27,6 +29,22 @@ pub(super) struct IsrProposals {
     sent: BTreeMap<LogId, IsrProposal>,
     is_backing_off: bool,
     is_check_scheduled: bool,
+    /// The partitions for the next ISR check to visit.
+    unchecked: BTreeSet<LogId>,
+}
+
+impl IsrProposals {
+    pub(super) fn on_replica_changed(&mut self, log: LogId, replicas: &Replicas) {
+        if !self.unchecked.contains(&log) && replicas.get(log).is_some_and(Replica::needs_isr_check) {
+            self.unchecked.insert(log);
+        }
+    }
+
+    /// Scans all replicas, and describes one that the next ISR check would wrongly skip.
+    pub(super) fn find_lost_wakeup(&self, replicas: &Replicas) -> Option<String> {
+        let skipped = replicas.iter().find(|it| it.needs_isr_check() && !self.unchecked.contains(&it.log))?;
+        Some(format!("the ISR check would skip {}", skipped.name))
+    }
 }
 
 impl Broker {
@@ -44,16 +62,19 @@ impl Broker {
     pub(super) fn schedule_isr_check(&mut self, log: LogId, cx: &mut Context<'_>) {
         if !self.isr_proposals.is_check_scheduled && self.replicas.get(log).is_some_and(Replica::has_followers) {
             self.isr_proposals.is_check_scheduled = true;
-            let interval_ms = (cx.config.replication.lag_time_max_ms / 2).max(1);
-            cx.timers.set(cx.now.mono.plus_ms(interval_ms), Timer::IsrCheck);
+            set_check_timer(cx);
         }
     }
 
+    /// Runs the periodic ISR check. A follower that has all of the leader's records stays in the ISR even if it stops
+    /// fetching, until the controller fences its broker or the log grows. So idle partitions need no visit.
     pub(super) fn maybe_shrink_isr(&mut self, cx: &mut Context<'_>) {
-        self.isr_proposals.is_check_scheduled = false;
-        let led: Vec<LogId> = self.replicas.iter().filter(|it| it.has_followers()).map(|it| it.log).collect();
-        for log in led {
-            self.schedule_isr_check(log, cx);
+        set_check_timer(cx);
+        self.propagate_replica_changes();
+        for log in core::mem::take(&mut self.isr_proposals.unchecked) {
+            if !self.replicas.get(log).is_some_and(Replica::needs_isr_check) {
+                continue;
+            }
             // A follower that is about to rejoin the ISR holds back the high watermark. Stop waiting for it if it has
             // stalled.
             self.with_replica(log, cx, |replica, done, cx| {
@@ -128,7 +149,7 @@ impl Broker {
     /// shutdown.
     pub(super) fn on_broker_changed(&mut self, node: NodeId, cx: &mut Context<'_>) {
         let is_eligible = |image: &Image, epoch| image.may_lead(node, epoch);
-        let led: Vec<LogId> = self.replicas.iter().filter(|it| it.has_followers()).map(|it| it.log).collect();
+        let led: Vec<LogId> = self.replicas.iter().filter(|it| it.has_follower(node)).map(|it| it.log).collect();
         for log in led {
             self.with_replica(log, cx, |replica, done, cx| {
                 let image = cx.image;
@@ -138,6 +159,11 @@ impl Broker {
             self.maybe_complete_delete_records(log, cx);
         }
     }
+}
+
+fn set_check_timer(cx: &mut Context<'_>) {
+    let interval_ms = (cx.config.replication.lag_time_max_ms / 2).max(1);
+    cx.timers.set(cx.now.mono.plus_ms(interval_ms), Timer::IsrCheck);
 }
 
 /// Encodes a proposal for AlterPartition v3, which is available at every supported `metadata.version`.

@@ -188,9 +188,7 @@ impl Broker {
                 cx.effects.push(Effect::Disk(DiskJob::MarkStray(found.log)));
             }
         }
-        for hosted in hosted {
-            self.open(&hosted, cx);
-        }
+        self.open(&hosted, cx);
         self.unfence_if_recovered(cx);
     }
 

@@ -39,8 +39,10 @@ mod producer_ids;
 mod reports;
 mod requests;
 mod responses;
+mod retention;
 #[cfg(test)]
 mod tests;
+mod wakeups;
 mod warning_limiter;
 mod withdrawals;
 
@@ -51,7 +53,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Uuid};
 use ottla_protocol::log::{DiskJob, LogId, ScannedLog};
 
-use crate::config::NodeConfig;
+use crate::config::{NodeConfig, ReplicationConfig};
 use crate::context::{Context, PartialResponses, Timer};
 use crate::effect::Effect;
 use crate::fetch::Fetches;
@@ -62,7 +64,7 @@ use crate::input::RequestId;
 use crate::metadata::Image;
 use crate::produce::Produces;
 use crate::query::Queries;
-use crate::replica::{Completion, LeaderReport, Replica, Replicas, ReplicationReport, Waiter};
+use crate::replica::{Completion, LeaderReport, Replica, ReplicaReport, Replicas, Waiter};
 use crate::time::Mono;
 use crate::transaction::{TransactionCoordinator, TransactionReport};
 use crate::verifier::Verifier;
@@ -78,6 +80,7 @@ use isr::IsrProposals;
 use lifecycle::BrokerState;
 use markers::PendingMarkers;
 use responses::DelayedResponse;
+use retention::RetentionRound;
 use warning_limiter::WarningLimiter;
 use withdrawals::Withdrawals;
 
@@ -111,6 +114,7 @@ pub(crate) struct Broker {
     verifier: Verifier,
     marker_requests: PartialResponses<RequestId, PendingMarkers>,
     cleaner: Cleaner,
+    retention_round: Option<RetentionRound>,
     /// The InitProducerId requests without a transactional id that wait for a block of ids.
     awaiting_producer_id: VecDeque<RequestId>,
     auto_create: AutoTopicCreation,
@@ -141,7 +145,7 @@ pub(crate) struct Broker {
 impl Broker {
     /// Creates a broker that has not started yet. `seed` must differ for each incarnation.
     pub(crate) fn new(properties: Arc<NodeConfig>, incarnation_id: Uuid, seed: u128) -> Self {
-        Self {
+        let mut broker = Self {
             node: properties.node_id,
             incarnation_id,
             state: BrokerState::New,
@@ -161,6 +165,7 @@ impl Broker {
             verifier: Verifier::default(),
             marker_requests: PartialResponses::default(),
             cleaner: Cleaner::default(),
+            retention_round: None,
             awaiting_producer_id: VecDeque::new(),
             auto_create: AutoTopicCreation::default(),
             warning_limiter: WarningLimiter::default(),
@@ -176,8 +181,17 @@ impl Broker {
             online_log_dirs: BTreeSet::new(),
             failed_log_dirs: Vec::new(),
             full_log_dirs: FullLogDirs::default(),
-            properties,
-        }
+            properties: properties.clone(),
+        };
+        broker.configure_replication(&properties.replication);
+        broker
+    }
+
+    /// Applies the replication settings that can change at runtime.
+    pub(crate) fn configure_replication(&mut self, config: &ReplicationConfig) {
+        self.fetches.throttle.set_rate(config.leader_throttled_rate as f64);
+        self.fetchers.throttle.set_rate(config.follower_throttled_rate as f64);
+        self.fetchers.resize(config.fetchers_per_leader);
     }
 
     /// Returns the broker epoch, or `None` until the controller accepts the registration.
@@ -191,20 +205,24 @@ impl Broker {
         [self.groups.next_deadline(), self.transactions.next_deadline()].into_iter().flatten().min()
     }
 
-    /// Returns this broker's replication metrics.
-    pub(crate) fn replication(&self, image: &Image) -> ReplicationReport {
-        ReplicationReport { withdrawn: self.withdrawals.count(), ..self.replicas.report(image) }
+    /// Describes the replicas whose log id follows `after`, in order.
+    pub(crate) fn replica_reports(&self, after: Option<LogId>, image: &Image) -> impl Iterator<Item = ReplicaReport> {
+        self.replicas.iter_after(after).map(move |it| it.report(image, self.withdrawals.is_withdrawn(it.log)))
     }
 
     /// Returns this broker's transaction metrics.
     pub(crate) fn transactions(&self) -> TransactionReport {
-        let max_last_stable_offset_lag = self.replicas.max_last_stable_offset_lag();
-        TransactionReport { max_last_stable_offset_lag, ..self.transactions.report() }
+        self.transactions.report()
     }
 
     /// Returns the leader's view of a partition, or `None` unless this broker leads it.
     pub(crate) fn leader_report(&self, log: LogId) -> Option<LeaderReport> {
-        self.replicas.get(log)?.leader_report()
+        let mut report = self.replicas.get(log)?.leader_report()?;
+        for fetch in self.fetches.idle_fetches(log) {
+            let times = report.caught_up.iter_mut().filter(|(node, _)| *node == fetch.node);
+            times.for_each(|(_, at)| *at = fetch.at.max(*at));
+        }
+        Some(report)
     }
 
     /// Describes all groups that this broker coordinates.
@@ -256,6 +274,10 @@ impl Broker {
                     self.cleaner.on_timer(log);
                     self.start_due_cleanings(cx);
                 }
+                Timer::CleanerThrottle => {
+                    self.cleaner.on_throttle_timer();
+                    self.start_due_cleanings(cx);
+                }
                 Timer::Flush(log) => {
                     if let Some(replica) = self.replicas.get_mut(log) {
                         replica.on_flush_timer(cx.now, cx.effects);
@@ -279,7 +301,7 @@ impl Broker {
                 Timer::IsrCheck => self.maybe_shrink_isr(cx),
                 Timer::Withdrawals => self.check_withdrawals(cx),
                 Timer::IsrRetry => self.retry_isr_proposals(),
-                Timer::Fetcher(leader) => self.fetchers.on_timer(leader),
+                Timer::Fetcher(id) => self.fetchers.on_timer(id),
             }
         }
     }

@@ -248,8 +248,8 @@ impl Broker {
             cx.timers.set(due, Timer::Flush(log));
         }
         self.complete(done, cx);
+        self.propagate_replica_changes();
         self.fetches.on_log_advanced(log, advance, &self.replicas, cx);
-        self.fetchers.log_changed(log);
         if advance.visible_bytes > 0 {
             self.continue_loading_shard(log, cx);
         }
@@ -265,18 +265,6 @@ impl Broker {
         }
         if let Some(error) = error {
             self.on_storage_error(&error, cx);
-        }
-    }
-
-    /// Applies retention to every online log, and expires idle producer ids and verifications.
-    pub(super) fn apply_retention(&mut self, cx: &mut Context<'_>) {
-        cx.timers.set(cx.now.mono.plus_ms(cx.config.log_retention_check_interval_ms.max(1)), Timer::Retention);
-        self.full_log_dirs.reset_needed_bytes();
-        let (now, producer_id_expiration_ms) = (cx.now.wall, cx.config.producer_id_expiration_ms);
-        for replica in self.replicas.iter_mut().filter(|replica| replica.is_online()) {
-            replica.expire_verifications(cx.now.mono);
-            let job = DiskJob::ApplyRetention { log: replica.log, now, producer_id_expiration_ms };
-            cx.effects.push(Effect::Disk(job));
         }
     }
 }

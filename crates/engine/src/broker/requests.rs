@@ -13,7 +13,7 @@ use crate::context::Context;
 use crate::controller::{ControllerRequest, Requester};
 use crate::event::{self, Caller};
 use crate::input::{Request, RequestId};
-use crate::metadata::{self, Cause, Image, View};
+use crate::metadata::{self, Cause, DeferredResponse, Image, View};
 use crate::query::{self, LogDirsRequest};
 use crate::replica::Replica;
 
@@ -79,6 +79,7 @@ impl Broker {
 
     /// Serves a Fetch from a consumer or follower. A follower's fetch also updates its replication progress.
     fn fetch(&mut self, request: &Request, body: FetchRequest, cx: &mut Context<'_>) {
+        self.propagate_replica_changes();
         if let Some(id) = self.fetches.begin(request, body, cx) {
             self.serve_fetch(id, cx);
         }
@@ -126,6 +127,9 @@ impl Broker {
     }
 
     pub(super) fn respond_from_image(&mut self, request: &Request, after_open: Vec<LogId>, cx: &mut Context<'_>) {
+        if after_open.is_empty() && DeferredResponse::try_defer(request, &self.properties, cx) {
+            return;
+        }
         let view = View { image: cx.image, config: &self.properties, request };
         let body = metadata::handle_read_request(view).expect(SAME_ROUTE);
         self.respond_after_open(request.id, body, after_open, cx);

@@ -3,10 +3,12 @@
 mod coordinator_loading;
 mod early_followers;
 mod health;
+mod idle_followers;
 mod isr_proposals;
 mod list_offsets;
 mod log_start;
 mod stalled_partitions;
+mod throttles;
 
 use alloc::boxed::Box;
 use alloc::vec;
@@ -81,7 +83,7 @@ impl Fixture {
     }
 
     fn respond(&mut self, call: &Call, body: impl Into<ResponseBody>) {
-        self.cluster.node.step(Input::PeerResponse(call.id, Some(Box::new(body.into()))));
+        self.cluster.node.step(Input::peer_response(call.id, Box::new(body.into())));
     }
 
     fn respond_to_fetch(&mut self, call: &Call, data: PartitionData) {
@@ -127,13 +129,18 @@ fn partition_data(high_watermark: i64, log_start_offset: i64) -> PartitionData {
     PartitionData { high_watermark, log_start_offset, ..Default::default() }
 }
 
-/// Fetches as a follower whose log holds `0..fetch_offset`.
-fn fetch_as(cluster: &mut Cluster, broker: i32, topic_id: TopicId, fetch_offset: i64) {
-    fetch_with_log_start(cluster, broker, topic_id, 0..fetch_offset);
+/// Appends one record to partition 0 of `orders`, with `acks=1`.
+fn produce(cluster: &mut Cluster) {
+    let mut batch = BatchBuilder::new();
+    batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
+    let records = Some(Records::Memory(batch.build()));
+    let partition_data = vec![PartitionProduceData { records, ..Default::default() }];
+    let topic_data = vec![TopicProduceData { name: "orders".into(), partition_data, ..Default::default() }];
+    cluster.node.request(9, ProduceRequest { acks: 1, timeout_ms: 1000, topic_data, ..Default::default() });
 }
 
-/// Fetches as a follower whose log holds the offsets in `log`.
-fn fetch_with_log_start(cluster: &mut Cluster, broker: i32, topic_id: TopicId, log: Range<i64>) {
+/// Builds a Fetch request from `broker`, whose log holds the offsets in `log`. It does not wait or use a session.
+fn follower_request(cluster: &Cluster, broker: i32, topic_id: TopicId, log: Range<i64>) -> FetchRequest {
     let replica_epoch = cluster.brokers[&broker].epoch;
     let replica_state = ReplicaState { replica_id: broker, replica_epoch, ..Default::default() };
     let partition = FetchPartition {
@@ -144,7 +151,18 @@ fn fetch_with_log_start(cluster: &mut Cluster, broker: i32, topic_id: TopicId, l
         ..Default::default()
     };
     let topics = vec![FetchTopic { topic_id, partitions: vec![partition], ..Default::default() }];
-    cluster.node.request(17, FetchRequest { replica_state, session_epoch: -1, topics, ..Default::default() });
+    FetchRequest { replica_state, session_epoch: -1, topics, ..Default::default() }
+}
+
+/// Fetches as a follower whose log holds `0..fetch_offset`.
+fn fetch_as(cluster: &mut Cluster, broker: i32, topic_id: TopicId, fetch_offset: i64) {
+    fetch_with_log_start(cluster, broker, topic_id, 0..fetch_offset);
+}
+
+/// Fetches as a follower whose log holds the offsets in `log`.
+fn fetch_with_log_start(cluster: &mut Cluster, broker: i32, topic_id: TopicId, log: Range<i64>) {
+    let request = follower_request(cluster, broker, topic_id, log);
+    cluster.node.request(17, request);
 }
 
 #[test]
@@ -271,12 +289,7 @@ fn replica_added_by_reassignment_leaves_isr_when_it_lags() {
     assert_eq!(cluster.reassign("orders", Some(vec![1, 2])), 0);
     fetch_as(&mut cluster, 2, topic_id, 0);
     assert_eq!(cluster.state("orders", 0).1, [1, 2]);
-    let mut batch = BatchBuilder::new();
-    batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
-    let records = Some(Records::Memory(batch.build()));
-    let partition_data = vec![PartitionProduceData { records, ..Default::default() }];
-    let topic_data = vec![TopicProduceData { name: "orders".into(), partition_data, ..Default::default() }];
-    cluster.node.request(9, ProduceRequest { acks: 1, timeout_ms: 1000, topic_data, ..Default::default() });
+    produce(&mut cluster);
     for _ in 0..20 {
         cluster.node.advance_with_ticks(3000);
         cluster.send_heartbeat(2);

@@ -31,7 +31,7 @@ use super::lifecycle::BrokerState;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::event::{Cause, EventKind};
-use crate::metadata::{HostedPartition, LOST_DIRECTORY, Partition};
+use crate::metadata::{HostedPartition, LOST_DIRECTORY, Partition, topic_config};
 use crate::replica::{Advance, Replica};
 
 /// The interval for measuring free space and for retrying rejected requests and failed disk jobs.
@@ -94,11 +94,6 @@ impl Withdrawals {
 
     pub(super) fn forget(&mut self, log: LogId) {
         self.states.remove(&log);
-    }
-
-    /// Returns the number of withdrawn replicas.
-    pub(super) fn count(&self) -> usize {
-        self.states.keys().filter(|log| self.is_withdrawn(**log)).count()
     }
 }
 
@@ -224,8 +219,11 @@ impl Broker {
             return;
         }
         let topic = cx.image.topics.by_id(log.topic_id);
-        let hosted = topic.and_then(|topic| HostedPartition::of(topic, log.partition, self.node));
-        match (hosted.and_then(|hosted| self.new_replica(&hosted, cx)), result) {
+        let replica = topic.and_then(|topic| {
+            let hosted = HostedPartition::of(topic, log.partition, self.node)?;
+            Some(self.new_replica(&hosted, topic_config(cx.image, &self.properties, topic), cx))
+        });
+        match (replica, result) {
             (Some(replica), Ok(state)) if state.created => {
                 cx.effects.push(Effect::Disk(DiskJob::Configure(log, replica.config.log.clone())));
                 self.cleaner.forget(log, cx.timers);

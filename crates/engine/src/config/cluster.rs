@@ -81,11 +81,17 @@ pub struct ReplicationConfig {
     pub fetch_wait_max_ms: i32,
     /// `replica.fetch.backoff.ms`: the maximum backoff after an error.
     pub fetch_backoff_ms: i64,
+    /// `num.replica.fetchers`: the number of connections over which a follower fetches from each leader.
+    pub fetchers_per_leader: u32,
     /// `replica.socket.timeout.ms`.
     pub socket_timeout_ms: i64,
     /// Whether `replica.selector.class` is Kafka's `RackAwareReplicaSelector`, which lets a consumer fetch from a
     /// follower in its own rack (KIP-392).
     pub has_rack_aware_selector: bool,
+    /// `leader.replication.throttled.rate`, in bytes per second (KIP-73).
+    pub leader_throttled_rate: i64,
+    /// `follower.replication.throttled.rate`, in bytes per second.
+    pub follower_throttled_rate: i64,
 }
 
 impl Reader<'_> {
@@ -174,8 +180,11 @@ impl Reader<'_> {
             fetch_min_bytes: int("replica.fetch.min.bytes"),
             fetch_wait_max_ms: int("replica.fetch.wait.max.ms"),
             fetch_backoff_ms: self.integer("replica.fetch.backoff.ms"),
+            fetchers_per_leader: self.unsigned("num.replica.fetchers"),
             socket_timeout_ms: self.integer("replica.socket.timeout.ms"),
             has_rack_aware_selector: self.text("replica.selector.class").as_deref() == Some(RACK_AWARE),
+            leader_throttled_rate: self.integer("leader.replication.throttled.rate"),
+            follower_throttled_rate: self.integer("follower.replication.throttled.rate"),
         }
     }
 }

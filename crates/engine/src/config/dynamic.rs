@@ -10,11 +10,15 @@ pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = "ottla.transaction.state.
 /// The property that sets whether the controller adds replicas to the schema registry's topic as brokers join.
 pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = "ottla.registry.topic.auto.replication.enable";
 
-const RECONFIGURABLE: [&str; 9] = [
+const RECONFIGURABLE: [&str; 13] = [
+    "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
+    "leader.replication.throttled.rate",
     "log.cleaner.backoff.ms",
     "log.cleaner.dedupe.buffer.size",
+    "log.cleaner.io.max.bytes.per.second",
     "log.cleaner.threads",
+    "num.replica.fetchers",
     OFFSETS_AUTO_REPLICATION,
     "producer.id.expiration.ms",
     SCHEMAS_AUTO_REPLICATION,
@@ -36,8 +40,12 @@ impl NodeConfig {
         changed.groups.consumer.assignment_interval_ms = reader.assignment_interval_ms();
         changed.log_cleaner_backoff_ms = reader.integer("log.cleaner.backoff.ms");
         changed.log_cleaner_dedupe_buffer_size = reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs();
+        changed.log_cleaner_io_max_bytes_per_second = reader.double("log.cleaner.io.max.bytes.per.second");
         changed.log_cleaner_threads = reader.unsigned("log.cleaner.threads");
         changed.producer_id_expiration_ms = reader.integer("producer.id.expiration.ms");
+        changed.replication.fetchers_per_leader = reader.unsigned("num.replica.fetchers");
+        changed.replication.leader_throttled_rate = reader.integer("leader.replication.throttled.rate");
+        changed.replication.follower_throttled_rate = reader.integer("follower.replication.throttled.rate");
         changed.transactions.is_verification_enabled = reader.transactions().is_verification_enabled;
         changed
     }

@@ -15,7 +15,7 @@ use ottla_protocol::records::{Compression, SchemaRule, SubjectNameStrategy, Targ
 
 use super::key::{ConfigKey, Unit};
 use super::value::ConfigValue;
-use super::{ConfigType, schema_validation, topic};
+use super::{ConfigType, ThrottledReplicas, schema_validation, topic};
 
 /// Unparsed config values by name.
 pub type ConfigMap = BTreeMap<String, String>;
@@ -170,6 +170,10 @@ pub struct TopicConfig {
     pub key_schema: Option<SchemaRule>,
     /// How values are validated against the schema registry, if at all.
     pub value_schema: Option<SchemaRule>,
+    /// `leader.replication.throttled.replicas`, or `None` if the list is empty.
+    pub leader_throttled_replicas: Option<Arc<ThrottledReplicas>>,
+    /// `follower.replication.throttled.replicas`, or `None` if the list is empty.
+    pub follower_throttled_replicas: Option<Arc<ThrottledReplicas>>,
 }
 
 /// The topic configs that the controller needs for leader election.
@@ -233,7 +237,14 @@ impl TopicReader<'_> {
             max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),
             key_schema: self.schema_rule(schema_validation::FOR_KEYS),
             value_schema: self.schema_rule(schema_validation::FOR_VALUES),
+            leader_throttled_replicas: self.throttled_replicas("leader.replication.throttled.replicas"),
+            follower_throttled_replicas: self.throttled_replicas("follower.replication.throttled.replicas"),
         }
+    }
+
+    fn throttled_replicas(&self, name: &str) -> Option<Arc<ThrottledReplicas>> {
+        let items = Some(self.list(name)).filter(|items| !items.is_empty())?;
+        Some(Arc::new(ThrottledReplicas::parse(&items).expect("the validator uses the same parser")))
     }
 
     fn schema_rule(&self, [id_validation, strategy, payload_validation]: [&str; 3]) -> Option<SchemaRule> {

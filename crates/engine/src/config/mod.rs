@@ -22,6 +22,7 @@ mod registry;
 mod schema_validation;
 mod security;
 mod security_keys;
+mod throttled_replicas;
 pub mod topic;
 mod transactions;
 mod value;
@@ -41,6 +42,7 @@ pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, ch
 pub use registry::RegistryConfig;
 pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
 pub use security_keys::is_security_property;
+pub use throttled_replicas::ThrottledReplicas;
 pub use transactions::TransactionsConfig;
 pub use value::ConfigValue;
 

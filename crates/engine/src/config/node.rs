@@ -156,6 +156,8 @@ pub struct NodeConfig {
     pub http_listener: Option<(String, u16)>,
     /// `ottla.http.allowed.hosts`.
     pub http_allowed_hosts: Vec<String>,
+    /// `ottla.metrics.max.series`.
+    pub metrics_max_series: u32,
     /// `fetch.max.bytes`.
     pub fetch_max_bytes: u32,
     /// `max.incremental.fetch.session.cache.slots`.
@@ -170,6 +172,8 @@ pub struct NodeConfig {
     pub log_cleaner_enable: bool,
     /// `log.cleaner.threads`: the number of logs compacted concurrently.
     pub log_cleaner_threads: u32,
+    /// `log.cleaner.io.max.bytes.per.second`, shared by all cleaner threads.
+    pub log_cleaner_io_max_bytes_per_second: f64,
     /// `log.cleaner.backoff.ms`.
     pub log_cleaner_backoff_ms: i64,
     /// `log.cleaner.dedupe.buffer.size`, in bytes, shared by all cleaner threads.
@@ -269,6 +273,7 @@ impl NodeConfig {
             request_memory_max_bytes: reader.request_memory_max_bytes(),
             http_listener,
             http_allowed_hosts,
+            metrics_max_series: reader.unsigned("ottla.metrics.max.series"),
             fetch_max_bytes: reader.unsigned("fetch.max.bytes"),
             max_incremental_fetch_session_cache_slots: reader.unsigned("max.incremental.fetch.session.cache.slots"),
             max_request_partition_size_limit: reader.unsigned("max.request.partition.size.limit"),
@@ -276,6 +281,7 @@ impl NodeConfig {
             log_retention_check_interval_ms: reader.integer("log.retention.check.interval.ms"),
             log_cleaner_enable: reader.boolean("log.cleaner.enable"),
             log_cleaner_threads: reader.unsigned("log.cleaner.threads"),
+            log_cleaner_io_max_bytes_per_second: reader.double("log.cleaner.io.max.bytes.per.second"),
             log_cleaner_backoff_ms: reader.integer("log.cleaner.backoff.ms"),
             log_cleaner_dedupe_buffer_size: u64::try_from(reader.integer("log.cleaner.dedupe.buffer.size"))
                 .unwrap_or(0),
@@ -311,6 +317,11 @@ impl Reader<'_> {
             Some(ConfigValue::Boolean(_) | ConfigValue::Double(_) | ConfigValue::List(_) | ConfigValue::Text(_))
             | None => -1,
         }
+    }
+
+    pub(super) fn double(&self, name: &str) -> f64 {
+        let Some(ConfigValue::Double(value)) = self.value(name) else { unreachable!("{name} has a double default") };
+        value
     }
 
     pub(super) fn unsigned(&self, name: &str) -> u32 {

@@ -40,6 +40,8 @@ pub struct SecurityConfig {
     pub reload_interval_ms: u32,
     /// The users in `ottla.sasl.scram.bootstrap.credentials`. Set by the driver, because salts are random.
     pub bootstrap_credentials: Vec<(String, ScramCredential)>,
+    /// Whether that property is set. An empty value means that other nodes of the cluster have the credentials.
+    pub uses_bootstrap_credentials: bool,
     /// How the HTTP endpoint is secured.
     pub http: HttpSecurity,
     /// How the schema registry is secured.
@@ -113,6 +115,7 @@ impl Reader<'_> {
             sasl_max_receive_bytes: self.unsigned("sasl.server.max.receive.size"),
             reload_interval_ms: self.unsigned("ottla.ssl.reload.interval.ms"),
             bootstrap_credentials: Vec::new(),
+            uses_bootstrap_credentials: properties.contains_key("ottla.sasl.scram.bootstrap.credentials"),
             http: self.http_security("ottla.http.security.protocol", listeners),
             registry: self.http_security("ottla.registry.security.protocol", listeners),
             http_anonymous: self.list("ottla.http.anonymous.access"),

@@ -130,14 +130,14 @@ fn properties_are_validated_individually() {
         ("transaction.two.phase.commit.enable", "true"),
         ("authorizer.class.name", STANDARD_AUTHORIZER),
         ("num.io.threads", "16"),
-        ("log.cleaner.io.max.bytes.per.second", "1000000"),
+        ("log.dir.failure.timeout.ms", "1000"),
         ("principal.builder.class", "com.example.Builder"),
     ]));
     let keys = |errors: &[ConfigError]| errors.iter().map(|error| error.key.clone()).collect::<Vec<_>>();
     assert_eq!(keys(&report.errors), ["num.partitions", "principal.builder.class"]);
     assert_eq!(
         keys(&report.warnings),
-        ["log.cleaner.io.max.bytes.per.second", "num.partitons", "transaction.two.phase.commit.enable"]
+        ["log.dir.failure.timeout.ms", "num.partitons", "transaction.two.phase.commit.enable"]
     );
 }
 

@@ -5,7 +5,7 @@
 use alloc::format;
 
 use super::ConfigType::{Boolean, Double, Int, List, Long, String};
-use super::Status::{NoEffect, Supported, Unsupported};
+use super::Status::{Supported, Unsupported};
 use super::Validator::{Any, AtLeast, Between, BetweenOr, Fraction, ListOf, OneOf, ThrottledReplicas};
 use super::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
 
@@ -117,10 +117,9 @@ pub const KEYS: &[ConfigKey] = &[
         List,
         "",
         ThrottledReplicas,
-        NoEffect,
+        Supported,
         &[],
-        "Replicas throttled on the follower side, as partition:broker pairs or * for all. Ottla stores this value but \
-         does not throttle.",
+        "Replicas that follower.replication.throttled.rate applies to, as partition:broker pairs or * for all.",
     ),
     key(
         "index.interval.bytes",
@@ -136,10 +135,9 @@ pub const KEYS: &[ConfigKey] = &[
         List,
         "",
         ThrottledReplicas,
-        NoEffect,
+        Supported,
         &[],
-        "Replicas throttled on the leader side, as partition:broker pairs or * for all. Ottla stores this value but \
-         does not throttle.",
+        "Replicas that leader.replication.throttled.rate applies to, as partition:broker pairs or * for all.",
     ),
     key(
         "local.retention.bytes",

@@ -124,6 +124,7 @@ impl ConfigKey {
     fn check_range(&self, value: &ConfigValue) -> Result<(), String> {
         match (self.validator, value) {
             (Validator::AtLeast(min), ConfigValue::Integer(n)) if *n < min => Err(format!("at least {min}")),
+            (Validator::AtLeast(min), ConfigValue::Double(n)) if *n < min as f64 => Err(format!("at least {min}")),
             (Validator::Between(min, max), ConfigValue::Integer(n)) if !(min..=max).contains(n) => {
                 Err(format!("from {min} to {max}"))
             }
@@ -171,15 +172,8 @@ fn check_items(names: &[&str], items: &[String]) -> Result<(), String> {
 }
 
 fn check_throttled(items: &[String]) -> Result<(), String> {
-    let is_pair = |item: &String| {
-        item.split_once(':')
-            .is_some_and(|(partition, broker)| partition.parse::<u32>().is_ok() && broker.parse::<u32>().is_ok())
-    };
-    if items.iter().all(is_pair) || (items.len() == 1 && items[0] == "*") {
-        Ok(())
-    } else {
-        Err("*, or partition:broker pairs separated by commas".to_owned())
-    }
+    let expected = || "*, or partition:broker pairs separated by commas".to_owned();
+    super::ThrottledReplicas::parse(items).map(drop).ok_or_else(expected)
 }
 
 /// The client attributes that a metrics subscription can match on (KIP-714).

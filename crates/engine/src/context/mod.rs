@@ -5,6 +5,7 @@ mod responses;
 mod timers;
 
 use alloc::boxed::Box;
+use alloc::sync::Arc;
 
 use ottla_protocol::log::Ticket;
 use ottla_protocol::messages::ResponseBody;
@@ -37,8 +38,8 @@ impl Tickets {
 /// The time, configuration, metadata and output buffers of one step.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
-    pub(crate) config: &'a NodeConfig,
-    pub(crate) image: &'a Image,
+    pub(crate) config: &'a Arc<NodeConfig>,
+    pub(crate) image: &'a Arc<Image>,
     pub(crate) effects: &'a mut Effects,
     pub(crate) events: Events<'a>,
     pub(crate) tickets: &'a mut Tickets,

@@ -56,7 +56,7 @@ impl Requests {
         self.amendments.insert(id, (origin, amendment));
     }
 
-    pub(super) fn take_amendment(&mut self, id: RequestId) -> Option<(Arc<Origin>, Amendment)> {
+    pub(crate) fn take_amendment(&mut self, id: RequestId) -> Option<(Arc<Origin>, Amendment)> {
         self.amendments.remove(&id)
     }
 

@@ -2,19 +2,21 @@
 
 use alloc::collections::BTreeSet;
 
-use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::LogId;
 
 use crate::input::RequestId;
+use crate::peer::FetcherId;
 use crate::time::Mono;
 
 /// The action to take when a timer fires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Timer {
-    /// Apply retention to all logs.
+    /// Apply retention to the next slice of logs.
     Retention,
     /// Check whether a log needs compaction.
     Clean(LogId),
+    /// Check whether the cleaner's I/O limit allows further jobs.
+    CleanerThrottle,
     /// Flush a log because `flush.ms` has elapsed.
     Flush(LogId),
     /// Retry opening or reopening a log after a full disk.
@@ -31,8 +33,8 @@ pub(crate) enum Timer {
     Withdrawals,
     /// Resend the ISR proposals whose outcome is unknown.
     IsrRetry,
-    /// Wake the fetcher for this leader after a backoff or grace period.
-    Fetcher(NodeId),
+    /// Wake a replica fetcher after a backoff or grace period.
+    Fetcher(FetcherId),
     /// Time out a Produce request.
     Produce(RequestId),
     /// Complete a Fetch request whose `max_wait_ms` has elapsed.

@@ -28,6 +28,7 @@ use ottla_protocol::messages::alter_partition_response::{AlterPartitionResponse,
 use super::Controller;
 use super::leadership::Excluded;
 use super::partition_change::Preference;
+use crate::config::ElectionConfig;
 use crate::metadata::{NO_LEADER, Partition, node_ids_to_wire};
 
 impl Controller {
@@ -37,10 +38,11 @@ impl Controller {
             Err(code) => return AlterPartitionResponse { error_code: code.code(), ..Default::default() },
         };
         let mut topics = Vec::with_capacity(request.topics.len());
+        let mut shared = None;
         for topic in &request.topics {
             let mut partitions = Vec::with_capacity(topic.partitions.len());
             for proposal in &topic.partitions {
-                let state = self.alter_partition(node, topic.topic_id, proposal);
+                let state = self.alter_partition(node, topic.topic_id, proposal, &mut shared);
                 partitions.push(state.unwrap_or_else(|code| PartitionData {
                     partition_index: proposal.partition_index,
                     error_code: code.code(),
@@ -57,6 +59,7 @@ impl Controller {
         node: NodeId,
         topic_id: TopicId,
         proposal: &Proposal,
+        shared: &mut Option<ElectionConfig>,
     ) -> Result<PartitionData, ErrorCode> {
         let id = PartitionId::new(proposal.partition_index);
         let topic = self.image.topics.by_id(topic_id).ok_or(ErrorCode::UnknownTopicId)?;
@@ -68,7 +71,7 @@ impl Controller {
             leader_recovery_state: proposal.leader_recovery_state,
             ..partition.clone()
         };
-        let config = self.election_config(topic, &mut None);
+        let config = self.election_config(topic, shared);
         let change = self.plan_change(topic, id, next, config, Preference::Leader, Excluded::default());
         if let Some(change) = change {
             self.emit(change);

@@ -46,11 +46,28 @@ impl Controller {
             by_user.insert(user, alteration);
         }
         let results = by_user.into_iter().map(|(user, alteration)| {
-            let outcome = self.check_record_limit(1).and(alteration).map(|record| self.emit(record));
+            let outcome = self.check_record_limit(1).and(alteration).and_then(|record| {
+                self.check_last_user(&record)?;
+                self.emit(record);
+                Ok(())
+            });
             let (error_code, error_message) = outcome_to_wire(outcome);
             AlterUserScramCredentialsResult { user: user.into(), error_code, error_message, ..Default::default() }
         });
         AlterUserScramCredentialsResponse { results: results.collect(), ..Default::default() }
+    }
+
+    /// Rejects deleting a credential of the last user, because the bootstrap passwords are valid in a cluster without
+    /// users. This covers all of the user's mechanisms, so that an attempt to delete the user leaves it intact.
+    fn check_last_user(&self, record: &MetadataRecord) -> Result<(), ApiError> {
+        let is_deletion = matches!(record, MetadataRecord::RemoveUserScramCredentialRecord(_));
+        let has_one_user = self.image.security.users().nth(1).is_none();
+        if is_deletion && has_one_user && self.config.security.uses_bootstrap_credentials {
+            let message = "Deleting the last SCRAM user would make the bootstrap passwords (--secure or \
+                           ottla.sasl.scram.bootstrap.credentials) valid again. Create another user first.";
+            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
+        }
+        Ok(())
     }
 
     fn check_deletion(&self, deletion: &ScramCredentialDeletion) -> Alteration {

@@ -40,7 +40,7 @@ impl Controller {
     }
 
     fn alter_entity(&mut self, entry: &EntryData, validate_only: bool) -> Result<(), ApiError> {
-        let entity = read_entity(entry)?;
+        let entity = self.image.security.quotas().as_stored(read_entity(entry)?);
         let mut keys = BTreeSet::new();
         let mut records = Vec::new();
         for op in &entry.ops {

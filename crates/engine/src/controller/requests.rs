@@ -144,7 +144,12 @@ impl Controller {
         let base_offset = operation.base_offset;
         let can_be_large = matches!(
             request.body,
-            RequestBody::BrokerRegistration(_) | RequestBody::BrokerHeartbeat(_) | RequestBody::ElectLeaders(_)
+            RequestBody::BrokerRegistration(_)
+                | RequestBody::BrokerHeartbeat(_)
+                | RequestBody::UnregisterBroker(_)
+                | RequestBody::AlterPartition(_)
+                | RequestBody::AssignReplicasToDirs(_)
+                | RequestBody::ElectLeaders(_)
         );
         let batches = if can_be_large { Batches::Several } else { Batches::One };
         match self.append_emitted(batches, committed, now, raft, effects) {

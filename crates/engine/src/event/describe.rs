@@ -573,6 +573,7 @@ mod tests {
             bytes: 90,
             segment: Offset::ZERO,
             producer_id: None,
+            is_fetched: false,
         };
         assert_eq!(
             (kind.name(), kind.subject().as_str(), kind.level()),

@@ -36,6 +36,17 @@ pub enum GroupChange {
     Consumer(consumer_group::Change),
 }
 
+impl GroupChange {
+    /// Returns whether the group has become stable.
+    #[must_use]
+    pub const fn completes_rebalance(&self) -> bool {
+        matches!(
+            self,
+            Self::Classic(classic_group::Change::Stable { .. }) | Self::Consumer(consumer_group::Change::Stable { .. })
+        )
+    }
+}
+
 /// Why records were deleted from the start of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExpiryReason {
@@ -132,6 +143,8 @@ pub enum EventKind {
         segment: Offset,
         /// The producer id, if the producer is idempotent.
         producer_id: Option<ProducerId>,
+        /// Whether a follower fetched the records from its leader.
+        is_fetched: bool,
     },
     /// A log rolled a new segment (`log.rolled`).
     LogRolled {

@@ -17,12 +17,18 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::log::LogId;
 
-use super::{Fetch, Fetches, PartitionRequest, Slot, TopicKey};
-use crate::context::Context;
+use super::plan::View;
+use super::requester::Requester;
+use super::{Fetches, PartitionRequest, SHORT_WAIT_MS, Slot, TopicKey};
+use crate::context::{Context, Timer};
 use crate::input::RequestId;
 use crate::replica::Replicas;
 
-impl Fetch {
+/// A larger request is completed rather than served again. Serving it again for each of its logs that opens would take
+/// quadratic time.
+const MAX_RETRIED_SLOTS: usize = 100;
+
+impl Requester {
     /// Returns the log to wait for after a lookup failed with `code`, or `None` if waiting would not help.
     ///
     /// Only requests with topic ids (version 13 and later) wait. Brokers use topic ids at every supported
@@ -53,7 +59,7 @@ impl Fetch {
     /// Returns whether a waiting partition can now be served or rejected for good.
     pub(super) fn is_wait_over(&self, slot: &Slot, replicas: &Replicas, cx: &Context<'_>) -> bool {
         let still_awaits = || {
-            let code = self.look_up(&slot.request, replicas, cx).err();
+            let code = self.look_up(&slot.request, View::of(replicas, cx)).err();
             code.is_some_and(|code| self.awaited_log(&slot.request, code, replicas).is_some())
         };
         slot.awaits.is_some() && !still_awaits()
@@ -65,14 +71,30 @@ impl Fetches {
     /// must [serve](Self::serve) them like new requests.
     pub(crate) fn take_awaiting(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) -> Vec<RequestId> {
         let ids = self.awaiting.get(&log).into_iter().flatten().copied();
+        let is_large = |id: &RequestId| self.pending.get(id).is_some_and(|fetch| fetch.slots.len() > MAX_RETRIED_SLOTS);
+        let (large, small): (Vec<_>, Vec<_>) = ids.partition(is_large);
+        for id in large {
+            self.complete_soon(id, cx);
+        }
         let is_ready = |id: &RequestId| {
             let fetch = self.pending.get(id);
-            fetch.is_some_and(|fetch| fetch.slots.iter().any(|slot| fetch.is_wait_over(slot, replicas, cx)))
+            fetch.is_some_and(|fetch| fetch.slots.iter().any(|slot| fetch.requester.is_wait_over(slot, replicas, cx)))
         };
-        let ready: Vec<RequestId> = ids.filter(is_ready).collect();
+        let ready: Vec<RequestId> = small.into_iter().filter(is_ready).collect();
         for id in &ready {
             self.unpark(*id, cx);
         }
         ready
+    }
+
+    fn complete_soon(&mut self, id: RequestId, cx: &mut Context<'_>) {
+        let soon = cx.now.mono.plus_ms(SHORT_WAIT_MS);
+        if let Some(fetch) = self.pending.get_mut(&id)
+            && let Some(deadline) = fetch.deadline.filter(|deadline| *deadline > soon)
+        {
+            cx.timers.cancel(deadline, Timer::Fetch(id));
+            fetch.limit_wait(soon);
+            cx.timers.set(soon, Timer::Fetch(id));
+        }
     }
 }

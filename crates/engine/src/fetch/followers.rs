@@ -2,19 +2,16 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
+use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::FetchRequest;
 
-use super::{Fetch, Fetches};
+use super::plan::{PartitionLookup, View};
+use super::{Fetches, PartitionRequest, Slot};
 use crate::context::Context;
 use crate::input::RequestId;
 use crate::metadata::Image;
-use crate::replica::{FetchIsolation, FollowerPosition, Replica, Replicas};
-
-/// The first version that lets consumers read from a follower (KIP-392).
-const FIRST_VERSION_WITH_RACK: i16 = 11;
+use crate::replica::{FollowerPosition, Replicas};
 
 /// The follower that sent a fetch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,40 +31,27 @@ impl Follower {
         NodeId::from_wire(id).map(|node| Self { node, broker_epoch })
     }
 
-    /// Returns whether the follower is eligible for the ISR according to this node's metadata (KIP-841, KIP-903).
-    pub(super) fn is_eligible(self, image: &Image) -> bool {
-        image.may_lead(self.node, self.broker_epoch)
-    }
-}
-
-impl Fetch {
-    /// Returns the fetch isolation. Followers read up to the log end offset, and consumers read only committed records.
-    pub(super) const fn fetch_isolation(&self) -> FetchIsolation {
-        match self.follower {
-            Some(_) => FetchIsolation::LogEnd,
-            None => FetchIsolation::Committed(self.isolation),
-        }
-    }
-
-    /// Returns the local replica if it may serve this fetch. The replica must be the leader, unless the fetch comes
-    /// from a consumer that supports follower fetching (KIP-392).
-    pub(super) fn replica_for<'a>(
-        &self,
-        log: LogId,
-        epoch: Option<LeaderEpoch>,
-        replicas: &'a Replicas,
-    ) -> Result<&'a Replica, ErrorCode> {
-        if self.follower.is_none() && self.version >= FIRST_VERSION_WITH_RACK {
-            replicas.get_readable(log, epoch)
-        } else {
-            replicas.get_leader(log, epoch)
+    /// Returns the position that the follower reports for one partition.
+    pub(super) fn position(
+        self,
+        request: &PartitionRequest,
+        found: &PartitionLookup,
+        image: &Image,
+    ) -> FollowerPosition {
+        FollowerPosition {
+            node: self.node,
+            broker_epoch: self.broker_epoch,
+            log_end_offset: found.from,
+            log_start_offset: Offset::from_wire(request.log_start_offset).unwrap_or_default(),
+            // KIP-841, KIP-903.
+            is_eligible: image.may_lead(self.node, self.broker_epoch),
         }
     }
 }
 
 impl Fetches {
-    /// Returns the follower's position in each partition where its log has not diverged from the leader's. Returns
-    /// nothing for a consumer.
+    /// Returns the follower's position in each active partition where its log has not diverged from the leader's.
+    /// Returns nothing for a consumer.
     pub(crate) fn positions(
         &self,
         id: RequestId,
@@ -75,18 +59,10 @@ impl Fetches {
         cx: &Context<'_>,
     ) -> Vec<(LogId, FollowerPosition)> {
         let Some(fetch) = self.pending.get(&id) else { return Vec::new() };
-        let Some(follower) = fetch.follower else { return Vec::new() };
-        let is_eligible = follower.is_eligible(cx.image);
-        let position = |slot: &super::Slot| {
-            let found = fetch.look_up(&slot.request, replicas, cx).ok().filter(|found| found.redirect.is_none())?;
-            let position = FollowerPosition {
-                node: follower.node,
-                broker_epoch: follower.broker_epoch,
-                log_end_offset: found.from,
-                log_start_offset: Offset::from_wire(slot.request.log_start_offset).unwrap_or_default(),
-                is_eligible,
-            };
-            Some((found.log, position))
+        let Some(follower) = fetch.requester.follower else { return Vec::new() };
+        let position = |slot: &Slot| {
+            let found = fetch.requester.look_up(&slot.request, View::of(replicas, cx)).ok()?;
+            found.redirect.is_none().then(|| (found.log, follower.position(&slot.request, &found, cx.image)))
         };
         fetch.slots.iter().filter_map(position).collect()
     }

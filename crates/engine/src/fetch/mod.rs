@@ -9,119 +9,44 @@
 //! - A `Parked` request is handled as a new request when this node's metadata catches up with the follower's, or the
 //!   log that the follower waits for has opened ([`early_followers`]).
 //!
-//! A parked request does not poll. It counts down its missing bytes as its partitions advance.
+//! A parked request does not poll. It counts down its missing bytes as its partitions advance. A request in a session
+//! does not visit the session's [`idle`] partitions.
 
-mod authorization;
 mod early_followers;
 mod followers;
+mod idle;
 mod plan;
 mod readers;
+mod request;
+mod requester;
 mod response;
 mod session;
+mod session_cache;
 #[cfg(test)]
 mod tests;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::String;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
 use ottla_protocol::log::{DiskJob, LogId, ReadSlice, StorageError, Ticket};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
-use crate::event::Isolation;
 use crate::input::{Request, RequestId};
-use crate::metadata::TopicRef;
-use crate::replica::{Advance, Replicas};
+use crate::replica::{Advance, Replica, Replicas, Throttle};
 use crate::time::Mono;
 
-use followers::Follower;
-use plan::PartitionLookup;
+pub(crate) use plan::View;
+
 use readers::{Reader, Readers};
-use session::{ResolvedSession, SessionCache, SessionUse};
+use request::{Fetch, PartitionKey, PartitionRequest, Slot, Stage, TopicKey};
+use requester::Requester;
+use session_cache::{SessionCache, SessionUse};
 
-/// Identifies a topic: by id since version 13, by name before that.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum TopicKey {
-    Name(Arc<str>),
-    Id(TopicId),
-}
-
-impl TopicKey {
-    fn to_ref(&self) -> TopicRef<'_> {
-        match self {
-            Self::Name(name) => TopicRef::Name(name),
-            Self::Id(id) => TopicRef::Id(*id),
-        }
-    }
-}
-
-/// The fetch parameters for one partition.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct PartitionRequest {
-    topic: TopicKey,
-    partition: i32,
-    fetch_offset: i64,
-    max_bytes: u32,
-    current_leader_epoch: Option<LeaderEpoch>,
-    /// The epoch of the client's last fetched record, if it sends one.
-    last_epoch: Option<LeaderEpoch>,
-    /// The follower's log start offset.
-    log_start_offset: i64,
-}
-
-/// One partition of a request.
-#[derive(Debug)]
-struct Slot {
-    request: PartitionRequest,
-    /// The error for a partition that the client may not read.
-    denial: Option<ErrorCode>,
-    lookup: Result<PartitionLookup, ErrorCode>,
-    /// The log that this partition waits for, if any. A partition waits if the follower has newer metadata than this
-    /// node, or if the log is still being opened or truncated. While it waits, the error in `lookup` is not returned.
-    awaits: Option<LogId>,
-    read: Option<ReadSlice>,
-}
-
-#[derive(Debug)]
-enum Stage {
-    Reading {
-        /// The index of the slot for each read.
-        slots: Vec<usize>,
-        /// Whether to respond after this read even if it returns less than `min_bytes`.
-        is_final: bool,
-    },
-    Parked {
-        /// The bytes still needed to reach `min_bytes`.
-        missing_bytes: u64,
-    },
-}
-
-/// A Fetch request in flight.
-#[derive(Debug)]
-struct Fetch {
-    version: i16,
-    listener: Arc<str>,
-    reader: Reader,
-    isolation: Isolation,
-    /// `None` for a consumer.
-    follower: Option<Follower>,
-    /// The consumer's `client.rack`; empty if it is not set.
-    rack: String,
-    min_bytes: u64,
-    max_bytes: u64,
-    arrived: Mono,
-    /// When `max_wait_ms` elapses; `None` if the request does not wait.
-    deadline: Option<Mono>,
-    session: SessionUse,
-    slots: Vec<Slot>,
-    stage: Stage,
-}
+/// The wait of a request that should complete soon, but whose repetition is too costly for a busy loop.
+const SHORT_WAIT_MS: i64 = 10;
 
 /// All Fetch requests in flight, and the fetch session cache.
 #[derive(Debug)]
@@ -136,6 +61,8 @@ pub(crate) struct Fetches {
     awaiting: BTreeMap<LogId, BTreeSet<RequestId>>,
     sessions: SessionCache,
     readers: Readers,
+    /// Limits the bytes that throttled replicas send to followers: `leader.replication.throttled.rate`.
+    pub(crate) throttle: Throttle,
 }
 
 impl Fetches {
@@ -147,6 +74,7 @@ impl Fetches {
             awaiting: BTreeMap::new(),
             sessions: SessionCache::new(session_slots, seed),
             readers: Readers::default(),
+            throttle: Throttle::default(),
         }
     }
 
@@ -158,46 +86,30 @@ impl Fetches {
         mut body: FetchRequest,
         cx: &mut Context<'_>,
     ) -> Option<RequestId> {
-        let follower = Follower::of(request.version, &body);
-        let rack = core::mem::take(&mut body.rack_id);
-        let isolation = if body.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
+        let requester = Requester::of(request, &mut body, cx);
         let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(u64::from(cx.config.fetch_max_bytes));
         let min_bytes = u64::try_from(body.min_bytes).unwrap_or(0).min(max_bytes);
         let deadline = (body.max_wait_ms > 0).then(|| cx.now.mono.plus_ms(i64::from(body.max_wait_ms)));
-        let (session, requests) = match self.sessions.resolve(body, request.version, cx.now.mono) {
-            Ok(ResolvedSession { session, requests }) => (session, requests),
+        let (session, partitions) = match self.sessions.resolve(request.id, body, &requester, cx.now.mono) {
+            Ok(resolved) => resolved,
             Err(code) => {
                 let response = FetchResponse { error_code: code.code(), ..Default::default() };
                 cx.respond(request.id, ResponseBody::Fetch(response));
                 return None;
             }
         };
-        let slots = requests
-            .into_iter()
-            .map(|partition| Slot {
-                request: partition,
-                denial: None,
-                lookup: Err(ErrorCode::UnknownServerError),
-                awaits: None,
-                read: None,
-            })
-            .collect();
         let mut fetch = Fetch {
-            version: request.version,
-            listener: request.origin.listener.clone(),
+            requester,
             reader: Reader { client_id: request.client_id.clone(), peer: request.origin.peer.clone() },
-            isolation,
-            follower,
-            rack,
             min_bytes,
             max_bytes,
             arrived: cx.now.mono,
             deadline,
             session,
-            slots,
-            stage: Stage::Parked { missing_bytes: 0 },
+            slots: Vec::new(),
+            stage: Stage::Ready,
         };
-        fetch.authorize(&request.origin, cx);
+        fetch.add_partitions(partitions, cx);
         self.pending.insert(request.id, Box::new(fetch));
         Some(request.id)
     }
@@ -211,18 +123,27 @@ impl Fetches {
     /// Looks up every partition and starts the reads. If there is nothing to read, completes or parks the request.
     fn try_complete(&mut self, id: RequestId, is_final: bool, replicas: &Replicas, cx: &mut Context<'_>) {
         let Some(fetch) = self.pending.get_mut(&id) else { return };
-        let reads = fetch.plan(replicas, cx);
-        // An error, a diverging epoch or a preferred read replica is returned without waiting for `min_bytes`.
-        let is_urgent =
-            |slot: &Slot| slot.lookup.as_ref().map_or(slot.awaits.is_none(), |found| found.redirect.is_some());
-        let is_final = is_final || fetch.slots.is_empty() || fetch.slots.iter().any(is_urgent);
+        let has_backlog = self.sessions.session_of(fetch.session).is_some_and(|session| {
+            fetch.add_partitions(session.list_activated(fetch.slots.len()), cx);
+            session.has_backlog
+        });
+        let is_over_rate = fetch.requester.follower.is_some() && self.throttle.is_exceeded(cx.now.mono);
+        let reads = fetch.plan(View::of(replicas, cx), is_over_rate);
+        if reads.is_throttled {
+            fetch.limit_wait(self.throttle.available_at(cx.now.mono));
+        }
+        if has_backlog {
+            fetch.limit_wait(cx.now.mono.plus_ms(SHORT_WAIT_MS));
+        }
+        let is_empty = fetch.slots.is_empty() && fetch.session == SessionUse::None;
+        let is_final = is_final || is_empty || fetch.slots.iter().any(Slot::is_urgent);
         if !reads.jobs.is_empty() {
             let ticket = cx.tickets.next();
             fetch.stage = Stage::Reading { slots: reads.slots, is_final };
             self.by_ticket.insert(ticket, id);
             cx.effects.push(Effect::Disk(DiskJob::Read(ticket, reads.jobs)));
         } else if is_final || fetch.min_bytes == 0 {
-            self.finish(id, cx);
+            self.finish(id, replicas, cx);
         } else {
             self.park(id, 0, replicas, cx);
         }
@@ -254,7 +175,7 @@ impl Fetches {
         let size_bytes = fetch.size_bytes();
         let is_expired = fetch.deadline.is_none_or(|deadline| deadline <= cx.now.mono);
         if is_final || failed || is_expired || size_bytes >= fetch.min_bytes {
-            self.finish(id, cx);
+            self.finish(id, replicas, cx);
         } else {
             self.park(id, size_bytes, replicas, cx);
         }
@@ -263,21 +184,24 @@ impl Fetches {
     /// Parks a request that has read only `size_bytes`. If a partition changed during the read, retries instead.
     fn park(&mut self, id: RequestId, size_bytes: u64, replicas: &Replicas, cx: &mut Context<'_>) {
         let Some(fetch) = self.pending.get_mut(&id) else { return };
-        if fetch.is_stale(replicas, cx) {
+        let has_activated = self.sessions.session_of(fetch.session).is_some_and(|session| session.has_activated());
+        if has_activated || fetch.is_stale(replicas, cx) {
             self.try_complete(id, false, replicas, cx);
             return;
         }
-        fetch.stage = Stage::Parked { missing_bytes: fetch.min_bytes.saturating_sub(size_bytes) };
+        let mut logs = Vec::with_capacity(fetch.slots.len());
         for slot in &mut fetch.slots {
-            let read_bytes = slot.read.take().map_or(0, |read| read.records.size_bytes() as u64);
             if let Ok(found) = &slot.lookup {
-                let credit = u64::from(slot.request.max_bytes).saturating_sub(read_bytes);
+                let credit = u64::from(slot.request.max_bytes).saturating_sub(slot.read_bytes());
                 self.waiting.entry(found.log).or_default().insert(id, credit);
+                logs.push(found.log);
             }
             if let Some(log) = slot.awaits {
                 self.awaiting.entry(log).or_default().insert(id);
             }
+            slot.read = None;
         }
+        fetch.stage = Stage::Parked { missing_bytes: fetch.min_bytes.saturating_sub(size_bytes), logs };
         if let Some(deadline) = fetch.deadline {
             cx.timers.set(deadline, Timer::Fetch(id));
         }
@@ -292,8 +216,8 @@ impl Fetches {
         let mut ready = Vec::new();
         for (id, credit) in waiting {
             let Some(fetch) = self.pending.get_mut(id) else { continue };
-            let fetch_isolation = fetch.fetch_isolation();
-            let Stage::Parked { missing_bytes } = &mut fetch.stage else { continue };
+            let fetch_isolation = fetch.requester.fetch_isolation();
+            let Stage::Parked { missing_bytes, .. } = &mut fetch.stage else { continue };
             let gain = advance.of(fetch_isolation).min(*credit);
             *credit -= gain;
             *missing_bytes = missing_bytes.saturating_sub(gain);
@@ -308,6 +232,7 @@ impl Fetches {
 
     /// Wakes all requests parked on a partition that changed leader, was deleted or went offline.
     pub(crate) fn on_partition_changed(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        self.on_replica_changed(log);
         let ids: Vec<_> = self.waiting.get(&log).into_iter().flat_map(|waiting| waiting.keys().copied()).collect();
         for id in ids {
             self.wake(id, replicas, cx);
@@ -347,9 +272,8 @@ impl Fetches {
     }
 
     fn unpark(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        let Some(fetch) = self.pending.get(&id) else { return };
-        let logs: BTreeSet<_> =
-            fetch.slots.iter().filter_map(|slot| slot.lookup.as_ref().ok()).map(|f| f.log).collect();
+        let Some(fetch) = self.pending.get_mut(&id) else { return };
+        let Stage::Parked { logs, .. } = core::mem::replace(&mut fetch.stage, Stage::Ready) else { return };
         for log in logs {
             if let Some(waiting) = self.waiting.get_mut(&log) {
                 waiting.remove(&id);
@@ -371,42 +295,22 @@ impl Fetches {
         }
     }
 
-    fn finish(&mut self, id: RequestId, cx: &mut Context<'_>) {
+    fn finish(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {
         let Some(mut fetch) = self.pending.remove(&id) else { return };
         fetch.trim();
-        if fetch.follower.is_none() {
+        if fetch.requester.follower.is_none() {
             fetch.report(id, cx);
         }
-        for slot in fetch.slots.iter().filter(|slot| slot.read.is_some() && fetch.follower.is_none()) {
-            if let Ok(found) = &slot.lookup {
+        for slot in fetch.slots.iter().filter(|slot| slot.read.is_some()) {
+            let Ok(found) = &slot.lookup else { continue };
+            if fetch.requester.follower.is_none() {
                 self.readers.record(found.log, &fetch.reader, cx.now.mono);
+            } else if replicas.get(found.log).is_some_and(Replica::is_leader_throttled) {
+                // As in Kafka, in-sync followers count against the rate, although they are never held back.
+                self.throttle.record(cx.now.mono, slot.read_bytes());
             }
         }
-        let response = fetch.into_response(&mut self.sessions, cx);
+        let response = fetch.into_response(&mut self.sessions, View::of(replicas, cx), cx.now.mono);
         cx.respond(id, ResponseBody::Fetch(response));
     }
-}
-
-impl Fetch {
-    /// Returns the bytes read, counting each partition only up to its own `max_bytes`.
-    fn size_bytes(&self) -> u64 {
-        let reads = self.slots.iter().filter_map(|slot| Some((slot.read.as_ref()?, slot.request.max_bytes)));
-        reads.map(|(read, max_bytes)| (read.records.size_bytes() as u64).min(u64::from(max_bytes).max(1))).sum()
-    }
-
-    /// Returns whether any partition has changed since it was looked up.
-    fn is_stale(&self, replicas: &Replicas, cx: &Context<'_>) -> bool {
-        self.slots.iter().any(|slot| match &slot.lookup {
-            Ok(found) => {
-                replicas.get(found.log).map(|replica| replica.fetch_bound(self.fetch_isolation())) != Some(found.bound)
-                    || self.replica_for(found.log, slot.request.current_leader_epoch, replicas).is_err()
-            }
-            Err(_) => self.is_wait_over(slot, replicas, cx),
-        })
-    }
-}
-
-/// Decodes a fetch offset. A negative offset is out of range.
-fn offset_of(wire: i64) -> Result<Offset, ErrorCode> {
-    Offset::from_wire(wire).ok_or(ErrorCode::OffsetOutOfRange)
 }

@@ -8,7 +8,9 @@ use ottla_protocol::log::{LogId, LogRead, OffsetAndEpoch, StorageError, StorageE
 use ottla_protocol::records::{Compression, TargetCompression};
 
 use super::followers::Follower;
-use super::{Fetch, PartitionRequest, offset_of};
+use super::requester::Requester;
+use super::{Fetch, PartitionRequest};
+use crate::config::NodeConfig;
 use crate::context::Context;
 use crate::event::Isolation;
 use crate::metadata::{Image, locate};
@@ -20,6 +22,20 @@ const FIRST_VERSION_WITH_ZSTD: i16 = 10;
 const FIRST_VERSION_WITH_LAST_EPOCH: i16 = 12;
 /// The last version that does not support `KAFKA_STORAGE_ERROR`.
 const LAST_VERSION_WITHOUT_STORAGE_ERROR: i16 = 5;
+
+/// The state of the broker that a lookup reads.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct View<'a> {
+    pub(crate) replicas: &'a Replicas,
+    pub(crate) image: &'a Image,
+    pub(crate) config: &'a NodeConfig,
+}
+
+impl<'a> View<'a> {
+    pub(super) fn of(replicas: &'a Replicas, cx: &'a Context<'_>) -> Self {
+        Self { replicas, image: cx.image, config: cx.config }
+    }
+}
 
 /// A partition's offsets at the time of the lookup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,6 +49,12 @@ pub(super) struct PartitionLookup {
     pub(super) log_start_offset: Offset,
     /// If set, the response carries this instead of records.
     pub(super) redirect: Option<Redirect>,
+}
+
+impl PartitionLookup {
+    pub(super) fn has_records(&self) -> bool {
+        self.from < self.bound && self.redirect.is_none()
+    }
 }
 
 /// A partition result that sends the requester to another offset or replica.
@@ -50,6 +72,8 @@ pub(super) struct Reads {
     pub(super) jobs: Vec<LogRead>,
     /// The index of the slot for each job.
     pub(super) slots: Vec<usize>,
+    /// Whether the replication throttle held back a read.
+    pub(super) is_throttled: bool,
 }
 
 impl Fetch {
@@ -57,29 +81,36 @@ impl Fetch {
     ///
     /// Sizes are unknown before the read, so each partition may read up to its own limit, and at least one whole batch.
     /// [`Fetch::trim`] then enforces the limit of the whole response.
-    pub(super) fn plan(&mut self, replicas: &Replicas, cx: &Context<'_>) -> Reads {
-        let mut reads = Reads::default();
-        // Move the slots out, because each lookup borrows the rest of the request.
-        let mut slots = core::mem::take(&mut self.slots);
-        for (index, slot) in slots.iter_mut().enumerate() {
+    ///
+    /// If `is_over_rate` is set, throttled replicas return no records to a follower outside the ISR (KIP-73).
+    pub(super) fn plan(&mut self, view: View<'_>, is_over_rate: bool) -> Reads {
+        let (mut reads, requester) = (Reads::default(), &self.requester);
+        let is_held_back = |log: LogId| {
+            let follower = requester.follower.filter(|_| is_over_rate);
+            follower.is_some_and(|follower| {
+                view.replicas.get(log).is_some_and(|it| it.is_leader_throttled() && !it.isr().contains(&follower.node))
+            })
+        };
+        for (index, slot) in self.slots.iter_mut().enumerate() {
             slot.read = None;
-            slot.lookup = slot.denial.map_or_else(|| self.look_up(&slot.request, replicas, cx), Err);
+            slot.lookup = slot.denial.map_or_else(|| requester.look_up(&slot.request, view), Err);
             let error = slot.lookup.as_ref().err();
-            slot.awaits = error.and_then(|code| self.awaited_log(&slot.request, *code, replicas));
-            let Ok(found) = &slot.lookup else { continue };
-            if found.from < found.bound && found.redirect.is_none() {
-                reads.jobs.push(LogRead {
-                    log: found.log,
-                    from: found.from,
-                    upper: found.bound,
-                    max_bytes: slot.request.max_bytes.min(u32::try_from(self.max_bytes).unwrap_or(u32::MAX)),
-                    at_least_one: true,
-                    with_aborted: self.isolation == Isolation::ReadCommitted && self.follower.is_none(),
-                });
-                reads.slots.push(index);
+            slot.awaits = error.and_then(|code| requester.awaited_log(&slot.request, *code, view.replicas));
+            let Some(found) = slot.lookup.as_ref().ok().filter(|found| found.has_records()) else { continue };
+            if is_held_back(found.log) {
+                reads.is_throttled = true;
+                continue;
             }
+            reads.jobs.push(LogRead {
+                log: found.log,
+                from: found.from,
+                upper: found.bound,
+                max_bytes: slot.request.max_bytes.min(u32::try_from(self.max_bytes).unwrap_or(u32::MAX)),
+                at_least_one: true,
+                with_aborted: requester.isolation == Isolation::ReadCommitted && requester.follower.is_none(),
+            });
+            reads.slots.push(index);
         }
-        self.slots = slots;
         reads
     }
 
@@ -90,7 +121,7 @@ impl Fetch {
         let mut remaining = self.max_bytes;
         let mut is_first = true;
         for slot in &mut self.slots {
-            let size_bytes = slot.read.as_ref().map_or(0, |read| read.records.size_bytes() as u64);
+            let size_bytes = slot.read_bytes();
             if size_bytes == 0 {
                 continue;
             }
@@ -104,36 +135,31 @@ impl Fetch {
     }
 }
 
-impl Fetch {
+impl Requester {
     /// Validates the request for one partition and returns the partition's current offsets.
-    pub(super) fn look_up(
-        &self,
-        request: &PartitionRequest,
-        replicas: &Replicas,
-        cx: &Context<'_>,
-    ) -> Result<PartitionLookup, ErrorCode> {
-        let log = locate(cx.image, request.topic.to_ref(), request.partition)?;
+    pub(super) fn look_up(&self, request: &PartitionRequest, view: View<'_>) -> Result<PartitionLookup, ErrorCode> {
+        let log = locate(view.image, request.topic.to_ref(), request.partition)?;
         let is_unknown =
             |code| code == ErrorCode::KafkaStorageError && self.version <= LAST_VERSION_WITHOUT_STORAGE_ERROR;
         let replica = self
-            .replica_for(log, request.current_leader_epoch, replicas)
+            .replica_for(log, request.current_leader_epoch, view.replicas)
             .map_err(|code| if is_unknown(code) { ErrorCode::NotLeaderOrFollower } else { code })?;
         // Do not serve reads from a follower that is withdrawn because its disk is full or its log is corrupt.
         // DeleteRecords does not wait for such a follower, so the follower could return deleted records. Apache Kafka
         // does not serve an offline replica either.
-        let partition = || cx.image.topics.by_id(log.topic_id)?.partition(log.partition);
-        if !replica.is_leader() && partition().is_some_and(|partition| partition.is_lost(cx.config.node_id)) {
+        let partition = || view.image.topics.by_id(log.topic_id)?.partition(log.partition);
+        if !replica.is_leader() && partition().is_some_and(|partition| partition.is_lost(view.config.node_id)) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let zstd = matches!(replica.config.log.compression, TargetCompression::Codec { codec: Compression::Zstd, .. });
         if zstd && self.version < FIRST_VERSION_WITH_ZSTD {
             return Err(ErrorCode::UnsupportedCompressionType);
         }
-        let from = offset_of(request.fetch_offset)?;
+        let from = Offset::from_wire(request.fetch_offset).ok_or(ErrorCode::OffsetOutOfRange)?;
         // A consumer that sends no leader epoch may mistake an out-of-sync follower for the leader, and fetch beyond
         // the end of its log. Return NOT_LEADER_OR_FOLLOWER in that case. Apache Kafka returns OFFSET_OUT_OF_RANGE,
         // which makes the consumer reset a valid position just because this replica is behind.
-        let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&cx.config.node_id));
+        let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&view.config.node_id));
         if from > replica.log_end_offset() && !replica.is_leader() && is_out_of_sync() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
@@ -141,12 +167,12 @@ impl Fetch {
         let last_epoch = request.last_epoch.filter(|_| self.version >= FIRST_VERSION_WITH_LAST_EPOCH);
         let redirect = match self.follower {
             Some(follower) => {
-                check_follower(follower, request, log, cx.image)?;
+                check_follower(follower, request, log, view.image)?;
                 replica.check_fetch_position(last_epoch, from)?.map(Redirect::Diverging)
             }
             None => match replica.check_fetch_position(last_epoch, from)? {
                 Some(diverging) => Some(Redirect::Diverging(diverging)),
-                None => self.preferred_read_replica(replica, from, cx).map(Redirect::PreferredReplica),
+                None => self.preferred_read_replica(replica, from, view).map(Redirect::PreferredReplica),
             },
         };
         Ok(PartitionLookup {
@@ -161,15 +187,15 @@ impl Fetch {
     }
 
     /// Selects an in-sync follower in the consumer's rack, if the leader is in a different rack (KIP-392).
-    fn preferred_read_replica(&self, replica: &Replica, from: Offset, cx: &Context<'_>) -> Option<NodeId> {
-        if !cx.config.replication.has_rack_aware_selector
+    fn preferred_read_replica(&self, replica: &Replica, from: Offset, view: View<'_>) -> Option<NodeId> {
+        if !view.config.replication.has_rack_aware_selector
             || self.rack.is_empty()
-            || cx.config.rack.as_ref() == Some(&self.rack)
+            || view.config.rack.as_ref() == Some(&self.rack)
         {
             return None;
         }
         let is_same_rack = |node: NodeId| {
-            cx.image
+            view.image
                 .brokers
                 .get(&node)
                 .is_some_and(|broker| !broker.is_fenced && broker.rack.as_ref() == Some(&self.rack))

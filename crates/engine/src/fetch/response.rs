@@ -10,43 +10,46 @@ use ottla_protocol::messages::fetch_response::{
 };
 use ottla_protocol::records::Records;
 
-use super::plan::Redirect;
-use super::session::SessionCache;
+use super::idle::idle_log;
+use super::plan::{Redirect, View};
+use super::requester::Requester;
+use super::session::Visit;
+use super::session_cache::SessionCache;
 use super::{Fetch, PartitionRequest, Slot, TopicKey};
 use crate::api::push_unique;
 use crate::context::Context;
 use crate::event::{Cause, EventKind, Isolation, PartitionName};
 use crate::input::RequestId;
-use crate::metadata::{LeaderHint, locate};
+use crate::metadata::{Image, LeaderHint, locate};
+use crate::time::Mono;
 
 /// The first version that returns the current leader's endpoint (KIP-951).
 const FIRST_VERSION_WITH_ENDPOINTS: i16 = 16;
 
 impl Fetch {
     /// Builds the response. An incremental response omits the partitions that have not changed (KIP-227).
-    pub(super) fn into_response(self, sessions: &mut SessionCache, cx: &Context<'_>) -> FetchResponse {
-        let Self { version, listener, isolation, follower, session, slots, deadline, .. } = self;
-        let mut response = FetchResponse { session_id: session.id(), ..Default::default() };
-        let is_expired = deadline.is_none_or(|deadline| deadline <= cx.now.mono);
+    pub(super) fn into_response(self, sessions: &mut SessionCache, view: View<'_>, now: Mono) -> FetchResponse {
+        let Self { requester, session: used, slots, deadline, .. } = self;
+        let mut response = FetchResponse { session_id: used.id(), ..Default::default() };
+        let is_expired = deadline.is_none_or(|deadline| deadline <= now);
+        let mut session = sessions.session_of(used);
+        let mut visited = Vec::with_capacity(session.as_ref().map_or(0, |_| slots.len()));
         for slot in slots {
-            if slot.awaits.is_some() && !is_expired && sessions.try_omit(&session, &slot.request) {
-                continue;
-            }
-            let data = partition_data(&slot, isolation);
-            if !sessions.update_partition(&session, &slot.request, &data) {
-                continue;
-            }
-            let data = match slot.lookup {
-                Err(code) => {
-                    // Followers get endpoints from the metadata, not from the response.
-                    let listener = follower.is_none().then_some(&*listener);
-                    with_leader(data, code, &slot.request, version, listener, &mut response, cx)
+            let mut data = partition_data(&slot, requester.isolation);
+            if let Some(session) = &mut session {
+                visited.push((slot.request.key(), Visit::of(&slot)));
+                let has_changed = session.record_result(&slot.request, &data);
+                let is_waiting = slot.awaits.is_some() && !is_expired;
+                if used.is_incremental() && (is_waiting || !has_changed) {
+                    continue;
                 }
-                Ok(_) => data,
-            };
+            }
+            if let Err(code) = slot.lookup {
+                data = with_leader(data, code, &slot.request, &requester, &mut response, view.image);
+            }
             push(&mut response.responses, slot.request.topic, data);
         }
-        sessions.on_response_built(&session);
+        sessions.finish(used, visited, |requester, partition| idle_log(requester, partition, view));
         response
     }
 
@@ -61,14 +64,14 @@ impl Fetch {
                 offset: found.from,
                 next_offset: read.next_offset,
                 bytes: read.records.size_bytes() as u64,
-                isolation: self.isolation,
+                isolation: self.requester.isolation,
                 wait_us,
             });
         }
     }
 }
 
-fn name_of(image: &crate::metadata::Image, log: LogId) -> PartitionName {
+fn name_of(image: &Image, log: LogId) -> PartitionName {
     let topic = image.topics.by_id(log.topic_id).map(|topic| topic.name.clone()).unwrap_or_default();
     PartitionName { topic, partition: log.partition }
 }
@@ -133,18 +136,19 @@ fn with_leader(
     mut data: PartitionData,
     code: ErrorCode,
     request: &PartitionRequest,
-    version: i16,
-    listener: Option<&str>,
+    requester: &Requester,
     response: &mut FetchResponse,
-    cx: &Context<'_>,
+    image: &Image,
 ) -> PartitionData {
     let is_redirect = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
-    if !is_redirect || version < FIRST_VERSION_WITH_ENDPOINTS {
+    if !is_redirect || requester.version < FIRST_VERSION_WITH_ENDPOINTS {
         return data;
     }
-    let hint = locate(cx.image, request.topic.to_ref(), request.partition)
+    // Followers get endpoints from the metadata, not from the response.
+    let listener = if requester.follower.is_none() { &*requester.origin.listener } else { "" };
+    let hint = locate(image, request.topic.to_ref(), request.partition)
         .ok()
-        .and_then(|log| LeaderHint::of(cx.image, log, listener.unwrap_or_default()));
+        .and_then(|log| LeaderHint::of(image, log, listener));
     if let Some(hint) = hint {
         data.current_leader =
             LeaderIdAndEpoch { leader_id: hint.leader_id, leader_epoch: hint.leader_epoch, ..Default::default() };

@@ -81,6 +81,8 @@ pub enum Change {
     TopicConfigChanged(TopicId),
     /// A dynamic broker config changed, which may change the effective configuration of any topic.
     BrokerConfigChanged,
+    /// An ACL was created or deleted.
+    AclsChanged,
     /// A client quota was set or removed. Also emitted when the node has caught up, if there are any quotas.
     QuotasChanged,
     /// The last SCRAM credential of this user was removed.

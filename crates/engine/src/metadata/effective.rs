@@ -1,6 +1,10 @@
 //! Computes effective configurations from the metadata image and the node's static properties.
 
-use crate::config::{Layers, NodeConfig, TopicConfig};
+use alloc::collections::BTreeMap;
+
+use ottla_protocol::ids::TopicId;
+
+use crate::config::{ConfigMap, Layers, NodeConfig, TopicConfig};
 
 use super::image::{ConfigResource, Image, Topic};
 
@@ -17,4 +21,27 @@ pub(crate) fn layers<'a>(image: &'a Image, config: &'a NodeConfig) -> Layers<'a>
 #[must_use]
 pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicConfig {
     layers(image, config).topic_config(image.configs.get(&ConfigResource::topic(&topic.name)))
+}
+
+/// Computes the configurations of many topics from one image. Topics with equal overrides share one computation and its
+/// allocations.
+#[derive(Debug)]
+pub(crate) struct TopicConfigs<'a> {
+    image: &'a Image,
+    by_overrides: BTreeMap<&'a ConfigMap, TopicConfig>,
+}
+
+impl<'a> TopicConfigs<'a> {
+    pub(crate) const fn new(image: &'a Image) -> Self {
+        Self { image, by_overrides: BTreeMap::new() }
+    }
+
+    /// Returns a topic's effective configuration, or `None` if the topic does not exist. `config` must be the same in
+    /// every call.
+    pub(crate) fn get(&mut self, topic_id: TopicId, config: &NodeConfig) -> Option<&TopicConfig> {
+        let image = self.image;
+        let topic = image.topics.by_id(topic_id)?;
+        let overrides = image.configs.get(&ConfigResource::topic(&topic.name));
+        Some(self.by_overrides.entry(overrides).or_insert_with(|| topic_config(image, config, topic)))
+    }
 }

@@ -14,6 +14,30 @@ pub(crate) enum TopicRef<'a> {
     Id(TopicId),
 }
 
+/// The versions of an API that identify topics by id. Authorization and the API's handler must agree on them, or a
+/// request could be authorized for one topic and served for another.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct TopicIds {
+    pub(crate) first_version: i16,
+}
+
+impl TopicIds {
+    pub(crate) const PRODUCE: Self = Self { first_version: 13 };
+    pub(crate) const OFFSET_COMMIT: Self = Self { first_version: 10 };
+    pub(crate) const OFFSET_FETCH: Self = Self { first_version: 10 };
+    /// KIP-1319.
+    pub(crate) const TXN_OFFSET_COMMIT: Self = Self { first_version: 6 };
+
+    pub(crate) const fn are_used(self, version: i16) -> bool {
+        version >= self.first_version
+    }
+
+    /// Identifies the topic of an entry that has fields for both a name and an id.
+    pub(crate) const fn topic(self, version: i16, name: &str, id: TopicId) -> TopicRef<'_> {
+        if self.are_used(version) { TopicRef::Id(id) } else { TopicRef::Name(name) }
+    }
+}
+
 /// Returns the log id of an existing partition, whether or not this node hosts it.
 pub(crate) fn locate(image: &Image, topic: TopicRef<'_>, partition: i32) -> Result<LogId, ErrorCode> {
     let found = match topic {

@@ -18,7 +18,7 @@ use super::image::{ConfigResource, Image, METADATA_VERSION, ResourceType, Topic,
 use super::releases;
 use super::security_events::security_event;
 use super::snapshot_changes::changes_between;
-use super::{Cause, MetadataEvent, MetadataEventKind};
+use super::{Cause, MetadataEvent, MetadataEventKind, PartitionChanges};
 use crate::config::{NodeConfig, broker};
 use crate::raft::Fatal;
 use crate::raft::batches::{Batch, Content, Control, Entry};
@@ -29,6 +29,7 @@ use crate::raft::snapshot_file::SnapshotId;
 struct PriorState {
     topic: Option<Arc<Topic>>,
     leader: Option<NodeId>,
+    isr: Vec<NodeId>,
     is_hosted: bool,
     value: Option<String>,
     /// The audit event of a security record. A removal record holds only an id, so the event needs the prior image.
@@ -45,6 +46,7 @@ struct BatchDelta {
     changed: Vec<Change>,
     topic_configs: BTreeSet<String>,
     broker_config: bool,
+    acls: bool,
     quotas: bool,
 }
 
@@ -52,7 +54,9 @@ struct BatchDelta {
 #[derive(Debug)]
 pub(crate) struct Publisher {
     node: NodeId,
-    image: Image,
+    /// Deferred responses and snapshot jobs share the image. Applying a record while one of them is pending copies the
+    /// image, except for the partitions of the topics that do not change.
+    image: Arc<Image>,
     /// The buffered records of an open metadata transaction (KIP-868).
     transaction: Option<Vec<(Offset, MetadataRecord)>>,
     last_timestamp: Timestamp,
@@ -63,13 +67,14 @@ pub(crate) struct Publisher {
     must_warn_of_acls: bool,
     changes: Vec<Change>,
     events: Vec<MetadataEvent>,
+    partition_changes: PartitionChanges,
 }
 
 impl Publisher {
     pub(crate) fn new(node: NodeId) -> Self {
         Self {
             node,
-            image: Image::default(),
+            image: Arc::default(),
             transaction: None,
             last_timestamp: Timestamp::new(-1),
             features_offset: Offset::new(-1),
@@ -78,6 +83,7 @@ impl Publisher {
             must_warn_of_acls: false,
             changes: Vec::new(),
             events: Vec::new(),
+            partition_changes: PartitionChanges::default(),
         }
     }
 
@@ -87,8 +93,12 @@ impl Publisher {
     }
 
     /// Returns the committed image.
-    pub(crate) const fn image(&self) -> &Image {
+    pub(crate) const fn image(&self) -> &Arc<Image> {
         &self.image
+    }
+
+    fn image_mut(&mut self) -> &mut Image {
+        Arc::make_mut(&mut self.image)
     }
 
     /// Returns the timestamp of the last record in the image.
@@ -100,6 +110,11 @@ impl Publisher {
     /// snapshot counts as a change at the last offset that the snapshot covers.
     pub(crate) const fn features_offset(&self) -> Offset {
         self.features_offset
+    }
+
+    /// Returns the number of elections and ISR changes so far.
+    pub(crate) const fn partition_changes(&self) -> PartitionChanges {
+        self.partition_changes
     }
 
     /// Takes the changes emitted since the last call, in order.
@@ -127,8 +142,8 @@ impl Publisher {
             self.last_timestamp = entry.timestamp;
             self.apply_entry(entry, &Cause::Node, &mut BatchDelta::default())?;
         }
-        self.image.end_offset = id.end_offset;
-        self.image.epoch = id.epoch;
+        self.image_mut().end_offset = id.end_offset;
+        self.image_mut().epoch = id.epoch;
         // A snapshot that ends at offset 0 holds the bootstrap records of a freshly formatted directory.
         self.is_new_cluster = id.end_offset == Offset::ZERO;
         // A snapshot does not record the offset of the last feature change, so use the last offset that the snapshot
@@ -191,11 +206,11 @@ impl Publisher {
         let mut delta = BatchDelta::default();
         for entry in batch.entries {
             self.last_timestamp = entry.timestamp;
-            self.image.end_offset = entry.offset.next();
+            self.image_mut().end_offset = entry.offset.next();
             self.apply_entry(entry, cause, &mut delta)?;
         }
-        self.image.end_offset = batch.end_offset;
-        self.image.epoch = batch.epoch;
+        self.image_mut().end_offset = batch.end_offset;
+        self.image_mut().epoch = batch.epoch;
         self.publish(delta, cause);
         if self.has_caught_up { self.check() } else { Ok(()) }
     }
@@ -204,7 +219,7 @@ impl Publisher {
         let offset = entry.offset;
         let record = match entry.content {
             Content::Control(Control::KRaftVersion(record)) => {
-                self.image.kraft_version = record.k_raft_version;
+                self.image_mut().kraft_version = record.k_raft_version;
                 return Ok(());
             }
             Content::Control(_) => return Ok(()),
@@ -233,7 +248,7 @@ impl Publisher {
     ) -> Result<(), Fatal> {
         self.is_new_cluster = false;
         let before = if self.has_caught_up { self.prior_state(record) } else { PriorState::default() };
-        self.image
+        self.image_mut()
             .replay(record)
             .map_err(|error| Fatal(format!("the metadata record at offset {offset} cannot be replayed: {error}")))?;
         if matches!(record, MetadataRecord::FeatureLevelRecord(_)) {
@@ -257,6 +272,7 @@ impl Publisher {
                 let partition = topic.and_then(|topic| topic.partition(PartitionId::new(r.partition_id)));
                 PriorState {
                     leader: partition.and_then(|partition| partition.leader),
+                    isr: partition.map(|partition| partition.isr.to_vec()).unwrap_or_default(),
                     is_hosted: partition.is_some_and(|partition| partition.replicas.contains(&self.node)),
                     ..PriorState::default()
                 }
@@ -304,6 +320,9 @@ impl Publisher {
                 }
             }
             MetadataRecord::ConfigRecord(r) => self.on_config_changed(r, before.value, cause, delta),
+            MetadataRecord::AccessControlEntryRecord(_) | MetadataRecord::RemoveAccessControlEntryRecord(_) => {
+                delta.acls = true;
+            }
             MetadataRecord::ClientQuotaRecord(_) => delta.quotas = true,
             MetadataRecord::RemoveUserScramCredentialRecord(r) if !self.image.security.has_user(&r.name) => {
                 delta.changed.push(Change::UserDeleted(r.name.clone()));
@@ -332,6 +351,7 @@ impl Publisher {
         let Some(topic) = self.image.topics.by_id(r.topic_id).cloned() else { return };
         let id = PartitionId::new(r.partition_id);
         let Some(partition) = topic.partition(id) else { return };
+        self.partition_changes.count(self.node, from, &before.isr, partition);
         if partition.leader != from {
             let (to, epoch) = (partition.leader, partition.leader_epoch);
             let topic = topic.name.clone();
@@ -388,6 +408,9 @@ impl Publisher {
         }
         if delta.broker_config {
             self.changes.push(Change::BrokerConfigChanged);
+        }
+        if delta.acls {
+            self.changes.push(Change::AclsChanged);
         }
         if delta.quotas {
             self.changes.push(Change::QuotasChanged);

@@ -44,6 +44,9 @@ pub(super) fn changes_between(before: &Image, after: &Image, node: NodeId) -> Ve
     if resources.iter().any(|resource| before.configs.get(resource) != after.configs.get(resource)) {
         changes.push(Change::BrokerConfigChanged);
     }
+    if before.security.acls() != after.security.acls() {
+        changes.push(Change::AclsChanged);
+    }
     if before.security.quotas() != after.security.quotas() {
         changes.push(Change::QuotasChanged);
     }

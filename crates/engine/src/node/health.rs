@@ -1,16 +1,36 @@
 //! The health of a node and of its cluster, for probes and metrics.
 
-use super::Node;
-use crate::metadata::Broker;
+use ottla_protocol::ids::Offset;
 
-/// Counts of cluster-wide problems. The active controller reports them, because a leaderless partition or a fenced
-/// broker cannot be relied on to report itself.
+use super::Node;
+use crate::metadata::{Broker, PartitionChanges, PartitionCounts};
+use crate::raft::QuorumStatus;
+
+/// Cluster-wide counts. The active controller reports them, because a leaderless partition or a fenced broker cannot
+/// be relied on to report itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ClusterHealth {
-    /// Partitions without a leader (Kafka's `OfflinePartitionsCount`).
-    pub leaderless_partitions: usize,
-    /// Registered brokers that are fenced (`FencedBrokerCount`).
+    /// All topics.
+    pub topics: usize,
+    /// All partitions.
+    pub partitions: usize,
+    /// The partitions by state.
+    pub partition_counts: PartitionCounts,
+    /// Registered brokers that are not fenced.
+    pub active_brokers: usize,
+    /// Registered brokers that are fenced.
     pub fenced_brokers: usize,
+}
+
+/// How far a node has followed the metadata log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct MetadataStatus {
+    /// The node's view of the quorum.
+    pub quorum: QuorumStatus,
+    /// The offset after the last record in the node's image.
+    pub applied_offset: Offset,
+    /// The elections and ISR changes that the node has applied.
+    pub partition_changes: PartitionChanges,
 }
 
 impl Node {
@@ -28,10 +48,29 @@ impl Node {
     pub fn cluster_health(&self) -> Option<ClusterHealth> {
         self.controller.as_ref()?;
         let image = self.image();
-        let partitions = image.topics.iter().flat_map(|topic| &topic.partitions);
+        let fenced_brokers = image.brokers.values().filter(|broker| broker.is_fenced).count();
         Some(ClusterHealth {
-            leaderless_partitions: partitions.filter(|partition| partition.leader.is_none()).count(),
-            fenced_brokers: image.brokers.values().filter(|broker| broker.is_fenced).count(),
+            topics: image.topics.len(),
+            partitions: image.topics.partition_count(),
+            partition_counts: image.topics.partition_counts(),
+            active_brokers: image.brokers.len() - fenced_brokers,
+            fenced_brokers,
         })
+    }
+
+    /// Returns how far this node has followed the metadata log.
+    #[must_use]
+    pub fn metadata_status(&self) -> MetadataStatus {
+        MetadataStatus {
+            quorum: self.raft.status(),
+            applied_offset: self.image().end_offset,
+            partition_changes: self.metadata.partition_changes(),
+        }
+    }
+
+    /// Summarizes all of this node's replicas at once.
+    #[cfg(test)]
+    pub(crate) fn replication(&self) -> super::ReplicationReport {
+        super::ReplicationReport::of(&self.replicas(None).collect::<alloc::vec::Vec<_>>())
     }
 }

@@ -27,7 +27,7 @@ impl Leaderless {
 impl Node {
     pub(super) fn check_missing_controller(&mut self, io: &mut Io<'_>) {
         let node = self.config.node_id;
-        if self.controller.is_some() || self.raft.leader().is_some() {
+        if self.controller.is_some() || self.raft.has_leader_contact() {
             self.leaderless.since = None;
             if core::mem::take(&mut self.leaderless.is_reported) {
                 self.report(MetadataEventKind::ControllerFound { node }, io);

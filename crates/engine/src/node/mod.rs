@@ -17,6 +17,7 @@
 
 mod authorize;
 mod broker_connections;
+mod catch_up;
 mod cluster_listeners;
 mod envelope;
 mod health;
@@ -30,6 +31,7 @@ mod standby;
 #[cfg(test)]
 mod tests;
 
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -45,7 +47,7 @@ use crate::effect::{Effect, Effects, Response};
 use crate::event::{self, Events, Observer};
 use crate::group::GroupReport;
 use crate::group::lag::{Fetching, Member};
-use crate::input::{ConnectionId, Input, Origin, RequestId};
+use crate::input::{ConnectionId, Input, Origin, RequestId, VerifiedResponse};
 use crate::metadata::{Image, MetadataEventKind, Publisher};
 use crate::raft::{Fatal, Raft, RaftSetup};
 use crate::time::{Mono, Now};
@@ -54,9 +56,10 @@ use broker_connections::BrokerConnections;
 use leaderless::Leaderless;
 use remote_controller::RemoteController;
 
-pub use crate::replica::{LeaderReport, ReplicationReport};
+pub use crate::replica::{LeaderReport, ReplicaReport, ReplicationReport};
 pub use crate::transaction::TransactionReport;
-pub use health::ClusterHealth;
+pub use catch_up::{CatchUp, CatchUpStatus};
+pub use health::{ClusterHealth, MetadataStatus};
 
 /// The parameters for creating a node.
 #[derive(Debug, Clone)]
@@ -212,7 +215,8 @@ impl Node {
                 self.broker.start(found);
             }
             Input::Request(request) => self.handle_request(request, io)?,
-            Input::PeerResponse(id, body) => self.on_peer_response(id, body.map(|body| *body), io)?,
+            Input::PeerResponse(id, body) => self.on_peer_response(id, body.map(VerifiedResponse::into_body), io)?,
+            Input::SnapshotEncoded(id, batches) => Raft::write_snapshot(id, batches, io.effects)?,
             Input::ConnectionRefused(id) => self.on_connection_refused(id, io)?,
             Input::PeerDisconnected(connection) => {
                 for broker in self.broker_connections.on_connection_closed(connection, io.now.mono) {
@@ -275,7 +279,7 @@ impl Node {
 
     /// Returns the committed cluster metadata.
     #[must_use]
-    pub const fn image(&self) -> &Image {
+    pub fn image(&self) -> &Image {
         self.metadata.image()
     }
 
@@ -285,10 +289,9 @@ impl Node {
         self.broker.epoch()
     }
 
-    /// Returns this node's replication metrics.
-    #[must_use]
-    pub fn replication(&self) -> ReplicationReport {
-        self.broker.replication(self.metadata.image())
+    /// Describes this node's replicas in the order of their log ids, starting after `after`.
+    pub fn replicas(&self, after: Option<LogId>) -> impl Iterator<Item = ReplicaReport> {
+        self.broker.replica_reports(after, self.metadata.image())
     }
 
     /// Returns this node's transaction metrics.
@@ -301,6 +304,14 @@ impl Node {
     #[must_use]
     pub fn leader_report(&self, log: LogId) -> Option<LeaderReport> {
         self.broker.leader_report(log)
+    }
+
+    /// Scans all replicas, and describes one whose change a fetch session, a fetcher or the ISR check has missed. Such
+    /// a miss is a bug. The simulator calls this function between steps.
+    #[must_use]
+    pub fn find_lost_wakeup(&self) -> Option<String> {
+        // A node that has failed did not finish its last step.
+        (self.state == RunState::Running).then(|| self.broker.find_lost_wakeup(self.image(), &self.config))?
     }
 
     /// Describes all groups that this node coordinates.

@@ -12,9 +12,9 @@ use crate::api::ApiError;
 use crate::controller::{Controller, ControllerRequest, ControllerResponse, Requester};
 use crate::effect::{Effect, Response};
 use crate::event::{self, Events};
-use crate::metadata::{self, Cause, Change, MetadataEvent, MetadataEventKind};
+use crate::metadata::{self, Cause, Change, Image, MetadataEvent, MetadataEventKind, SnapshotJob};
 use crate::peer::{CallId, Link};
-use crate::raft::batches::{Batch, VersionedRecord};
+use crate::raft::batches::Batch;
 use crate::raft::snapshot_file::SnapshotId;
 use crate::raft::{Fatal, RaftEvent};
 
@@ -93,7 +93,7 @@ impl Node {
                     self.deliver(response, io);
                 }
             }
-            Link::Replicas => {
+            Link::Replicas(_) => {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_leader_response(id, body, &mut cx);
             }
@@ -118,7 +118,7 @@ impl Node {
             Link::Lifecycle
             | Link::Partitions
             | Link::Forwarding
-            | Link::Replicas
+            | Link::Replicas(_)
             | Link::Recovery
             | Link::Markers
             | Link::Verification => self.on_peer_response(id, None, io),
@@ -186,10 +186,11 @@ impl Node {
                 }
             }
             RaftEvent::SnapshotDue => {
-                let image = self.metadata.image();
+                let (image, last_timestamp) = (Arc::clone(self.metadata.image()), self.metadata.last_timestamp());
                 let id = SnapshotId { end_offset: image.end_offset, epoch: image.epoch };
-                let records: Vec<_> = image.to_records().into_iter().map(VersionedRecord::of).collect();
-                self.raft.write_snapshot(id, &records, self.metadata.last_timestamp(), io.now, io.effects)?;
+                let quorum = self.raft.begin_snapshot(id);
+                let job = SnapshotJob { id, image, quorum, last_timestamp, now: io.now.wall };
+                io.effects.push(Effect::EncodeSnapshot(job.into()));
             }
             RaftEvent::SnapshotWritten(id) => {
                 self.report(MetadataEventKind::SnapshotWritten { end_offset: id.end_offset }, io);
@@ -239,7 +240,8 @@ impl Node {
     fn become_controller(&mut self, epoch: i32, io: &mut Io<'_>) -> Result<(), Fatal> {
         let cause = self.raft.dead_leader().map_or(Cause::Node, Cause::ProcessDied);
         self.report_with(cause, MetadataEventKind::ControllerElected { node: self.config.node_id, epoch }, io);
-        let mut controller = Controller::new(self.metadata.image().clone(), self.properties.clone(), self.seed, epoch);
+        let image = Image::clone(self.metadata.image());
+        let mut controller = Controller::new(image, self.properties.clone(), self.seed, epoch);
         controller.activate(self.incarnation_id, &self.metadata, io.now, &mut self.raft, io.effects).map_err(
             |error| {
                 Fatal(alloc::format!("cannot append the controller's activation records to the metadata log: {error}"))
@@ -306,6 +308,7 @@ impl Node {
     fn read_config(&mut self) {
         let layers = metadata::layers(self.metadata.image(), &self.properties);
         self.config = Arc::new(self.properties.with_dynamic_config(layers));
+        self.broker.configure_replication(&self.config.replication);
     }
 
     pub(super) fn report(&mut self, kind: MetadataEventKind, io: &mut Io<'_>) {

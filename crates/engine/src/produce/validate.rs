@@ -20,11 +20,9 @@ use crate::config::TopicConfig;
 use crate::context::Context;
 use crate::effect::CheckJob;
 use crate::input::Request;
-use crate::metadata::{TopicRef, is_internal, locate};
+use crate::metadata::{TopicIds, TopicRef, is_internal, locate};
 use crate::replica::{Acks, Replicas, TransactionCheck};
 
-/// The first version that uses topic ids.
-const FIRST_VERSION_WITH_IDS: i16 = 13;
 /// Kafka lets clients with this id write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
 
@@ -82,8 +80,7 @@ struct Admitted {
 
 impl Admitter<'_> {
     fn topic(&mut self, topic: TopicProduceData, acks_are_valid: bool, admin: bool, cx: &mut Context<'_>) {
-        let by_id = self.pending.version >= FIRST_VERSION_WITH_IDS;
-        let named = if by_id { TopicRef::Id(topic.topic_id) } else { TopicRef::Name(&topic.name) };
+        let named = TopicIds::PRODUCE.topic(self.pending.version, &topic.name, topic.topic_id);
         let is_internal = match named {
             TopicRef::Name(name) => is_internal(name),
             TopicRef::Id(id) => cx.image.topics.by_id(id).is_some_and(|found| is_internal(&found.name)),

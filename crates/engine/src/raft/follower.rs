@@ -7,6 +7,7 @@
 //! | `Sent` | the response has records | `Writing` | append; a voter also flushes |
 //! | `Sent` | the response has a diverging epoch | `Writing` | truncate |
 //! | `Sent` | the response has a snapshot id | `Snapshot` | send FetchSnapshot for each chunk |
+//! | `Writing` | the write is slow | `Writing` | repeat the last Fetch ([`super::keep_alive`]) |
 //! | `Writing` | the write completes | `Due` | |
 //! | `Snapshot` | the last chunk arrives | `PersistingSnapshot` | write the snapshot |
 //! | `PersistingSnapshot` | the snapshot is durable | `Writing` | reset the log to the snapshot's end offset |
@@ -21,6 +22,7 @@ use ottla_protocol::messages::FetchResponse;
 use ottla_protocol::records::Records;
 
 use super::batches::Entry;
+use super::keep_alive::KeepAlive;
 use super::messages::{self, FetchPosition, FetchResult, MAX_WAIT_MS};
 use super::peers::RequestState;
 use super::snapshot_file::SnapshotId;
@@ -49,6 +51,8 @@ pub(super) struct Follower {
     /// write a downloaded snapshot.
     pub(super) has_fetched: bool,
     pub(super) fetch_state: FetchState,
+    /// Present from the append of fetched records until the next fetch.
+    pub(super) keep_alive: Option<KeepAlive>,
     /// The state of this member's AddRaftVoter, RemoveRaftVoter or UpdateRaftVoter request.
     pub(super) voter_request: RequestState,
 }
@@ -79,7 +83,8 @@ impl Follower {
         let fetch = match &self.fetch_state {
             FetchState::Due(at) => Some(*at),
             FetchState::Snapshot(download) => download.request.due(),
-            FetchState::Sent(_) | FetchState::Writing(_) => None,
+            FetchState::Writing(_) => self.keep_alive.and_then(|it| it.request.due()),
+            FetchState::Sent(_) => None,
             FetchState::PersistingSnapshot(..) => return None,
         };
         [fetch, self.voter_request.due(), Some(self.deadline)].into_iter().flatten().min()
@@ -115,7 +120,8 @@ impl Raft {
                 let fetch_state =
                     if is_persisted { FetchState::Due(now.mono) } else { FetchState::Writing(end_offset) };
                 let voter_request = self.initial_voter_request(now);
-                Role::Follower(Follower { endpoint, deadline, has_fetched: false, fetch_state, voter_request })
+                let (has_fetched, keep_alive) = (false, None);
+                Role::Follower(Follower { endpoint, deadline, has_fetched, fetch_state, keep_alive, voter_request })
             }
             None => Role::Unattached(Unattached::new(deadline, now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms))),
         };
@@ -132,7 +138,8 @@ impl Raft {
         match &it.fetch_state {
             FetchState::Due(at) if *at <= now.mono => self.send_fetch(),
             FetchState::Snapshot(_) => self.send_fetch_snapshot(now),
-            FetchState::Due(_) | FetchState::Sent(_) | FetchState::Writing(_) | FetchState::PersistingSnapshot(..) => {}
+            FetchState::Writing(_) => self.maybe_send_keep_alive(now),
+            FetchState::Due(_) | FetchState::Sent(_) | FetchState::PersistingSnapshot(..) => {}
         }
     }
 
@@ -184,7 +191,7 @@ impl Raft {
             return;
         }
         let id = self.calls.send(&it.endpoint, messages::build_fetch_request(&self.setup.cluster_id, position));
-        it.fetch_state = FetchState::Sent(id);
+        (it.fetch_state, it.keep_alive) = (FetchState::Sent(id), None);
     }
 
     /// Handles a Fetch response, or a failed request (`None`).
@@ -195,6 +202,10 @@ impl Raft {
         response: Option<FetchResponse>,
         effects: &mut Effects,
     ) -> Result<(), Fatal> {
+        if self.is_keep_alive(id) {
+            self.on_keep_alive_response(now, response);
+            return Ok(());
+        }
         let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
         let deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
         let Role::Follower(it) = &mut self.role else { return Ok(()) };
@@ -222,6 +233,7 @@ impl Raft {
                 self.catching_up_to = self.catching_up_to.or(leader_high_watermark);
                 // Advance the high watermark only here, where the local log is known to be a prefix of the leader's.
                 let leader_high_watermark = leader_high_watermark.unwrap_or(Offset::ZERO);
+                self.leader_high_watermark = self.leader_high_watermark.max(leader_high_watermark);
                 self.high_watermark = self.high_watermark.max(leader_high_watermark.min(self.log.end_offset()));
                 self.deliver_committed(effects);
             }
@@ -253,6 +265,7 @@ impl Raft {
         }
         let corrupt = |reason| Fatal(format!("the leader sent records that cannot be read: {reason}"));
         let batches = batches::decode(bytes).map_err(corrupt)?;
+        self.start_keep_alive(now);
         let size_bytes = self.log.append_fetched(bytes, now.wall, effects).map_err(corrupt)?;
         self.snapshots.on_appended(size_bytes);
         for batch in batches {

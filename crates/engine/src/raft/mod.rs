@@ -29,6 +29,7 @@ mod describe;
 mod election;
 mod fetches;
 mod follower;
+mod keep_alive;
 mod kraft_version;
 mod leader;
 mod listeners;
@@ -46,6 +47,7 @@ pub mod snapshot_file;
 mod snapshots;
 mod startup;
 pub mod state_file;
+mod status;
 #[cfg(test)]
 pub(crate) mod tests;
 mod unattached;
@@ -69,6 +71,7 @@ use crate::random::Random;
 use crate::time::{Mono, Now};
 
 pub use setup::{RaftSetup, Timeouts};
+pub use status::QuorumStatus;
 
 use crate::peer::{Call, Endpoint};
 use ballot::Ballot;
@@ -174,6 +177,8 @@ pub struct Raft {
     snapshots: Snapshots,
     /// The offset after the last committed record.
     high_watermark: Offset,
+    /// The highest high watermark that a leader has reported to this member.
+    leader_high_watermark: Offset,
     /// This member is caught up once it has delivered the records below this offset. `None` until the leader reports
     /// its high watermark.
     catching_up_to: Option<Offset>,
@@ -218,6 +223,7 @@ impl Raft {
             pending_state_writes: 0,
             committed: Committed::default(),
             high_watermark: Offset::ZERO,
+            leader_high_watermark: Offset::ZERO,
             catching_up_to: None,
             has_caught_up: false,
             is_registered: false,
@@ -394,6 +400,14 @@ impl Raft {
             | Role::Leader(_)
             | Role::Resigned(_) => None,
         }
+    }
+
+    /// Returns whether this member follows a leader that has responded to it. Being a follower is not enough: after a
+    /// failed pre-vote, a voter follows its last leader again, even if that leader is dead.
+    #[must_use]
+    pub const fn has_leader_contact(&self) -> bool {
+        let Role::Follower(it) = &self.role else { return false };
+        it.has_fetched || matches!(it.fetch_state, follower::FetchState::PersistingSnapshot(..))
     }
 
     /// Returns the leader of the current epoch, if known.

@@ -3,12 +3,15 @@
 
 use alloc::collections::VecDeque;
 use alloc::format;
+use alloc::vec::Vec;
 
-use ottla_protocol::ids::{Offset, Timestamp};
+use bytes::Bytes;
+use ottla_protocol::ids::Offset;
 use ottla_protocol::log::DiskJob;
+use ottla_protocol::wire::EncodeError;
 
-use super::batches::VersionedRecord;
-use super::snapshot_file::{self, SnapshotId};
+use super::batches::Control;
+use super::snapshot_file::SnapshotId;
 use super::{Fatal, Raft, RaftEvent};
 use crate::config::MetadataLogConfig;
 use crate::effect::{Effect, Effects};
@@ -110,31 +113,25 @@ impl Raft {
         }
     }
 
-    /// Requests a snapshot write. `records` must reproduce the committed state below `id.end_offset`, and
-    /// `last_timestamp` is the timestamp of the last record covered.
+    /// Starts a snapshot of the committed state below `id.end_offset`. Returns the control records that it must
+    /// contain. The caller encodes the snapshot and passes it to [`Self::write_snapshot`], possibly in a later step.
+    pub fn begin_snapshot(&mut self, id: SnapshotId) -> Vec<Control> {
+        self.snapshots.covered_bytes = core::mem::take(&mut self.snapshots.appended_bytes);
+        self.snapshots.being_written = Some(id);
+        self.voters.before(id.end_offset).to_controls()
+    }
+
+    /// Requests the write of a snapshot that [`Self::begin_snapshot`] has started.
     ///
     /// # Errors
     ///
-    /// Fails if a record cannot be encoded at its version.
+    /// Fails if the snapshot could not be encoded.
     pub fn write_snapshot(
-        &mut self,
-        id: SnapshotId,
-        records: &[VersionedRecord],
-        last_timestamp: Timestamp,
-        now: Now,
+        SnapshotId { end_offset, epoch }: SnapshotId,
+        batches: Result<Bytes, EncodeError>,
         effects: &mut Effects,
     ) -> Result<(), Fatal> {
-        let batches = snapshot_file::write(
-            id,
-            self.voters.before(id.end_offset).to_controls(),
-            records,
-            last_timestamp,
-            now.wall,
-        )
-        .map_err(|error| Fatal(format!("the metadata snapshot cannot be written: {error}")))?;
-        self.snapshots.covered_bytes = core::mem::take(&mut self.snapshots.appended_bytes);
-        self.snapshots.being_written = Some(id);
-        let SnapshotId { end_offset, epoch } = id;
+        let batches = batches.map_err(|error| Fatal(format!("the metadata snapshot cannot be written: {error}")))?;
         effects.push(Effect::Disk(DiskJob::WriteSnapshot { end_offset, epoch, batches }));
         Ok(())
     }

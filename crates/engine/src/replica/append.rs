@@ -195,6 +195,7 @@ impl Replica {
             bytes: report.size_bytes,
             segment: report.segment_base,
             producer_id: append.producer_id,
+            is_fetched: append.is_fetched,
         });
     }
 }

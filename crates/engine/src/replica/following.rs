@@ -59,7 +59,8 @@ impl Replica {
         self.derived.with_epochs(|epochs| epochs.epoch_at(last))
     }
 
-    /// Appends batches fetched from the leader. A partial batch at the end is dropped.
+    /// Appends batches fetched from the leader. A partial batch at the end is dropped. The batches must come from a
+    /// [`VerifiedResponse`](crate::input::VerifiedResponse), because their checksums are not verified here.
     ///
     /// Batches from an epoch later than the current leader epoch are dropped too. Such batches appear if the leader was
     /// deposed and truncated its log after it validated the fetch, but before it read the records. So they might not be
@@ -71,7 +72,7 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// Fails if the batches are corrupt or overlap this log. Nothing is appended, and the caller should fetch again.
+    /// Fails if the batches are malformed or overlap this log. Nothing is appended, and the caller should fetch again.
     pub(crate) fn append_fetched(&mut self, bytes: &Bytes, now: Now, effects: &mut Effects) -> Result<(), String> {
         let mut end = self.next_offset;
         let mut pending = Vec::new();
@@ -82,7 +83,6 @@ impl Replica {
                 Err(BatchError::Incomplete { .. }) => break,
                 batch => batch.map_err(|error| error.to_string())?,
             };
-            batch.check_crc().map_err(|error| error.to_string())?;
             let summary = batch.to_summary().map_err(|error| error.to_string())?;
             let header = batch.header();
             let (base_offset, next) = (header.base_offset, header.next_offset());

@@ -15,6 +15,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
+use ottla_protocol::log::LogId;
 
 use crate::time::Mono;
 
@@ -32,6 +33,18 @@ pub(crate) struct FollowerPosition {
     /// Whether the follower may join the ISR: its broker is registered with `broker_epoch`, is unfenced and is not
     /// shutting down.
     pub(crate) is_eligible: bool,
+}
+
+/// A follower's latest request in a fetch session in which a partition was idle. The leader does not visit an idle
+/// partition, but the request still shows that the follower was caught up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct IdleFetch {
+    pub(crate) log: LogId,
+    pub(crate) node: NodeId,
+    /// The log end offset of both the follower and the leader.
+    pub(crate) log_end_offset: Offset,
+    /// When the request arrived.
+    pub(crate) at: Mono,
 }
 
 /// The leader's state for one follower.
@@ -122,6 +135,40 @@ impl Leadership {
         follower.broker_epoch = position.broker_epoch;
         follower.is_eligible = position.is_eligible;
         has_changed
+    }
+
+    /// Updates the times of a follower that has fetched in this leader epoch and has not moved since.
+    pub(super) fn on_idle_fetch(&mut self, fetch: IdleFetch) {
+        let follower = self.followers.get_mut(&fetch.node);
+        if let Some(follower) = follower.filter(|it| it.log_end_offset == Some(fetch.log_end_offset)) {
+            follower.caught_up_at = follower.caught_up_at.max(Some(fetch.at));
+            follower.last_fetch = follower.last_fetch.max(Some((fetch.at, fetch.log_end_offset)));
+        }
+    }
+
+    /// Returns whether another fetch at this position would change only the follower's times, and would not propose
+    /// adding the follower to the ISR.
+    pub(super) fn has_recorded(&self, position: FollowerPosition) -> bool {
+        let FollowerPosition { node, broker_epoch, log_end_offset, log_start_offset, is_eligible } = position;
+        let is_same = self.followers.get(&node).is_some_and(|it| {
+            (it.broker_epoch, it.log_end_offset, it.log_start_offset, it.is_eligible)
+                == (broker_epoch, Some(log_end_offset), log_start_offset, is_eligible)
+        });
+        is_same && (self.isr.contains(&node) || !is_eligible || self.proposed.is_some())
+    }
+
+    /// Returns whether the passage of time alone can change the ISR or the high watermark.
+    pub(super) fn depends_on_time(&self, leader: NodeId, leader_end: Offset) -> bool {
+        let is_unsettled = |(node, follower): (&NodeId, &Follower)| {
+            let is_behind = follower.log_end_offset.is_none_or(|end| end < leader_end);
+            if self.isr.contains(node) { is_behind } else { follower.is_eligible }
+        };
+        let is_unassigned = |node: &NodeId| *node != leader && !self.followers.contains_key(node);
+        self.followers.iter().any(is_unsettled) || self.isr.iter().any(is_unassigned)
+    }
+
+    pub(super) fn has_follower(&self, node: NodeId) -> bool {
+        self.followers.contains_key(&node)
     }
 
     /// Updates a follower's eligibility from the metadata. Returns whether it has changed.

@@ -52,6 +52,22 @@ impl Replica {
         if has_changed { self.advance_offsets(cause, now, done, effects, events) } else { Advance::default() }
     }
 
+    /// Returns whether a follower's fetch at this position has no effect until the replica changes.
+    pub(crate) fn has_recorded(&self, position: FollowerPosition) -> bool {
+        self.leadership.as_ref().is_some_and(|it| it.has_recorded(position))
+    }
+
+    /// Returns whether this replica is the leader, and a follower may time out or join the ISR.
+    pub(crate) fn needs_isr_check(&self) -> bool {
+        self.has_followers()
+            && self.leadership.as_ref().is_some_and(|it| it.depends_on_time(self.node, self.log_end_offset))
+    }
+
+    /// Returns whether this replica is the leader and `node` is one of its followers.
+    pub(crate) fn has_follower(&self, node: NodeId) -> bool {
+        self.leadership.as_ref().is_some_and(|it| it.has_follower(node))
+    }
+
     /// Updates a follower's ISR eligibility, and advances the high watermark if possible.
     pub(crate) fn on_broker_changed(
         &mut self,
@@ -132,8 +148,12 @@ impl Replica {
     /// Returns whether the ISR has at least `min.insync.replicas` members. If the partition has fewer replicas than
     /// that, all of them must be in the ISR.
     pub(crate) fn has_min_isr(&self) -> bool {
-        let required = (self.config.min_insync_replicas as usize).min(self.replica_count);
-        self.isr().len() >= required
+        self.isr().len() >= self.min_isr()
+    }
+
+    /// Returns the ISR size that `acks=all` writes need.
+    pub(super) fn min_isr(&self) -> usize {
+        (self.config.min_insync_replicas as usize).min(self.replica_count)
     }
 
     /// Returns whether this replica is the leader and the ISR would satisfy `min.insync.replicas` without it.

@@ -39,12 +39,17 @@ impl Replica {
 
     /// Advances the log start offset towards its target, at most to the high watermark.
     pub(crate) fn follow_log_start(&mut self, effects: &mut Effects) {
-        let to = self.log_start_target.offset.min(self.high_watermark);
-        let is_due = to > self.log_start_offset.max(self.log_start_target.requested);
-        if is_due && self.is_online() && !self.is_reopening() {
+        if let Some(to) = self.due_log_start() {
             self.log_start_target.requested = to;
             effects.push(Effect::Disk(DiskJob::AdvanceLogStart(self.log, to)));
         }
+    }
+
+    /// Returns the offset that [`Self::follow_log_start`] would submit to the storage layer.
+    pub(crate) fn due_log_start(&self) -> Option<Offset> {
+        let to = self.log_start_target.offset.min(self.high_watermark);
+        let is_due = to > self.log_start_offset.max(self.log_start_target.requested);
+        (is_due && self.is_online() && !self.is_reopening()).then_some(to)
     }
 
     /// Handles a failure to persist the log start offset. The next [`Self::follow_log_start`] retries.

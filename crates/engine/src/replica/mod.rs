@@ -45,6 +45,7 @@ mod replicas;
 mod report;
 #[cfg(test)]
 mod tests;
+mod throttle;
 mod transactions;
 mod unwritten;
 
@@ -67,11 +68,12 @@ pub(crate) use acks::{Acked, Acks, AppendError, Completion, MarkerSlot, ProduceS
 pub(crate) use append::Append;
 pub(crate) use disk_full::DiskFull;
 pub(crate) use following::FetchPosition;
-pub(crate) use leadership::FollowerPosition;
+pub(crate) use leadership::{FollowerPosition, IdleFetch};
 pub(crate) use leading::{IsrOutcome, IsrProposal};
 pub(crate) use progress::{Advance, FetchIsolation};
 pub(crate) use replicas::Replicas;
-pub use report::{LeaderReport, ReplicationReport};
+pub use report::{LeaderReport, ReplicaReport, ReplicationReport};
+pub(crate) use throttle::Throttle;
 pub(crate) use transactions::{Guard, Marker, TransactionCheck};
 
 use acks::AckQueue;

@@ -1,43 +1,69 @@
 //! The replicas that this broker hosts.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::ops::Bound;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 
-use super::Replica;
+use super::{IdleFetch, Replica};
 
 /// All hosted replicas, by log id.
+///
+/// Every mutable access is recorded as a change. Fetch sessions, fetchers and the ISR check visit only the changed
+/// replicas, and no code that modifies a replica can forget to notify them.
 #[derive(Debug, Default)]
 pub(crate) struct Replicas {
-    map: BTreeMap<LogId, Replica>,
+    /// Each `Replica` is boxed, because it is large and the nodes of a `BTreeMap` are only partly filled.
+    map: BTreeMap<LogId, Box<Replica>>,
+    changed: Vec<LogId>,
 }
 
 impl Replicas {
     pub(crate) fn insert(&mut self, replica: Replica) {
-        self.map.insert(replica.log, replica);
+        self.changed.push(replica.log);
+        self.map.insert(replica.log, Box::new(replica));
     }
 
     pub(crate) fn remove(&mut self, log: LogId) -> Option<Replica> {
-        self.map.remove(&log)
+        self.changed.push(log);
+        self.map.remove(&log).map(|replica| *replica)
     }
 
     pub(crate) fn get(&self, log: LogId) -> Option<&Replica> {
-        self.map.get(&log)
+        self.map.get(&log).map(Box::as_ref)
     }
 
     pub(crate) fn get_mut(&mut self, log: LogId) -> Option<&mut Replica> {
-        self.map.get_mut(&log)
+        if self.changed.last() != Some(&log) {
+            self.changed.push(log);
+        }
+        self.map.get_mut(&log).map(Box::as_mut)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Replica> {
-        self.map.values()
+        self.map.values().map(Box::as_ref)
     }
 
-    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Replica> {
-        self.map.values_mut()
+    /// Iterates over the replicas whose log id follows `after`, or over all replicas if it is `None`.
+    pub(crate) fn iter_after(&self, after: Option<LogId>) -> impl Iterator<Item = &Replica> {
+        let start = after.map_or(Bound::Unbounded, Bound::Excluded);
+        self.map.range((start, Bound::Unbounded)).map(|(_, replica)| replica.as_ref())
+    }
+
+    /// Removes and returns a log whose replica may have changed. The same log may be returned several times.
+    pub(crate) fn pop_changed(&mut self) -> Option<LogId> {
+        self.changed.pop()
+    }
+
+    /// Records that a follower kept fetching an idle partition. This is not a change, because it affects only times.
+    pub(crate) fn record_idle_fetch(&mut self, fetch: IdleFetch) {
+        if let Some(leadership) = self.map.get_mut(&fetch.log).and_then(|replica| replica.leadership.as_mut()) {
+            leadership.on_idle_fetch(fetch);
+        }
     }
 
     /// Returns the hosted logs of one topic.
@@ -48,14 +74,14 @@ impl Replicas {
 
     /// Returns the local replica if it can serve reads, as either leader or follower.
     pub(crate) fn get_readable(&self, log: LogId, epoch: Option<LeaderEpoch>) -> Result<&Replica, ErrorCode> {
-        let replica = self.map.get(&log).ok_or(ErrorCode::NotLeaderOrFollower)?;
+        let replica = self.get(log).ok_or(ErrorCode::NotLeaderOrFollower)?;
         replica.check_readable(epoch)?;
         Ok(replica)
     }
 
     /// Returns the local replica if it is the leader and can serve requests.
     pub(crate) fn get_leader(&self, log: LogId, epoch: Option<LeaderEpoch>) -> Result<&Replica, ErrorCode> {
-        let replica = self.map.get(&log).ok_or(ErrorCode::NotLeaderOrFollower)?;
+        let replica = self.get(log).ok_or(ErrorCode::NotLeaderOrFollower)?;
         replica.check_leader(epoch)?;
         Ok(replica)
     }

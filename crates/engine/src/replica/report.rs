@@ -1,10 +1,13 @@
 //! Replication status, for metrics and monitoring.
 
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 
 use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::log::LogId;
 
-use super::{Replica, Replicas};
+use super::Replica;
+use crate::event::PartitionName;
 use crate::metadata::Image;
 use crate::time::Mono;
 
@@ -31,47 +34,107 @@ impl Replica {
     }
 }
 
-/// Partition counts for one broker. Only the leader counts a partition as under-replicated, so those counts can be
-/// summed across the cluster.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct ReplicationReport {
-    /// Partitions with a replica here (Kafka's `PartitionCount`).
-    pub partitions: usize,
-    /// Partitions that this broker leads (`LeaderCount`).
-    pub led: usize,
-    /// Partitions led by this broker that have out-of-sync replicas (`UnderReplicatedPartitions`).
-    pub under_replicated: usize,
-    /// Partitions led by this broker that reject `acks=all` writes (`UnderMinIsrPartitionCount`).
-    pub under_min_isr: usize,
-    /// Local replicas that are offline after a storage error (`OfflineReplicaCount`).
-    pub offline: usize,
-    /// Local replicas that have withdrawn from their partition's ISR because the disk is full or the log is corrupt.
-    pub withdrawn: usize,
+/// The status of one replica.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReplicaReport {
+    /// The replica's log.
+    pub log: LogId,
+    /// The partition.
+    pub name: PartitionName,
+    /// Whether the log is open. Otherwise the offsets are meaningless.
+    pub is_online: bool,
+    /// The first offset that a client may read.
+    pub log_start_offset: Offset,
+    /// The end of the committed records, exclusive.
+    pub high_watermark: Offset,
+    /// The end of the written records, exclusive.
+    pub log_end_offset: Offset,
+    /// On an online follower, the committed records that it lacks, according to the leader's latest response.
+    pub follower_lag: Option<u64>,
+    is_offline: bool,
+    is_withdrawn: bool,
+    leader: Option<LeaderHealth>,
 }
 
-impl Replicas {
-    /// Counts the replicas by replication status.
-    pub(crate) fn report(&self, image: &Image) -> ReplicationReport {
-        // As in Kafka, replicas that a reassignment is adding do not count as missing (KIP-352).
-        let is_under_replicated = |replica: &&Replica| {
-            let topic = image.topics.by_id(replica.log.topic_id);
-            let adding = topic.and_then(|topic| topic.partition(replica.log.partition)).map_or(0, |it| it.adding.len());
-            replica.is_leader() && replica.isr().len() + adding < replica.replica_count
-        };
-        let count = |is: fn(&Replica) -> bool| self.iter().filter(|replica| is(replica)).count();
-        ReplicationReport {
-            partitions: self.iter().count(),
-            led: count(Replica::is_leader),
-            under_replicated: self.iter().filter(is_under_replicated).count(),
-            under_min_isr: count(|replica| replica.is_leader() && !replica.has_min_isr()),
-            offline: count(|replica| !replica.is_online() && !replica.is_opening()),
-            ..ReplicationReport::default()
+/// What only a partition's leader reports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct LeaderHealth {
+    is_under_replicated: bool,
+    /// The ISR size, compared with `min.insync.replicas`.
+    isr_to_minimum: Ordering,
+    last_stable_offset_lag: u64,
+}
+
+impl Replica {
+    /// Returns the replica's status.
+    pub(crate) fn report(&self, image: &Image, is_withdrawn: bool) -> ReplicaReport {
+        let is_following = self.is_online() && !self.is_leader();
+        ReplicaReport {
+            log: self.log,
+            name: self.name.clone(),
+            is_online: self.is_online(),
+            log_start_offset: self.log_start_offset,
+            high_watermark: self.high_watermark,
+            log_end_offset: self.log_end_offset,
+            follower_lag: is_following.then(|| self.leader_high_watermark.distance_from(self.log_end_offset)),
+            is_offline: !self.is_online() && !self.is_opening(),
+            is_withdrawn,
+            leader: self.is_leader().then(|| self.leader_health(image)),
         }
     }
 
-    /// Returns the largest distance from the last stable offset to the high watermark among the leaders.
-    pub(crate) fn max_last_stable_offset_lag(&self) -> u64 {
-        let leaders = self.iter().filter(|replica| replica.is_leader() && replica.is_online());
-        leaders.map(|it| it.high_watermark().distance_from(it.last_stable_offset())).max().unwrap_or(0)
+    fn leader_health(&self, image: &Image) -> LeaderHealth {
+        // As in Kafka, replicas that a reassignment is adding do not count as missing (KIP-352).
+        let topic = image.topics.by_id(self.log.topic_id);
+        let adding = topic.and_then(|topic| topic.partition(self.log.partition)).map_or(0, |it| it.adding.len());
+        let lag = self.is_online().then(|| self.high_watermark.distance_from(self.last_stable_offset()));
+        LeaderHealth {
+            is_under_replicated: self.isr().len() + adding < self.replica_count,
+            isr_to_minimum: self.isr().len().cmp(&self.min_isr()),
+            last_stable_offset_lag: lag.unwrap_or(0),
+        }
+    }
+}
+
+/// A summary of one broker's replicas. Only the leader counts the state of a partition's ISR, so those counts can be
+/// summed across the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct ReplicationReport {
+    /// Partitions with a replica here.
+    pub partitions: usize,
+    /// Partitions that this broker leads.
+    pub led: usize,
+    /// Partitions led by this broker that have out-of-sync replicas.
+    pub under_replicated: usize,
+    /// Partitions led by this broker whose ISR has exactly `min.insync.replicas` members.
+    pub at_min_isr: usize,
+    /// Partitions led by this broker that reject `acks=all` writes.
+    pub under_min_isr: usize,
+    /// Local replicas that are offline after a storage error.
+    pub offline: usize,
+    /// Local replicas that have withdrawn from their partition's ISR because the disk is full or the log is corrupt.
+    pub withdrawn: usize,
+    /// The largest [`ReplicaReport::follower_lag`].
+    pub max_follower_lag: u64,
+    /// The largest distance from the last stable offset to the high watermark among the leaders.
+    pub max_last_stable_offset_lag: u64,
+}
+
+impl ReplicationReport {
+    /// Summarizes `replicas`.
+    #[must_use]
+    pub fn of(replicas: &[ReplicaReport]) -> Self {
+        let leaders = || replicas.iter().filter_map(|replica| replica.leader);
+        Self {
+            partitions: replicas.len(),
+            led: leaders().count(),
+            under_replicated: leaders().filter(|it| it.is_under_replicated).count(),
+            at_min_isr: leaders().filter(|it| it.isr_to_minimum.is_eq()).count(),
+            under_min_isr: leaders().filter(|it| it.isr_to_minimum.is_lt()).count(),
+            offline: replicas.iter().filter(|it| it.is_offline).count(),
+            withdrawn: replicas.iter().filter(|it| it.is_withdrawn).count(),
+            max_follower_lag: replicas.iter().filter_map(|it| it.follower_lag).max().unwrap_or(0),
+            max_last_stable_offset_lag: leaders().map(|it| it.last_stable_offset_lag).max().unwrap_or(0),
+        }
     }
 }

@@ -90,6 +90,8 @@ impl Harness {
             max_decompressed_message_bytes: 1 << 30,
             key_schema: None,
             value_schema: None,
+            leader_throttled_replicas: None,
+            follower_throttled_replicas: None,
         };
         let log = DerivedStateWriter::new(state.derived.producers(), state.derived.epochs());
         let state = LogState { derived: log.state().clone(), ..state };

@@ -123,6 +123,10 @@ impl Replica {
         }
     }
 
+    pub(crate) fn has_verifications(&self) -> bool {
+        !self.verifications.pending.is_empty()
+    }
+
     pub(crate) fn expire_verifications(&mut self, now: Mono) {
         self.verifications.pending.retain(|_, it| now < it.since.plus_ms(VERIFICATION_EXPIRY_MS));
     }

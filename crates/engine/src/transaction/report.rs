@@ -14,14 +14,10 @@ pub struct TransactionReport {
     pub open: usize,
     /// When the oldest of those transactions began, according to the clock of its coordinator at the time.
     pub oldest_started_at: Option<Timestamp>,
-    /// The largest distance from the last stable offset to the high watermark, among the partitions that this broker
-    /// leads (Kafka's `LastStableOffsetLag`).
-    pub max_last_stable_offset_lag: u64,
 }
 
 impl TransactionCoordinator {
-    /// Returns a report with every field set except `max_last_stable_offset_lag`. This visits only the ids that have an
-    /// open transaction.
+    /// Returns the status of the transactions. This visits only the ids that have an open transaction.
     pub(crate) fn report(&self) -> TransactionReport {
         let shards = || self.shards().map(|(_, shard)| shard);
         let open = shards().flat_map(|shard| shard.open_entries()).filter_map(|(_, entry)| entry.committed.as_ref());
@@ -30,7 +26,6 @@ impl TransactionCoordinator {
             open: shards().map(|shard| shard.open.len()).sum(),
             // Skip entries without partitions: with KIP-890, a producer can abort although no transaction has begun.
             oldest_started_at: open.filter(|it| !it.partitions.is_empty()).filter_map(|it| it.started_at).min(),
-            ..TransactionReport::default()
         }
     }
 }

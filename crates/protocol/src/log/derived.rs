@@ -30,6 +30,12 @@ impl DerivedState {
         read(&self.0.producers).get(id).cloned()
     }
 
+    /// Returns the number of producers.
+    #[must_use]
+    pub fn producer_count(&self) -> usize {
+        read(&self.0.producers).len()
+    }
+
     /// Calls `visit` for every producer in id order. Appends may interleave with the iteration. `visit` blocks appends,
     /// so it must be fast.
     pub fn for_each_producer(&self, mut visit: impl FnMut(ProducerId, &ProducerState)) {

@@ -222,6 +222,9 @@ pub struct LogClean {
     /// The memory limit for the keys that one round of compaction collects. The round stops collecting keys when it
     /// reaches the limit, and may exceed the limit by the keys of one batch.
     pub dedupe_buffer_bytes: u64,
+    /// The round pauses once this job has read and written more than this many bytes of batches. The next job for the
+    /// log resumes the round.
+    pub max_io_bytes: u64,
 }
 
 /// Statistics for one round of compaction.
@@ -242,11 +245,15 @@ pub struct CleanerStats {
 /// The result of a [`LogClean`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct CleanReport {
-    /// `None` if the log was not due for compaction.
+    /// `None` if the log was not due for compaction, or if the round is paused.
     pub cleaned: Option<CleanerStats>,
     /// The time at which to check the log again, even if no segment has rolled by then. If `None`, there is no need to
     /// check before the next roll.
     pub next_check_at: Option<Timestamp>,
+    /// Whether the round has exhausted [`LogClean::max_io_bytes`] and needs another job.
+    pub is_paused: bool,
+    /// The bytes of batches that this job read and wrote.
+    pub io_bytes: u64,
 }
 
 /// The state of one log directory, for DescribeLogDirs (KIP-113, KIP-827).

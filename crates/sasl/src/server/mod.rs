@@ -1,7 +1,7 @@
 //! The server's side of an authentication.
 //!
-//! Each check has an `inspect` function, which tells the caller what to arrange first: a thread that may hash, or newer
-//! signing keys.
+//! Each check has an `inspect` function, which returns what the caller must arrange first: a thread that may hash, or
+//! newer signing keys.
 
 mod config;
 mod key_set;

@@ -24,7 +24,7 @@ fn only_the_right_password_authenticates_and_an_unknown_user_fails_at_the_same_s
         };
         assert_eq!(login(user, "secret"), Ok(user.into()));
         assert_eq!(login(user, "wrong"), Err("wrong password".into()));
-        assert_eq!(login("nobody", "secret"), Err("unknown user".into()));
+        assert_eq!(login("stranger", "secret"), Err("unknown user".into()));
     }
 }
 
@@ -50,7 +50,7 @@ fn static_users_exclude_scram_users_unless_scram_is_enabled() {
         let mut server = Server::new(&format!("sasl.enabled.mechanisms={mechanisms}\n{jaas}"));
         server.set_password("b", Sha256, "two");
         let hashes = |user, password| server.with(|it| inspect_password(user, password, it).needs_hashing);
-        assert_eq!([hashes("a", "one"), hashes("a", "x"), hashes("nobody", "x")], [false, has_scram, has_scram]);
+        assert_eq!([hashes("a", "one"), hashes("a", "x"), hashes("stranger", "x")], [false, has_scram, has_scram]);
         let accepts = |text| matches!(server.step(&mut ServerSession::new(Mechanism::Plain), text), Step::Success(..));
         assert!(accepts("\0a\0one") && accepts("a\0a\0one"));
         assert!(!accepts("admin\0a\0one") && !accepts("\0ao\0ne") && !accepts("\0a\0one\0"));

@@ -18,9 +18,8 @@ use ottla_protocol::log::Ticket;
 use ottla_protocol::records::{
     BatchView, CheckedBatch, DecompressError, RecordIter, SchemaRules, ValidationError, ValidationRules, check,
 };
-use tokio::runtime::Handle;
 
-use super::{Driver, Pool, SchemaValidator};
+use super::{Driver, SchemaValidator};
 
 /// The maximum decompressed size of a batch that is checked on a network thread.
 const INLINE_DECOMPRESSED_BYTES: u64 = 128 * 1024;
@@ -33,12 +32,9 @@ const SCHEMA_DECOMPRESSED_BYTES: u64 = 64 * 1024 * 1024;
 
 type Checked = Result<CheckedBatch, ValidationError>;
 
-/// The thread pools for batches that are too expensive to check inline.
-#[derive(Debug)]
-pub(super) struct CheckPools {
-    light: Pool,
-    heavy: Pool,
-    schemas: Pool,
+/// Checks batches, inline or on a pool.
+#[derive(Debug, Default)]
+pub(super) struct Checker {
     pub(super) schema_validator: OnceLock<Weak<dyn SchemaValidator>>,
 }
 
@@ -68,33 +64,24 @@ enum Deferral {
     CatchUp(Arc<dyn SchemaValidator>),
 }
 
-impl CheckPools {
-    pub(super) fn new(cores: usize, runtime: &Handle) -> Self {
-        Self {
-            light: Pool::new("check", cores, runtime.clone()),
-            heavy: Pool::new("heavy-check", (cores / 2).max(1), runtime.clone()),
-            schemas: Pool::new("schema-check", cores, runtime.clone()),
-            schema_validator: OnceLock::new(),
-        }
-    }
-
+impl Checker {
     /// Checks cheap batches inline and returns the result. Otherwise returns `None`, and a pool steps the core with the
     /// result later.
-    pub(super) fn run(&self, driver: &Arc<Driver>, ticket: Ticket, jobs: Vec<CheckJob>) -> Option<Input> {
+    pub(super) fn run(driver: &Arc<Driver>, ticket: Ticket, jobs: Vec<CheckJob>) -> Option<Input> {
         let size_bytes: usize = jobs.iter().map(|job| job.records.len()).sum();
         let pending = PendingChecks { ticket, results: Vec::with_capacity(jobs.len()), jobs, caught_up: None };
         if size_bytes <= INLINE_BYTES {
             return pending.advance(driver, Tier::Inline);
         }
-        self.submit(driver, pending, Tier::Light);
+        Self::submit(driver, pending, Tier::Light);
         None
     }
 
-    fn submit(&self, driver: &Arc<Driver>, pending: PendingChecks, tier: Tier) {
+    fn submit(driver: &Arc<Driver>, pending: PendingChecks, tier: Tier) {
         let pool = match tier {
-            Tier::Inline | Tier::Light => &self.light,
-            Tier::Heavy => &self.heavy,
-            Tier::Schemas => &self.schemas,
+            Tier::Inline | Tier::Light => &driver.pools.light_checks,
+            Tier::Heavy => &driver.pools.heavy_checks,
+            Tier::Schemas => &driver.pools.schema_checks,
         };
         let driver = Arc::clone(driver);
         pool.run(move || {
@@ -131,18 +118,18 @@ impl PendingChecks {
 
     fn defer(self, driver: &Arc<Driver>, deferral: Deferral) {
         match deferral {
-            Deferral::MoveTo(tier) => driver.checks.submit(driver, self, tier),
+            Deferral::MoveTo(tier) => Checker::submit(driver, self, tier),
             Deferral::CatchUp(validator) => {
                 let driver = Arc::clone(driver);
                 validator.catch_up(Box::new(move |result| {
-                    driver.checks.submit(&driver, Self { caught_up: Some(result), ..self }, Tier::Schemas);
+                    Checker::submit(&driver, Self { caught_up: Some(result), ..self }, Tier::Schemas);
                 }));
             }
         }
     }
 
     /// Checks one batch within the limits of `tier`.
-    fn attempt(&self, job: &CheckJob, tier: Tier, pools: &CheckPools) -> Result<Checked, Deferral> {
+    fn attempt(&self, job: &CheckJob, tier: Tier, checker: &Checker) -> Result<Checked, Deferral> {
         let mut max_decompressed_bytes = job.rules.max_decompressed_bytes;
         if let Some(rules) = &job.schema_rules {
             if tier != Tier::Schemas && rules.needs_schemas() {
@@ -155,7 +142,7 @@ impl PendingChecks {
         let result = check(&job.records, &ValidationRules { max_decompressed_bytes, ..job.rules });
         match (result, limit, &job.schema_rules) {
             (Err(error), Some((_, next)), _) if error.code == ErrorCode::MessageTooLarge => Err(Deferral::MoveTo(next)),
-            (Ok(batch), _, Some(rules)) => Ok(self.check_schemas(&batch, rules, pools)?.map(|()| batch)),
+            (Ok(batch), _, Some(rules)) => Ok(self.check_schemas(&batch, rules, checker)?.map(|()| batch)),
             (result, _, _) => Ok(result),
         }
     }
@@ -164,9 +151,9 @@ impl PendingChecks {
         &self,
         batch: &CheckedBatch,
         rules: &SchemaRules,
-        pools: &CheckPools,
+        checker: &Checker,
     ) -> Result<Result<(), ValidationError>, Deferral> {
-        let Some(validator) = pools.schema_validator.get().and_then(Weak::upgrade) else {
+        let Some(validator) = checker.schema_validator.get().and_then(Weak::upgrade) else {
             return Ok(Err(unavailable("the schema registry is not running")));
         };
         let view = BatchView::parse(&batch.bytes).expect("a checked batch is well-formed");

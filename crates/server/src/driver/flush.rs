@@ -12,17 +12,15 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
+use std::time::Instant;
 
 use ottla_engine::Input;
 use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::log::{DiskReport, LogId};
 use parking_lot::Mutex;
-use tokio::runtime::Handle;
 
 use super::{Driver, Pool};
-
-/// The maximum number of groups flushed in parallel. More parallel flushes barely increase a disk's throughput.
-const MAX_CONCURRENT_FLUSHES: usize = 16;
+use crate::histogram::Histogram;
 
 /// The set of logs that one flush makes durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -32,41 +30,51 @@ enum FlushGroup {
     Log(LogId),
 }
 
+impl FlushGroup {
+    fn of(log: LogId, driver: &Driver) -> Self {
+        // The metadata log is always a group of its own, so that its flush never waits for a thread.
+        let journal = (log != LogId::METADATA).then(|| driver.storage.journal_of(log)).flatten();
+        journal.map_or(Self::Log(log), Self::Journal)
+    }
+
+    fn pool(self, driver: &Driver) -> &Pool {
+        if self == Self::Log(LogId::METADATA) { &driver.pools.quorum } else { &driver.pools.flush }
+    }
+}
+
 /// A log, and the offset below which its records must become durable.
 type FlushRequest = (LogId, Offset);
 
 /// Schedules and runs flushes.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Flusher {
-    pool: Pool,
     pending: Mutex<PendingFlushes>,
+    /// The duration of each group's flush, without the wait for a thread.
+    pub(super) durations: Histogram,
 }
 
 impl Flusher {
-    pub(super) fn new(runtime: &Handle) -> Self {
-        Self { pool: Pool::new("flush", MAX_CONCURRENT_FLUSHES, runtime.clone()), pending: Mutex::default() }
-    }
-
     /// Makes all records below `up_to` durable, then reports `Flushed`.
     pub(super) fn request(&self, driver: &Arc<Driver>, log: LogId, up_to: Offset) {
-        let group = driver.storage.journal_of(log).map_or(FlushGroup::Log(log), FlushGroup::Journal);
+        let group = FlushGroup::of(log, driver);
         if self.pending.lock().add(group, (log, up_to)) {
-            self.start(Arc::clone(driver), group);
+            Self::start(driver, group);
         }
     }
 
     /// Flushes the group until it has no pending requests. Yields the thread between flushes if other groups are
     /// queued.
-    fn start(&self, driver: Arc<Driver>, group: FlushGroup) {
-        self.pool.run(move || {
+    fn start(driver: &Arc<Driver>, group: FlushGroup) {
+        let (pool, driver) = (group.pool(driver), Arc::clone(driver));
+        pool.run(move || {
             while let Some(requests) = driver.flusher.next(group) {
+                let started = Instant::now();
                 let flush = |(log, up_to)| Input::Disk(DiskReport::Flushed(log, driver.storage.flush(log, up_to)));
                 let reports: Vec<Input> = requests.into_iter().map(flush).collect();
+                driver.flusher.durations.observe(started.elapsed());
                 driver.step_bounded(reports);
-                if driver.flusher.pool.queued() > 0 {
-                    let flusher = Arc::clone(&driver);
-                    flusher.flusher.start(driver, group);
-                    return;
+                if group.pool(&driver).queued() > 0 {
+                    return Self::start(&driver, group);
                 }
             }
         });

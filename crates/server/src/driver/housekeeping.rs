@@ -16,7 +16,7 @@ use super::{Driver, wall};
 /// `replica.high.watermark.checkpoint.interval.ms`.
 const INTERVAL: Duration = Duration::from_secs(5);
 
-/// Tracks whether a housekeeping run is scheduled.
+/// Tracks whether a housekeeping run is scheduled or in progress.
 #[derive(Debug, Default)]
 pub(super) struct Housekeeper {
     is_due: AtomicBool,
@@ -30,7 +30,7 @@ pub(super) fn start(driver: Arc<Driver>, runtime: &Handle) {
             driver.housekeeper.due.notified().await;
             tokio::time::sleep(INTERVAL).await;
             let worker = Arc::clone(&driver);
-            driver.jobs.run(move || worker.housekeep());
+            driver.pools.jobs.run(move || worker.housekeep());
         }
     });
 }
@@ -50,8 +50,10 @@ impl Housekeeper {
 
 impl Driver {
     fn housekeep(self: &Arc<Self>) {
-        self.housekeeper.is_due.store(false, Ordering::Release);
         let errors = self.storage.run_housekeeping(wall());
+        // Reset only after the run. On a saturated disk a run can outlast the interval, and overlapping runs would
+        // occupy the pool's threads.
+        self.housekeeper.is_due.store(false, Ordering::SeqCst);
         self.step(errors.into_iter().map(|error| Input::Disk(DiskReport::LogDirFailed(error))));
         self.housekeeper.schedule_if_needed(&self.storage);
     }

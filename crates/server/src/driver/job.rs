@@ -1,21 +1,79 @@
-//! Decides which disk jobs are cheap enough to run inline.
+//! Decides which disk jobs run inline, on the thread that stepped the core.
+//!
+//! That thread is usually a network thread, which also carries the quorum's requests and the broker's heartbeats. It
+//! must therefore neither wait for a saturated disk nor keep appending for other connections.
 
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use ottla_engine::Mono;
 use ottla_protocol::log::DiskJob;
 
 /// An append up to this size is usually only a copy into the page cache, which is cheaper than waking another thread.
 const MAX_INLINE_APPEND_BYTES: usize = 256 * 1024;
 /// The maximum number of reads resolved inline. A read is only an index lookup; its bytes are sent later.
 const MAX_INLINE_READS: usize = 64;
+/// The bytes that a thread appends inline before it hands further appends to a pool, where they run in parallel.
+const INLINE_BUDGET_BYTES: usize = 2 * 1024 * 1024;
+/// An append that takes this long has waited for the disk, for example because the kernel throttles writers.
+const SLOW_APPEND_US: u64 = 100_000;
+/// How long the disk counts as congested after a slow append.
+const CONGESTION_MS: i64 = 5000;
 
-/// Whether a job usually takes microseconds, so that it can run on a network thread.
-pub(super) fn runs_inline(job: &DiskJob) -> bool {
+/// Whether appends have recently had to wait for the disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum DiskState {
+    Fast,
+    Congested,
+}
+
+/// Derives the [`DiskState`] from the durations of appends.
+#[derive(Debug, Default)]
+pub(super) struct Congestion {
+    until_micros: AtomicU64,
+}
+
+impl Congestion {
+    pub(super) fn on_append(&self, started: Mono, ended: Mono) {
+        if ended.since_us(started) >= SLOW_APPEND_US {
+            self.until_micros.fetch_max(ended.plus_ms(CONGESTION_MS).as_micros(), Ordering::Relaxed);
+        }
+    }
+
+    pub(super) fn state(&self, now: Mono) -> DiskState {
+        if now.as_micros() < self.until_micros.load(Ordering::Relaxed) { DiskState::Congested } else { DiskState::Fast }
+    }
+}
+
+/// Limits the jobs that a thread runs inline before it returns to its caller.
+#[derive(Debug, Default)]
+pub(super) struct InlineBudget {
+    appended_bytes: usize,
+}
+
+impl InlineBudget {
+    /// Returns whether all these jobs may run inline, and charges them if so.
+    pub(super) fn admit<'a>(&mut self, jobs: impl IntoIterator<Item = &'a DiskJob>, disk: DiskState) -> bool {
+        let bytes: Option<usize> = jobs.into_iter().map(|job| inline_cost(job, disk)).sum();
+        let Some(bytes) = bytes.filter(|bytes| self.appended_bytes + bytes <= INLINE_BUDGET_BYTES) else {
+            return false;
+        };
+        self.appended_bytes += bytes;
+        true
+    }
+}
+
+/// Returns the bytes that a job appends, or `None` if the job may take more than microseconds.
+fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
+    let is_fast = disk == DiskState::Fast;
     match job {
         // A flush is only forwarded to the flusher here.
-        DiskJob::UpdateHighWatermark(..) | DiskJob::Configure(..) | DiskJob::Flush(..) => true,
+        DiskJob::UpdateHighWatermark(..) | DiskJob::Configure(..) | DiskJob::Flush(..) => Some(0),
         DiskJob::Append(write) => {
-            write.batches.iter().map(|batch| batch.bytes.len()).sum::<usize>() <= MAX_INLINE_APPEND_BYTES
+            let bytes = write.batches.iter().map(|batch| batch.bytes.len()).sum();
+            (is_fast && bytes <= MAX_INLINE_APPEND_BYTES).then_some(bytes)
         }
-        DiskJob::Read(_, reads) => reads.len() <= MAX_INLINE_READS,
+        // A read can wait for an index that a blocked append has locked.
+        DiskJob::Read(_, reads) => (is_fast && reads.len() <= MAX_INLINE_READS).then_some(0),
         DiskJob::Open(_)
         | DiskJob::LoadRecords { .. }
         | DiskJob::FindOffset { .. }
@@ -30,6 +88,43 @@ pub(super) fn runs_inline(job: &DiskJob) -> bool {
         | DiskJob::DescribeLogDirs(_)
         | DiskJob::WriteQuorumState(_)
         | DiskJob::WriteSnapshot { .. }
-        | DiskJob::TrimMetadata(_) => false,
+        | DiskJob::TrimMetadata(_) => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+    use ottla_protocol::log::{LogId, LogWrite, PendingBatch};
+    use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord};
+
+    use super::*;
+
+    fn append(value_bytes: usize) -> DiskJob {
+        let (mut builder, now) = (BatchBuilder::new(), Timestamp::new(1));
+        builder.push(&NewRecord { timestamp: now, key: None, value: Some(&vec![0; value_bytes]), headers: &[] });
+        let bytes = builder.build();
+        let summary = BatchView::parse(&bytes).unwrap().to_summary().unwrap();
+        let batch = PendingBatch { bytes, summary, base_offset: Offset::ZERO, leader_epoch: LeaderEpoch::new(0) };
+        DiskJob::Append(LogWrite { log: LogId::METADATA, batches: vec![batch], now })
+    }
+
+    #[test]
+    fn appends_run_inline_only_within_the_budget_and_on_a_fast_disk() {
+        let (append, flush) = (append(200 * 1024), DiskJob::Flush(LogId::METADATA, Offset::ZERO));
+        let mut budget = InlineBudget::default();
+        assert!(!budget.admit([&flush, &append], DiskState::Congested));
+        assert!(budget.admit([&flush], DiskState::Congested));
+        assert_eq!((0..20).filter(|_| budget.admit([&append], DiskState::Fast)).count(), 10);
+        assert!(budget.admit([&flush], DiskState::Fast));
+    }
+
+    #[test]
+    fn a_slow_append_marks_the_disk_as_congested_for_a_while() {
+        let (congestion, at_ms) = (Congestion::default(), |ms| Mono::from_micros(0).plus_ms(ms));
+        congestion.on_append(at_ms(0), at_ms(99));
+        assert_eq!(congestion.state(at_ms(99)), DiskState::Fast);
+        congestion.on_append(at_ms(100), at_ms(200));
+        assert_eq!([5199, 5200].map(|ms| congestion.state(at_ms(ms))), [DiskState::Congested, DiskState::Fast]);
     }
 }

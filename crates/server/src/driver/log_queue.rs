@@ -42,9 +42,4 @@ impl LogQueue {
         }
         Some(mem::take(&mut state.queue))
     }
-
-    /// Returns the number of queued jobs.
-    pub(super) fn queued(&self) -> usize {
-        self.state.lock().queue.len()
-    }
 }

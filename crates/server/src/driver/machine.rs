@@ -3,7 +3,7 @@
 use ottla_engine::group::GroupReport;
 use ottla_engine::group::lag::{Fetching, Member};
 use ottla_engine::metadata::Image;
-use ottla_engine::node::{ClusterHealth, Node, ReplicationReport, TransactionReport};
+use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, ReplicaReport, TransactionReport};
 use ottla_engine::{Effects, Input, Mono, Now, Observer};
 use ottla_protocol::log::LogId;
 
@@ -26,9 +26,14 @@ pub trait StateMachine: Send {
         None
     }
 
-    /// Returns the replication status of the node's partitions.
-    fn replication(&self) -> ReplicationReport {
-        ReplicationReport::default()
+    /// Describes at most `max` of the node's replicas, in the order of their log ids, starting after `after`.
+    fn replicas(&self, _after: Option<LogId>, _max: usize) -> Vec<ReplicaReport> {
+        Vec::new()
+    }
+
+    /// Returns how far the node has followed the metadata log.
+    fn metadata_status(&self) -> MetadataStatus {
+        MetadataStatus::default()
     }
 
     /// Returns the status of the node's transactions.
@@ -81,8 +86,12 @@ impl StateMachine for Node {
         Some(Self::image(self))
     }
 
-    fn replication(&self) -> ReplicationReport {
-        Self::replication(self)
+    fn replicas(&self, after: Option<LogId>, max: usize) -> Vec<ReplicaReport> {
+        Self::replicas(self, after).take(max).collect()
+    }
+
+    fn metadata_status(&self) -> MetadataStatus {
+        Self::metadata_status(self)
     }
 
     fn transactions(&self) -> TransactionReport {

@@ -8,10 +8,12 @@
 //!
 //! The thread that stepped the core then executes the effects:
 //!
-//! - Ordered disk jobs go through their log's [`log_queue`], which one thread drains at a time. Cheap jobs run inline.
+//! - Ordered disk jobs go through their log's [`log_queue`], which one thread drains at a time. Cheap jobs run inline,
+//!   unless the disk is congested ([`job`]).
 //! - Flushes of all logs share a small pool, with group commit ([`flush`]).
 //! - Records are validated inline, or on a pool if that is expensive ([`check`]).
 //! - Responses go to their connections, which send them in request order.
+//! - Large Metadata responses and metadata snapshots are built on a pool ([`pools`]).
 //! - Requests to other nodes go into the queues of [`peers`](crate::peers).
 //!
 //! The thread passes the reports of its inline jobs straight back to the core, and repeats this until it has no work
@@ -20,43 +22,49 @@
 mod check;
 mod clock;
 mod coalescer;
+mod execute;
 mod flush;
+mod holds;
 mod housekeeping;
 mod job;
 mod log_queue;
 mod machine;
 mod pool;
+mod pools;
 mod schema_validator;
 mod security_sink;
 mod timer;
 mod work;
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::HashMap;
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use crossbeam_utils::CachePadded;
-use ottla_engine::effect::Response;
+use ottla_engine::effect::{DeferredResponse, Response};
 use ottla_engine::group::GroupReport;
 use ottla_engine::group::lag::{Fetching, Member};
 use ottla_engine::input::{ConnectionId, Request, RequestId};
 use ottla_engine::metadata::Image;
-use ottla_engine::node::{ClusterHealth, ReplicationReport, TransactionReport};
+use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, TransactionReport};
 use ottla_engine::{Effect, Effects, Input, Now, Observer};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId};
+use ottla_protocol::log::{DiskReport, LogId};
 use ottla_storage::LogManager;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
+use crate::histogram::Histogram;
 use crate::peers::{PeerError, Peers};
-use check::CheckPools;
+use check::Checker;
 use coalescer::Coalescer;
 use flush::Flusher;
+use holds::Holds;
 use housekeeping::Housekeeper;
-use job::runs_inline;
+use job::Congestion;
 use log_queue::LogQueue;
+use pools::Pools;
 use timer::Timer;
 use work::Work;
 
@@ -74,6 +82,11 @@ pub trait Responder: fmt::Debug + Send {
     /// Delivers the response. Called once, outside the core lock. `more_follow` is set if the next response is for the
     /// same connection.
     fn respond(self: Box<Self>, response: Response, more_follow: bool);
+
+    /// Builds a large response and delivers it. Called instead of [`respond`](Self::respond), on a pool thread.
+    fn build_and_respond(self: Box<Self>, response: DeferredResponse) {
+        self.respond(response.build(), false);
+    }
 }
 
 /// The lifecycle state of a node.
@@ -107,14 +120,13 @@ pub struct Driver {
     storage: Arc<LogManager>,
     clock: Clock,
     timer: Timer,
-    checks: CheckPools,
+    checks: Checker,
     flusher: Flusher,
     housekeeper: Housekeeper,
-    /// Runs jobs that are too slow for a network thread.
-    jobs: Pool,
-    /// Runs compaction, which takes much longer than other disk jobs. This pool has no limit of its own, because the
-    /// core limits the number of concurrent compaction rounds.
-    cleaner_pool: Pool,
+    pools: Pools,
+    congestion: Congestion,
+    /// The number of jobs in all log queues.
+    queued_jobs: CachePadded<AtomicUsize>,
     peers: Peers,
     security_sink: OnceLock<Weak<dyn SecuritySink>>,
     state: watch::Sender<NodeState>,
@@ -132,16 +144,15 @@ struct Core {
     effects: Effects,
     /// Swapped with the inbox during a step. Empty between steps, and kept to reuse its allocation.
     inbox_batch: Vec<InboxEntry>,
+    holds: Holds,
 }
 
 impl fmt::Debug for Driver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Driver").field("state", &*self.state.borrow()).field("jobs", &self.jobs).finish_non_exhaustive()
+        f.debug_struct("Driver").field("state", &*self.state.borrow()).finish_non_exhaustive()
     }
 }
 
-/// The minimum size of the pool for slow disk jobs.
-const MIN_JOB_THREADS: usize = 8;
 /// The number of steps after which `step_bounded` offloads busy log queues to the pool.
 const MAX_BOUNDED_STEPS: usize = 8;
 /// The maximum number of passes over the inbox before a thread executes its own effects.
@@ -169,6 +180,7 @@ impl Driver {
             log_queues: HashMap::new(),
             effects: Effects::default(),
             inbox_batch: Vec::new(),
+            holds: Holds::default(),
         };
         let driver = Arc::new(Self {
             core: CachePadded::new(Mutex::new(core)),
@@ -176,11 +188,12 @@ impl Driver {
             storage,
             clock,
             timer: Timer::new(),
-            checks: CheckPools::new(cores, runtime),
-            flusher: Flusher::new(runtime),
+            checks: Checker::default(),
+            flusher: Flusher::default(),
             housekeeper: Housekeeper::default(),
-            jobs: Pool::new("jobs", MIN_JOB_THREADS.max(cores), runtime.clone()),
-            cleaner_pool: Pool::new("cleaning", usize::MAX, runtime.clone()),
+            pools: Pools::new(cores, runtime),
+            congestion: Congestion::default(),
+            queued_jobs: CachePadded::default(),
             peers,
             security_sink: OnceLock::new(),
             state: watch::Sender::new(NodeState::Starting),
@@ -243,16 +256,34 @@ impl Driver {
     /// Calls `inspect` under the core lock, then steps the core with any inputs that other threads queued in the
     /// meantime.
     fn inspect<T>(self: &Arc<Self>, inspect: impl FnOnce(&mut Core) -> T) -> T {
-        let result = inspect(&mut self.core.lock());
+        let mut core = self.core.lock();
+        let started = self.clock.mono();
+        let result = inspect(&mut core);
+        core.holds.record(started, self.clock.mono());
+        drop(core);
         self.run();
         result
     }
 
     /// Returns the number of jobs in log queues, and the number of flush groups that are queued or being flushed.
     #[must_use]
-    pub fn backlog(self: &Arc<Self>) -> (usize, usize) {
-        let log_queues: Vec<Arc<LogQueue>> = self.inspect(|core| core.log_queues.values().cloned().collect());
-        (log_queues.iter().map(|log_queue| log_queue.queued()).sum(), self.flusher.active_groups())
+    pub fn backlog(&self) -> (usize, usize) {
+        (self.queued_jobs.load(Ordering::Relaxed), self.flusher.active_groups())
+    }
+
+    /// Returns how long the core lock has been held.
+    pub(crate) fn holds(self: &Arc<Self>) -> Holds {
+        self.inspect(|core| core.holds)
+    }
+
+    /// Returns the thread pools.
+    pub(crate) fn pools(&self) -> impl Iterator<Item = &Pool> {
+        self.pools.all().into_iter()
+    }
+
+    /// Returns the durations of the flushes that the core has requested.
+    pub(crate) const fn flush_durations(&self) -> &Histogram {
+        &self.flusher.durations
     }
 
     /// Calls `read` with the metadata image, under the core lock.
@@ -260,10 +291,24 @@ impl Driver {
         self.inspect(|core| read(core.machine.image().unwrap_or(&Image::default())))
     }
 
-    /// Returns the replication status of the node's partitions.
-    #[must_use]
-    pub fn replication(self: &Arc<Self>) -> ReplicationReport {
-        self.inspect(|core| core.machine.replication())
+    /// Describes all of the node's replicas. They are read in slices, and the core runs between the slices.
+    pub(crate) fn replicas(self: &Arc<Self>) -> Vec<ReplicaReport> {
+        const SLICE: usize = 512;
+        let mut replicas: Vec<ReplicaReport> = Vec::new();
+        loop {
+            let after = replicas.last().map(|replica| replica.log);
+            let slice = self.inspect(|core| core.machine.replicas(after, SLICE));
+            let is_last = slice.len() < SLICE;
+            replicas.extend(slice);
+            if is_last {
+                return replicas;
+            }
+        }
+    }
+
+    /// Returns how far the node has followed the metadata log.
+    pub(crate) fn metadata_status(self: &Arc<Self>) -> MetadataStatus {
+        self.inspect(|core| core.machine.metadata_status())
     }
 
     /// Returns the status of the node's transactions.
@@ -421,7 +466,7 @@ impl Driver {
     }
 
     fn step_all(self: &Arc<Self>, core: &mut Core, reports: &mut Vec<Input>, work: &mut Work) {
-        let Core { machine, observer, responders, log_queues, effects, inbox_batch } = core;
+        let Core { machine, observer, responders, log_queues, effects, inbox_batch, holds } = core;
         std::mem::swap(inbox_batch, &mut *self.inbox.lock());
         if inbox_batch.is_empty() && reports.is_empty() {
             return;
@@ -455,91 +500,7 @@ impl Driver {
             route_effect(self, effect, responders, log_queues, work);
         }
         self.timer.set(machine.next_deadline());
-    }
-
-    /// Executes the effects of a step. Inline jobs append to `reports`. Log queues that this thread still owns remain
-    /// in `work`.
-    fn execute(self: &Arc<Self>, work: &mut Work, reports: &mut Vec<Input>) {
-        work.calls.drain(..).for_each(|queue| queue.wake());
-        work.denials.drain(..).for_each(|denial| self.with_security_sink(|sink| sink.on_denied(&denial)));
-        let mut responses = work.responses.drain(..).peekable();
-        while let Some((responder, response)) = responses.next() {
-            let connection = responder.connection();
-            let next = responses.peek().and_then(|(next, _)| next.connection());
-            responder.respond(response, next.is_some() && next == connection);
-        }
-        drop(responses);
-        for (ticket, jobs) in work.checks.drain(..) {
-            reports.extend(self.checks.run(self, ticket, jobs));
-        }
-        work.log_queues.retain(|log_queue| {
-            let Some(jobs) = log_queue.take() else { return false };
-            let is_inline = jobs.iter().all(runs_inline);
-            if is_inline {
-                reports.extend(jobs.into_iter().filter_map(|job| self.execute_job(job)));
-            } else {
-                let (driver, log_queue) = (Arc::clone(self), Arc::clone(log_queue));
-                self.jobs.run(move || driver.drain_queue(&log_queue, jobs));
-            }
-            self.housekeeper.schedule_if_needed(&self.storage);
-            is_inline
-        });
-        for job in work.jobs.drain(..) {
-            if runs_inline(&job) {
-                reports.extend(self.execute_job(job));
-            } else {
-                let driver = Arc::clone(self);
-                let pool = if matches!(job, DiskJob::Clean(_)) { &self.cleaner_pool } else { &self.jobs };
-                pool.run(move || driver.step(driver.execute_job(job)));
-            }
-        }
-        if let Some(state) = work.state.take() {
-            self.state.send_replace(state);
-        }
-    }
-
-    /// Transfers ownership of these log queues to the pool.
-    fn offload_queues(self: &Arc<Self>, log_queues: &mut Vec<Arc<LogQueue>>) {
-        for log_queue in log_queues.drain(..) {
-            if let Some(jobs) = log_queue.take() {
-                let driver = Arc::clone(self);
-                self.jobs.run(move || driver.drain_queue(&log_queue, jobs));
-            }
-        }
-    }
-
-    /// Runs a log queue's jobs on a pool thread until the queue is empty.
-    fn drain_queue(self: &Arc<Self>, log_queue: &LogQueue, first: VecDeque<DiskJob>) {
-        let mut next = Some(first);
-        while let Some(jobs) = next {
-            let reports: Vec<Input> = jobs.into_iter().filter_map(|job| self.execute_job(job)).collect();
-            self.step(reports);
-            next = log_queue.take();
-        }
-        self.housekeeper.schedule_if_needed(&self.storage);
-    }
-
-    fn execute_job(self: &Arc<Self>, job: DiskJob) -> Option<Input> {
-        if let DiskJob::Flush(log, up_to) = job {
-            // The log queue has already ordered the flush after the appends it must cover, so the flush need not block
-            // the queue.
-            self.flusher.request(self, log, up_to);
-            return None;
-        }
-        // Warn about new stray logs after the jobs that can create them. The stray logs found at startup count as new
-        // too, and are reported after the node's first job, which opens the metadata log.
-        let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_));
-        let report = self.storage.execute(job);
-        if may_add_strays {
-            for path in self.storage.take_new_strays() {
-                tracing::warn!(
-                    path = %path.display(),
-                    "found a stray log, which is not served but uses disk space; delete the directory if its records \
-                     are not needed"
-                );
-            }
-        }
-        report.map(Input::Disk)
+        holds.record(now.mono, self.clock.mono());
     }
 }
 
@@ -557,12 +518,17 @@ fn route_effect(
             work.responses.extend(responders.remove(&request).map(|responder| (responder, response)));
             return;
         }
+        Effect::RespondLater(request, response) => {
+            work.deferred_responses.extend(responders.remove(&request).map(|responder| (responder, *response)));
+            return;
+        }
+        Effect::EncodeSnapshot(job) => return work.snapshots.push(*job),
         Effect::CheckRecords(ticket, jobs) => return work.checks.push((ticket, jobs)),
         Effect::Call(call) => {
             let (caller, id) = (Arc::clone(driver), call.id);
             let on_response = move |response: Result<_, PeerError>| {
                 caller.step([match response {
-                    Ok(body) => Input::PeerResponse(id, Some(body)),
+                    Ok(body) => Input::peer_response(id, body),
                     Err(error) if error.is_connection_refused() => Input::ConnectionRefused(id),
                     Err(_) => Input::PeerResponse(id, None),
                 }]);
@@ -579,6 +545,7 @@ fn route_effect(
     };
     let Some(log) = job.ordering_key() else { return work.jobs.push(job) };
     let log_queue = log_queues.entry(log).or_default();
+    driver.queued_jobs.fetch_add(1, Ordering::Relaxed);
     if log_queue.push(job) {
         work.log_queues.push(Arc::clone(log_queue));
     }

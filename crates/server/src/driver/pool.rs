@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -26,6 +27,21 @@ struct Shared {
 struct State {
     running: usize,
     queue: VecDeque<Task>,
+    /// The busy time of all threads until `changed_at`.
+    busy: Duration,
+    /// When `running` last changed.
+    changed_at: Option<Instant>,
+}
+
+impl State {
+    fn busy_at(&self, now: Instant) -> Duration {
+        let unchanged = self.changed_at.map_or(Duration::ZERO, |at| now.saturating_duration_since(at));
+        self.busy + unchanged.saturating_mul(u32::try_from(self.running).unwrap_or(u32::MAX))
+    }
+
+    fn set_running(&mut self, running: usize, now: Instant) {
+        (self.busy, self.changed_at, self.running) = (self.busy_at(now), Some(now), running);
+    }
 }
 
 impl fmt::Debug for Pool {
@@ -36,6 +52,9 @@ impl fmt::Debug for Pool {
 }
 
 impl Pool {
+    /// The limit of a pool whose users bound the number of tasks themselves.
+    pub(super) const UNLIMITED: usize = usize::MAX;
+
     /// Creates a pool that runs on `runtime`.
     #[must_use]
     pub fn new(name: &'static str, limit: usize, runtime: Handle) -> Self {
@@ -49,7 +68,8 @@ impl Pool {
             state.queue.push_back(Box::new(task));
             return;
         }
-        state.running += 1;
+        let running = state.running + 1;
+        state.set_running(running, Instant::now());
         drop(state);
         let shared = Arc::clone(&self.shared);
         self.shared.runtime.spawn_blocking(move || shared.work(Box::new(task)));
@@ -59,6 +79,20 @@ impl Pool {
     #[must_use]
     pub fn queued(&self) -> usize {
         self.shared.state.lock().queue.len()
+    }
+
+    pub(crate) fn name(&self) -> &'static str {
+        self.shared.name
+    }
+
+    /// Returns the maximum number of threads, or `None` if there is no limit.
+    pub(crate) fn limit(&self) -> Option<usize> {
+        Some(self.shared.limit).filter(|limit| *limit != Self::UNLIMITED)
+    }
+
+    /// Returns the time that the pool's threads have spent on tasks, including the tasks that are still running.
+    pub(crate) fn busy_time(&self) -> Duration {
+        self.shared.state.lock().busy_at(Instant::now())
     }
 }
 
@@ -70,8 +104,8 @@ impl Shared {
             match state.queue.pop_front() {
                 Some(next) => task = next,
                 None => {
-                    state.running -= 1;
-                    return;
+                    let running = state.running - 1;
+                    return state.set_running(running, Instant::now());
                 }
             }
         }
@@ -84,6 +118,17 @@ mod tests {
     use std::sync::mpsc;
 
     use super::*;
+
+    #[test]
+    fn busy_time_includes_running_tasks() {
+        let (mut state, started) = (State::default(), Instant::now());
+        let at = |seconds| started + Duration::from_secs(seconds);
+        state.set_running(1, at(0));
+        state.set_running(2, at(1));
+        assert_eq!(state.busy_at(at(3)).as_secs(), 5);
+        state.set_running(0, at(4));
+        assert_eq!(state.busy_at(at(9)).as_secs(), 7);
+    }
 
     #[tokio::test]
     async fn pool_runs_all_tasks_within_its_concurrency_limit() {

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use ottla_engine::effect::{CheckJob, Denial, Response};
+use ottla_engine::effect::{CheckJob, DeferredResponse, Denial, Response, SnapshotJob};
 use ottla_protocol::log::{DiskJob, Ticket};
 
+use super::job::InlineBudget;
 use super::log_queue::LogQueue;
 use super::{NodeState, Responder};
 use crate::peers::Queue;
@@ -14,6 +15,10 @@ use crate::peers::Queue;
 pub(super) struct Work {
     /// Responses to deliver.
     pub(super) responses: Vec<(Box<dyn Responder>, Response)>,
+    /// Responses to build and then deliver.
+    pub(super) deferred_responses: Vec<(Box<dyn Responder>, DeferredResponse)>,
+    /// Snapshots to encode.
+    pub(super) snapshots: Vec<SnapshotJob>,
     /// Denials to write to the audit log.
     pub(super) denials: Vec<Denial>,
     /// Records to validate.
@@ -24,6 +29,8 @@ pub(super) struct Work {
     pub(super) calls: Vec<Arc<Queue>>,
     /// The log queues that this thread owns.
     pub(super) log_queues: Vec<Arc<LogQueue>>,
+    /// Limits this thread's inline jobs.
+    pub(super) inline_budget: InlineBudget,
     /// The node's new state, if it changed.
     pub(super) state: Option<NodeState>,
 }

@@ -6,11 +6,12 @@ mod exposition;
 mod groups;
 mod listener;
 mod metrics;
+mod readiness;
 mod strangers;
 mod view;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use axum::Router;
 use axum::extract::State;
@@ -32,7 +33,9 @@ use crate::security::http::HttpPort;
 pub use allowed_hosts::AllowedHosts;
 pub use exposition::Format;
 pub(crate) use listener::{ConnectionLimits, serve_router};
-pub use metrics::Metrics;
+use metrics::{Exporter, Sources};
+pub use metrics::{METRICS, Metric, MetricType};
+use readiness::Readiness;
 pub use view::NodeView;
 
 /// Closes idle connections to a secured port. It exceeds the usual intervals between scrapes.
@@ -43,7 +46,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(150);
 pub struct HttpState {
     driver: Arc<Driver>,
     lag: Arc<LagMonitor>,
-    metrics: Arc<Metrics>,
+    metrics: Exporter,
+    readiness: Arc<Readiness>,
     max_connections: usize,
     /// Whether the probes, which need no login, omit the reason for a failure.
     hides_reasons: bool,
@@ -63,16 +67,19 @@ impl HttpState {
         let max_connections = descriptors.shares.http_connections;
         let (driver, lag) = (Arc::clone(&node.driver), Arc::clone(&node.lag));
         let hides_reasons = security.http.as_ref().is_some_and(|port| port.is_node_secured);
-        let metrics = Arc::new(Metrics::new(
+        let metrics = Exporter::new(Sources {
+            config: node.config.clone(),
+            started_at: SystemTime::now(),
             counters,
             net,
-            Arc::clone(&driver),
+            driver: Arc::clone(&driver),
             descriptors,
-            Arc::clone(&lag),
+            lag: Arc::clone(&lag),
             registry,
             security,
-        ));
-        Self { driver, lag, metrics, max_connections, hides_reasons }
+        });
+        let readiness = Arc::new(Readiness::new(node.config.node_id));
+        Self { driver, lag, metrics, readiness, max_connections, hides_reasons }
     }
 }
 
@@ -103,7 +110,7 @@ pub(crate) fn serve(
 async fn get_metrics(State(http_state): State<HttpState>, headers: HeaderMap) -> Response {
     let accepted = headers.get_all(header::ACCEPT).iter().filter_map(|value| value.to_str().ok());
     let format = Format::accepted_by(accepted);
-    match http_state.metrics.to_text(format) {
+    match http_state.metrics.render(format).await {
         Ok(text) => ([(header::CONTENT_TYPE, format.content_type())], text).into_response(),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
     }
@@ -120,11 +127,13 @@ async fn healthz(State(http_state): State<HttpState>) -> Response {
     (status, describe(&state, &http_state) + "\n").into_response()
 }
 
-/// The readiness probe: 200 while the node is serving clients.
+/// The readiness probe: 200 while the node is serving clients, once its replicas are in sync.
 async fn readyz(State(http_state): State<HttpState>) -> Response {
     let state = http_state.driver.state().borrow().clone();
-    if state == NodeState::Ready && !http_state.driver.is_ready() {
-        return (StatusCode::SERVICE_UNAVAILABLE, "fenced or shutting down\n").into_response();
+    if state == NodeState::Ready
+        && let Err(reason) = http_state.readiness.check(&http_state.driver).await
+    {
+        return (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")).into_response();
     }
     let status = if state == NodeState::Ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     (status, describe(&state, &http_state) + "\n").into_response()

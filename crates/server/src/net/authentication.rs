@@ -195,7 +195,7 @@ impl Authentication {
     /// Returns the session's lifetime in ms, if it has one.
     fn begin_session(&mut self, mechanism: Mechanism, identity: Identity, now: Now) -> Option<i64> {
         let remaining_ms = identity.expires_at_ms.map(|at| at.saturating_sub(now.wall.get()));
-        // A lifetime of 0 would tell the client that the session never expires.
+        // A lifetime of 0 would mean to the client that the session never expires.
         let lifetime_ms =
             remaining_ms.into_iter().chain(self.config().max_session_ms(mechanism)).min().map(|ms| ms.max(1));
         self.state = State::Authenticated { expires_at: lifetime_ms.map(|ms| now.mono.plus_ms(ms)) };

@@ -10,26 +10,24 @@
 //! | muted by a quota | no: the connection waits for its throttle time |
 //! | draining, after EOF or a close signal | no: the connection closes once the outstanding responses are sent |
 
+mod login;
+mod wait;
+
 use std::future::{Future, poll_fn};
 use std::io;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
 use ottla_engine::effect::Response;
 use ottla_engine::input::Origin;
 use ottla_engine::{Input, Mono};
 use ottla_protocol::frame::encode_response;
-use ottla_sasl::Mechanism;
-use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::Sleep;
+use tokio::sync::OwnedSemaphorePermit;
 
 use super::Net;
-use super::authentication::{self, Authentication};
+use super::authentication::Authentication;
+use super::close_reason::CloseReason;
 use super::frame::{Frame, FrameError, FrameReader, MAX_READ};
 use super::outbox::Outcome;
 use super::registry::Registration;
@@ -44,46 +42,6 @@ const MAX_IN_FLIGHT: usize = 128;
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The task yields after this many rounds without waiting.
 const ROUNDS_PER_YIELD: u32 = 8;
-
-/// The reason a connection was closed.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum CloseReason {
-    /// The client closed the connection, or it broke.
-    #[error("closed by the peer or lost")]
-    Disconnected,
-    /// The node closed the connection after sending its last response.
-    #[error("closed for shutdown, or because its user was deleted")]
-    Finished,
-    /// SASL authentication failed or expired. Failures are already in the audit log.
-    #[error("{0}")]
-    Unauthenticated(String),
-    /// An unexpected I/O error, for example from a segment file that a response was reading.
-    #[error("I/O error: {0}")]
-    Io(io::Error),
-    /// The client sent an invalid frame.
-    #[error("{0}")]
-    Frame(#[from] FrameError),
-    /// A request failed in a way that the protocol cannot report with an error code.
-    #[error("{0}")]
-    Rejected(String),
-    /// No byte was sent or received for too long.
-    #[error("idle for longer than connections.max.idle.ms")]
-    Idle,
-    /// The connection held memory without making progress while the node was under memory pressure.
-    #[error("the client stalled while sending a request or reading a response, and request memory is low")]
-    Stalled,
-}
-
-impl From<io::Error> for CloseReason {
-    fn from(error: io::Error) -> Self {
-        use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, HostUnreachable, NotConnected, TimedOut};
-        let is_disconnect = matches!(
-            error.kind(),
-            BrokenPipe | ConnectionAborted | ConnectionReset | HostUnreachable | NotConnected | TimedOut
-        );
-        if is_disconnect { Self::Disconnected } else { Self::Io(error) }
-    }
-}
 
 /// The state of one connection's task.
 pub(super) struct Connection {
@@ -135,16 +93,6 @@ impl Connection {
             read_permit: None,
             read_since_yield: 0,
         }
-    }
-
-    /// Makes the client authenticate with SASL before its requests are served.
-    pub(super) fn require_authentication(&mut self, authentication: Authentication) {
-        self.reader.set_max_frame(self.net.limits.max_unauthenticated_frame_bytes);
-        self.authentication = Some(Box::new(authentication));
-    }
-
-    pub(super) fn set_principal(&mut self, principal: Principal) {
-        self.origin = Arc::new(Origin { principal, ..Origin::clone(&self.origin) });
     }
 
     /// Serves the connection until it closes.
@@ -276,46 +224,6 @@ impl Connection {
         has_capacity && is_ordinary && self.muted_until.is_none() && outbox.may_pipeline(request::pipelined_api(frame))
     }
 
-    fn is_for_authentication(&self, frame: &Frame) -> bool {
-        self.authentication.as_ref().is_some_and(|authentication| authentication.intercepts(frame, &self.net))
-    }
-
-    fn check_authentication_deadline(&self) -> Result<(), CloseReason> {
-        match &self.authentication {
-            Some(it) if self.draining.is_none() && it.deadline().is_some_and(|at| self.net.clock.mono() >= at) => {
-                Err(CloseReason::Unauthenticated(it.audit(&self.net, "SASL authentication timed out".into())))
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Passes a frame to the SASL state machine, and queues its response.
-    async fn authenticate(&mut self, frame: Frame) -> Result<(), CloseReason> {
-        let Some(authentication) = &mut self.authentication else { return Ok(()) };
-        let (net, deadline) = (&self.net, authentication.deadline());
-        let deleted_users = net.deleted_users.load(Ordering::SeqCst);
-        let authentication::Outcome { response, authenticated, failure } = tokio::select! {
-            outcome = authentication.handle(frame.bytes, net) => outcome,
-            () = sleep_until(net, deadline), if deadline.is_some() => return Ok(()),
-        };
-        response.map(|response| self.writer.push(response)).transpose()?;
-        if let Some(reason) = failure {
-            self.drain(CloseReason::Unauthenticated(reason));
-        }
-        if let Some((mechanism, principal)) = authenticated {
-            if mechanism != Mechanism::OAuthBearer {
-                self.registration.peer.password_login.get_or_init(|| principal.clone());
-                // The user may have been deleted after its password was checked. If not, the client reconnects.
-                if self.net.deleted_users.load(Ordering::SeqCst) != deleted_users {
-                    self.registration.peer.finish();
-                }
-            }
-            self.reader.set_max_frame(self.net.limits.max_frame_bytes);
-            self.set_principal(principal);
-        }
-        Ok(())
-    }
-
     /// Sends the responses that are next in request order and complete. Returns true if there is more to send, or if
     /// the deferred frame may no longer have to wait.
     fn send_responses(&mut self) -> Result<bool, CloseReason> {
@@ -405,112 +313,6 @@ impl Connection {
         }
         Ok(())
     }
-
-    /// Waits until another round may make progress.
-    async fn wait(&mut self, idle: &mut Pin<Box<Sleep>>) -> Result<(), CloseReason> {
-        if std::mem::take(&mut self.has_progressed) {
-            self.last_progress = self.net.clock.mono();
-        }
-        if self.deferred.as_ref().is_some_and(|frame| self.is_deferred_next() && self.is_for_authentication(frame))
-            && let Some(frame) = self.deferred.take()
-        {
-            return Box::pin(self.authenticate(frame)).await;
-        }
-        let wants_to_write = !self.writer.is_empty();
-        let wants_to_read = self.wants_requests() && !self.is_waiting_for_memory;
-        self.update_stall(wants_to_write, wants_to_read);
-        let deadline = match &self.draining {
-            Some((_, deadline)) => Some(*deadline),
-            None => self.authentication.as_ref().and_then(|it| it.deadline()).into_iter().chain(self.muted_until).min(),
-        };
-        let semaphore = self.expensive_semaphore();
-        let is_expensive = semaphore.is_some();
-        let (transport, peer, net) = (&self.transport, &self.registration.peer, &self.net);
-        // Other threads may send responses directly only if this task has no unsent bytes and nothing to do after a
-        // response. A deferred frame must be submitted after a response, and a draining connection must be closed.
-        let may_send = self.writer.is_empty() && self.deferred.is_none() && self.draining.is_none();
-        let mut permit = None;
-        tokio::select! {
-            biased;
-            () = peer.outbox.due(may_send) => {}
-            result = poll_fn(|cx| transport.poll_ready(cx, wants_to_read, wants_to_write)) => result?,
-            () = net.budget.wait(self.reader.size_class()), if self.is_waiting_for_memory => {}
-            acquired = acquire(semaphore), if is_expensive => permit = acquired,
-            () = sleep_until(net, deadline), if deadline.is_some() => {}
-            () = idle.as_mut() => self.check_idle(idle)?,
-        }
-        peer.set_stalled_since(None);
-        if wants_to_read && self.reader.is_large() {
-            self.read_permit = Arc::clone(&net.semaphores.large_read).acquire_owned().await.ok();
-        }
-        if let Some(permit) = permit
-            && let Some(frame) = self.deferred.take()
-        {
-            self.submit_expensive(frame, permit).await?;
-        }
-        Ok(())
-    }
-
-    /// Decodes and submits an expensive request on a blocking thread, to keep it off the network threads.
-    async fn submit_expensive(&self, frame: Frame, permit: OwnedSemaphorePermit) -> Result<(), CloseReason> {
-        let (net, peer) = (Arc::clone(&self.net), Arc::clone(&self.registration.peer));
-        let (origin, runtime) = (Arc::clone(&self.origin), Handle::current());
-        let served = tokio::task::spawn_blocking(move || {
-            match request::decode(&net, &peer, &origin, frame, Some(permit))? {
-                Incoming::Request(request, responder) => net.driver.submit([(request, responder)]),
-                Incoming::Split(request) => drop(runtime.spawn(split_request::serve(net, request))),
-                Incoming::Completed => {}
-                Incoming::Expensive(_) => {
-                    return Err(
-                        "internal error: an expensive request was deferred although it holds a permit".to_owned()
-                    );
-                }
-            }
-            Ok(())
-        });
-        served.await.map_err(|_| CloseReason::Disconnected)?.map_err(CloseReason::Rejected)
-    }
-
-    /// Returns the semaphore to wait on, if the deferred frame is an expensive request that only lacks a permit.
-    fn expensive_semaphore(&self) -> Option<Arc<Semaphore>> {
-        let frame = self.deferred.as_ref().filter(|frame| request::is_expensive(frame))?;
-        let is_due = self.is_deferred_next() && self.muted_until.is_none() && !self.is_for_authentication(frame);
-        is_due.then(|| request::semaphore(&self.net, frame))
-    }
-
-    /// Whether all requests before the deferred frame are complete, and their responses sent.
-    fn is_deferred_next(&self) -> bool {
-        self.registration.peer.outbox.in_flight() == 0 && self.writer.is_empty()
-    }
-
-    /// Records whether the connection is stalled, meaning that it holds memory while waiting for its client. Stalled
-    /// connections are closed under memory pressure.
-    fn update_stall(&self, wants_to_write: bool, wants_to_read: bool) {
-        let holds_memory = wants_to_write || self.reader.received() > 0;
-        let waits_for_client = wants_to_write || (wants_to_read && self.reader.received() > 0);
-        let since = (holds_memory && waits_for_client).then(|| self.last_progress.as_micros());
-        self.registration.peer.set_stalled_since(since);
-    }
-
-    /// Checks the idle timeout when its timer fires. The timer is not reset on every read or write, so it may fire
-    /// early.
-    fn check_idle(&self, idle: &mut Pin<Box<Sleep>>) -> Result<(), CloseReason> {
-        let idle_micros = self.net.clock.mono().as_micros().saturating_sub(self.last_progress.as_micros());
-        let idle_for = Duration::from_micros(idle_micros);
-        let is_awaiting_response = self.registration.peer.outbox.in_flight() > 0 && self.writer.is_empty();
-        if idle_for >= self.net.limits.max_idle && !is_awaiting_response {
-            return Err(CloseReason::Idle);
-        }
-        let rest = self.net.limits.max_idle.saturating_sub(idle_for).max(Duration::from_secs(1));
-        idle.as_mut().reset(tokio::time::Instant::now() + rest);
-        Ok(())
-    }
-}
-
-async fn sleep_until(net: &Net, deadline: Option<Mono>) {
-    if let Some(deadline) = deadline {
-        tokio::time::sleep_until(net.clock.instant(deadline)).await;
-    }
 }
 
 /// Awaits a future, and also returns whether it was ever pending, which means that other tasks had a chance to run.
@@ -523,23 +325,4 @@ async fn track_pending<T>(future: impl Future<Output = T>) -> (T, bool) {
         poll
     });
     (output.await, has_waited)
-}
-
-async fn acquire(semaphore: Option<Arc<Semaphore>>) -> Option<OwnedSemaphorePermit> {
-    semaphore?.acquire_owned().await.ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use rustix::io::Errno;
-
-    use super::*;
-
-    #[test]
-    fn disk_errors_are_not_reported_as_disconnects() {
-        let is_disconnect = |error: io::Error| matches!(error.into(), CloseReason::Disconnected);
-        assert!([Errno::PIPE, Errno::CONNRESET, Errno::TIMEDOUT].into_iter().all(|errno| is_disconnect(errno.into())));
-        assert!(!is_disconnect(Errno::IO.into()));
-        assert!(!is_disconnect(io::ErrorKind::UnexpectedEof.into()), "a truncated segment file is a disk error");
-    }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Net;
-use super::connection::CloseReason;
+use super::close_reason::CloseReason;
 
 /// Under memory pressure, a client must send more of its request or read more of its responses within this time.
 const STALL_TIMEOUT: Duration = Duration::from_secs(1);

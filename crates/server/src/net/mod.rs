@@ -3,6 +3,7 @@
 mod authentication;
 pub mod budget;
 mod buffer;
+mod close_reason;
 mod closed_connections;
 mod connection;
 pub mod frame;
@@ -12,6 +13,7 @@ mod outbox;
 mod quotas;
 mod registry;
 mod request;
+mod request_stats;
 mod split_request;
 mod transport;
 mod writer;
@@ -35,6 +37,7 @@ use closed_connections::ClosedConnections;
 use listener::AcceptRate;
 use quotas::QuotaManager;
 use registry::Registry;
+use request_stats::RequestStats;
 
 /// Connection and request limits.
 #[derive(Debug, Clone, Copy)]
@@ -74,6 +77,7 @@ pub struct Net {
     registry: Arc<Registry>,
     closed_connections: ClosedConnections,
     requests: CachePadded<AtomicU64>,
+    request_stats: Arc<RequestStats>,
     semaphores: Semaphores,
     security: Arc<Security>,
     quotas: Arc<QuotaManager>,
@@ -152,6 +156,7 @@ impl Net {
             ),
             closed_connections: ClosedConnections::default(),
             requests: CachePadded::default(),
+            request_stats: Arc::default(),
             semaphores: Semaphores::default(),
             security,
             quotas: QuotaManager::new(clock, config.security.quota_burst_seconds),
@@ -191,6 +196,11 @@ impl Net {
                 "timed out draining connections; closing them with unsent responses"
             );
         }
+    }
+
+    /// Returns the statistics of requests by API.
+    pub(crate) fn request_stats(&self) -> &RequestStats {
+        &self.request_stats
     }
 
     /// Returns a snapshot of the statistics.

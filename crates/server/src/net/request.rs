@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Instant;
 
 use ottla_engine::api::{ListenerType, Split, exceeds_step, split_request};
-use ottla_engine::effect::Response;
+use ottla_engine::effect::{DeferredResponse, Response};
 use ottla_engine::input::{ConnectionId, Origin, Request, RequestId};
 use ottla_protocol::frame::{DecodedRequest, RequestError, decode_supported_request, unsupported_api_versions};
 use ottla_protocol::messages::ApiKey;
@@ -16,6 +17,7 @@ use super::frame::Frame;
 use super::outbox::{Outcome, Slot};
 use super::quotas::Meter;
 use super::registry::Peer;
+use super::request_stats::RequestTimer;
 use super::split_request::{SplitRequest, encode};
 use crate::driver::Responder;
 
@@ -123,6 +125,7 @@ pub(super) fn decode(
     }
     let (correlation_id, version) = (header.correlation_id, header.version);
     let mut request = Box::new(Request { id, origin: Arc::clone(origin), client_id: header.client_id, version, body });
+    let timer = net.request_stats.begin(&request, peer.listener_type);
     let meter = net.quotas.begin(peer, &mut request, size_bytes);
     // Nothing may be pipelined behind a split request, because its parts reach the core one at a time.
     let (pipelined_api, split) = match split_request(request, net.limits.max_page_partitions) {
@@ -134,12 +137,14 @@ pub(super) fn decode(
     let number = peer.outbox.push(Slot { permit, ..slot(correlation_id, version, pipelined_api, charge, None) });
     let peer = Arc::clone(peer);
     Ok(match split {
-        Split::Whole(request) => Incoming::Request(request, Box::new(OutboxResponder { peer, number, meter })),
+        Split::Whole(request) => Incoming::Request(request, Box::new(OutboxResponder { peer, number, meter, timer })),
         Split::Parts(parts) => {
-            Incoming::Split(Box::new(SplitRequest { parts, peer, meter, number, correlation_id, version }))
+            Incoming::Split(Box::new(SplitRequest { parts, peer, meter, timer, number, correlation_id, version }))
         }
         Split::Rejected(body) => {
-            peer.outbox.complete(number, encode(Response::Body(Box::new(body)), correlation_id, version));
+            let response = Response::Body(Box::new(body));
+            timer.finish(&response);
+            peer.outbox.complete(number, encode(response, correlation_id, version));
             Incoming::Completed
         }
     })
@@ -151,6 +156,7 @@ struct OutboxResponder {
     peer: Arc<Peer>,
     number: u64,
     meter: Option<Meter>,
+    timer: RequestTimer,
 }
 
 impl Responder for OutboxResponder {
@@ -162,6 +168,20 @@ impl Responder for OutboxResponder {
         if let Some(meter) = self.meter {
             meter.finish(&self.peer.throttle, &mut response);
         }
+        self.timer.finish(&response);
         self.peer.outbox.complete_batched(self.number, Outcome::Response(response), more_follow);
+    }
+
+    fn build_and_respond(self: Box<Self>, response: DeferredResponse) {
+        // Skip the work for a closed connection, or a client could grow the pool's queue without limit by reconnecting.
+        if !self.peer.outbox.is_pending(self.number) {
+            return;
+        }
+        let started = Instant::now();
+        let response = response.build();
+        if self.peer.throttle.is_timed() {
+            self.peer.throttle.add_busy_time(started.elapsed());
+        }
+        self.respond(response, false);
     }
 }

@@ -18,6 +18,7 @@ use super::Net;
 use super::outbox::Outcome;
 use super::quotas::Meter;
 use super::registry::Peer;
+use super::request_stats::RequestTimer;
 use crate::driver::Responder;
 
 /// A split request and its slot in the connection's outbox.
@@ -26,6 +27,7 @@ pub(super) struct SplitRequest {
     pub(super) parts: RequestParts,
     pub(super) peer: Arc<Peer>,
     pub(super) meter: Option<Meter>,
+    pub(super) timer: RequestTimer,
     pub(super) number: u64,
     pub(super) correlation_id: i32,
     pub(super) version: i16,
@@ -98,6 +100,7 @@ fn serve_slice(net: &Net, mut request: Box<SplitRequest>, response: Option<Respo
             if let Some(meter) = request.meter {
                 meter.finish(&request.peer.throttle, &mut response);
             }
+            request.timer.finish(&response);
             let outcome = encode(response, request.correlation_id, request.version);
             request.peer.outbox.complete(request.number, outcome);
             return Slice::Done;

@@ -51,7 +51,7 @@ impl Connectors {
             Link::Quorum | Link::Elections | Link::Voters | Link::Lifecycle | Link::Partitions | Link::Forwarding => {
                 &self.controllers
             }
-            Link::Replicas | Link::Liveness | Link::Recovery | Link::Markers | Link::Verification => &self.brokers,
+            Link::Replicas(_) | Link::Liveness | Link::Recovery | Link::Markers | Link::Verification => &self.brokers,
         }
     }
 }

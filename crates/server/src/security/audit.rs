@@ -2,19 +2,17 @@
 //!
 //! Clients choose most of the logged text, so it is truncated and logged in string fields, which are escaped.
 
-use std::collections::{BTreeMap, HashMap};
-use std::hash::{BuildHasher as _, Hash, RandomState};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_access::Principal;
 use ottla_access::acl::Action;
-use ottla_access::quota::TokenBucket;
-use ottla_engine::Mono;
 use ottla_engine::effect::Denial;
 use parking_lot::Mutex;
 
 use crate::driver::Clock;
+use crate::line_limit::LineLimit;
 
 const TARGET: &str = "ottla::audit";
 /// Fits the longest topic name, and a rule that contains it.
@@ -22,8 +20,6 @@ const MAX_TEXT_CHARS: usize = 512;
 const LINES_PER_SECOND: f64 = 10.0;
 /// This many seconds' worth of lines may be logged at once.
 const BURST_SECONDS: f64 = 20.0;
-/// An identical line is logged at most once in this time, because clients retry forever.
-const REPEAT_MICROS: u64 = 10_000_000;
 
 /// Logs and counts security events. Denials and failed logins have separate rate limits, so that a client without
 /// credentials cannot hide denials.
@@ -47,8 +43,8 @@ impl Audit {
     pub(super) fn new(clock: Clock) -> Self {
         Self {
             clock,
-            denial_lines: Mutex::default(),
-            failure_lines: Mutex::default(),
+            denial_lines: Mutex::new(LineLimit::new(LINES_PER_SECOND, BURST_SECONDS)),
+            failure_lines: Mutex::new(LineLimit::new(LINES_PER_SECOND, BURST_SECONDS)),
             denials: AtomicU64::new(0),
             authentications: Mutex::default(),
         }
@@ -114,54 +110,12 @@ fn truncated(text: &str) -> &str {
     text.char_indices().nth(MAX_TEXT_CHARS).map_or(text, |(end, _)| &text[..end])
 }
 
-/// Suppresses repeated lines and floods.
-#[derive(Debug, Default)]
-struct LineLimit {
-    bucket: TokenBucket,
-    /// When each recent line was logged, by its hash. The bucket bounds the number of entries.
-    logged_at_micros: HashMap<u64, u64>,
-    hash: RandomState,
-    suppressed: u64,
-}
-
-impl LineLimit {
-    /// If the line may be logged, returns the number of lines suppressed since the previous one.
-    fn admit(&mut self, line: impl Hash, now: Mono) -> Option<u64> {
-        let (line, now_micros, mut bucket) = (self.hash.hash_one(line), now.as_micros(), self.bucket);
-        let is_recent = |at_micros: u64| now_micros.saturating_sub(at_micros) < REPEAT_MICROS;
-        let is_repeat = self.logged_at_micros.get(&line).is_some_and(|at| is_recent(*at));
-        if is_repeat || bucket.take(1.0, LINES_PER_SECOND, BURST_SECONDS, now_micros) < 0.0 {
-            self.suppressed += 1;
-            return None;
-        }
-        self.bucket = bucket;
-        self.logged_at_micros.retain(|_, at| is_recent(*at));
-        self.logged_at_micros.insert(line, now_micros);
-        Some(std::mem::take(&mut self.suppressed))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn repeats_do_not_use_up_the_rate_limit() {
-        let (mut limit, start) = (LineLimit::default(), Mono::from_micros(0));
-        assert_eq!((0..1000).filter_map(|_| limit.admit("a", start)).count(), 1);
-        assert_eq!(limit.admit("b", start), Some(999));
-        assert_eq!(limit.admit("a", Mono::from_micros(REPEAT_MICROS)), Some(0));
-    }
-
-    #[test]
-    fn a_flood_is_counted_and_leaves_no_debt() {
-        let mut limit = LineLimit::default();
-        assert_eq!((0..1000).filter_map(|line| limit.admit(line, Mono::from_micros(0))).count(), 200);
-        assert_eq!(limit.admit("later", Mono::from_micros(1_000_000)), Some(800));
-    }
-
-    #[test]
-    fn long_text_is_cut_at_a_character() {
+    fn long_text_is_truncated_at_a_character() {
         assert_eq!(truncated(&"é".repeat(1000)), "é".repeat(MAX_TEXT_CHARS));
     }
 }

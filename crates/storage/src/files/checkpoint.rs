@@ -31,25 +31,35 @@ pub(crate) type Offsets = BTreeMap<(Arc<str>, PartitionId), Offset>;
 
 /// Reads an offset checkpoint. Returns an empty map if the file does not exist.
 pub(crate) fn read_offsets(disk: &dyn Disk, path: &Path) -> io::Result<Offsets> {
-    let mut offsets = Offsets::new();
+    let mut entries = Vec::new();
+    // Consecutive entries of a topic share its name.
+    let mut name: Arc<str> = Arc::from("");
     for line in read_lines(disk, path)? {
         let mut fields = line.rsplitn(3, ' ');
         let (Some(offset), Some(partition), Some(topic)) = (fields.next(), fields.next(), fields.next()) else {
             return Err(malformed(&line));
         };
         let (Ok(offset), Ok(partition)) = (offset.parse(), partition.parse()) else { return Err(malformed(&line)) };
-        offsets.insert((Arc::from(topic), PartitionId::new(partition)), Offset::new(offset));
+        if *name != *topic {
+            name = Arc::from(topic);
+        }
+        entries.push(((Arc::clone(&name), PartitionId::new(partition)), Offset::new(offset)));
     }
-    Ok(offsets)
+    Ok(entries.into_iter().collect())
 }
 
 /// Replaces an offset checkpoint, durably.
 pub(crate) fn write_offsets(disk: &dyn Disk, path: &Path, offsets: &Offsets) -> io::Result<()> {
+    replace_file(disk, path, encode_offsets(offsets).as_bytes())
+}
+
+/// Returns the content of an offset checkpoint.
+pub(crate) fn encode_offsets(offsets: &Offsets) -> String {
     let mut text = format!("0\n{}\n", offsets.len());
     for ((topic, partition), offset) in offsets {
         let _ = writeln!(text, "{topic} {partition} {offset}");
     }
-    replace_file(disk, path, text.as_bytes())
+    text
 }
 
 /// Reads a leader epoch checkpoint. Returns an empty list if the file does not exist.

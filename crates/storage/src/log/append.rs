@@ -28,6 +28,7 @@ impl Log {
         let end = self.offsets().end;
         let base_offset = write.batches.first().map_or(end, |batch| batch.base_offset);
         self.check_order(&write.batches, end)?;
+        self.mark_modified();
         let mut undo_point = None;
         match self.append_all(write, &mut undo_point) {
             Ok(rolled) => {

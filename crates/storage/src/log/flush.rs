@@ -4,6 +4,7 @@
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{StorageError, StorageErrorKind};
@@ -225,11 +226,20 @@ impl Log {
     }
 
     /// Flushes and checkpoints the log for a clean shutdown, so that the next startup reads almost nothing.
+    ///
+    /// A checkpoint takes several fsyncs, so it is skipped for an unmodified log that has one already or is empty.
     pub(crate) fn close(&self) -> Result<(), StorageError> {
         let _cleaning = self.stop_cleaning();
         let _flushing = self.flushing.read();
         let active = self.active();
-        self.advance_checkpoint(Timestamp::default())?;
+        let is_modified = self.is_modified.load(Ordering::Acquire);
+        if is_modified || (!self.was_closed_cleanly && self.offsets().end > Offset::ZERO) {
+            self.advance_checkpoint(Timestamp::default())?;
+        } else if !self.was_closed_cleanly {
+            // Recovery may have truncated the indexes.
+            active.sync_indexes()?;
+            self.sync_dir_entries()?;
+        }
         active.close_indexes();
         Ok(())
     }

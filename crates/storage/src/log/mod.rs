@@ -37,7 +37,6 @@ use crate::dirty::DirtyTracker;
 use crate::files::names::FileKind;
 use crate::segment::{Segment, Shared};
 
-pub(crate) use clean::Round;
 pub(crate) use open::{Checkpointed, OpenedLog};
 use retention::SaveStart;
 pub(crate) use truncate::SaveEnd;
@@ -63,10 +62,14 @@ pub(crate) struct Log {
     dir_entries: DirtyTracker,
     /// Tracks leader epoch changes that are not yet written to the checkpoint file.
     epochs_file: DirtyTracker,
+    /// Whether the log was opened in the state in which a clean shutdown left it.
+    was_closed_cleanly: bool,
+    /// Set once the segments, the leader epochs or the producer state may have changed since the log was opened.
+    is_modified: AtomicBool,
     /// Set once the log has been compacted, after which there may be offset gaps between batches.
     was_compacted: AtomicBool,
     /// Held by compaction, retention and truncation.
-    cleaning: Mutex<()>,
+    cleaning: Mutex<clean::PausedRound>,
     /// Set permanently when the log is closed or deleted. Aborts a running cleaning round and prevents new ones.
     is_cleaning_stopped: AtomicBool,
     /// Set while a truncation waits for `cleaning`. Aborts the running round, which is retried later.
@@ -169,10 +172,13 @@ impl Log {
     /// offset. Returns the resulting log start offset.
     pub(crate) fn advance_start_durably(&self, to: Offset, save_start: SaveStart<'_>) -> Result<Offset, StorageError> {
         self.persist_start(to, save_start)?;
-        Ok(self.advance_start(to))
+        let start = self.advance_start(to);
+        *self.pending_start.lock() = None;
+        Ok(start)
     }
 
-    /// Checkpoints a new log start offset without applying it in memory.
+    /// Checkpoints a new log start offset without applying it in memory. On success, the caller must apply it and then
+    /// clear `pending_start`. Until then, a concurrent checkpoint write would otherwise restore the old offset.
     fn persist_start(&self, to: Offset, save_start: SaveStart<'_>) -> Result<(), StorageError> {
         let LogOffsets { start, end, .. } = self.offsets();
         let start = start.max(to.min(end));
@@ -182,9 +188,7 @@ impl Log {
             self.sync_producer_snapshot(first.base)?;
         }
         *self.pending_start.lock() = Some(start);
-        let saved = save_start();
-        *self.pending_start.lock() = None;
-        saved
+        save_start().inspect_err(|_| *self.pending_start.lock() = None)
     }
 
     /// Syncs the producer snapshot at `first_base` and the directory. Once the earlier segments are deleted, this
@@ -203,6 +207,7 @@ impl Log {
     /// Advances the log start offset in memory, at most to the log end offset. Returns the resulting log start offset.
     pub(crate) fn advance_start(&self, to: Offset) -> Offset {
         let _writer = self.writer.lock();
+        self.mark_modified();
         let start = {
             let mut offsets = self.offsets.lock();
             offsets.start = offsets.start.max(to.min(offsets.end));
@@ -218,6 +223,10 @@ impl Log {
         if self.derived.update_epochs(|epochs| epochs.truncate_start(start)) {
             self.epochs_file.mark_dirty();
         }
+    }
+
+    fn mark_modified(&self) {
+        self.is_modified.store(true, Ordering::Release);
     }
 
     fn active(&self) -> Arc<Segment> {

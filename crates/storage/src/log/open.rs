@@ -78,7 +78,10 @@ impl Log {
         let (offsets, derived) = (recovered.offsets, recovered.derived);
         let (segments, snapshot) = (recovered.segments, recovered.snapshot);
         let was_compacted = checkpointed.cleaned_to.is_some();
-        let log = Self::assemble(shared, id, topic, dir, config, segments, derived, offsets, snapshot, was_compacted);
+        let log = Self {
+            was_closed_cleanly: recovered.is_clean && !recovered.epochs_changed,
+            ..Self::assemble(shared, id, topic, dir, config, segments, derived, offsets, snapshot, was_compacted)
+        };
         // The previous process may have crashed before it synced the directory.
         log.dir_entries.mark_dirty();
         if recovered.epochs_changed {
@@ -119,8 +122,10 @@ impl Log {
             pending_start: Mutex::new(None),
             dir_entries: DirtyTracker::default(),
             epochs_file: DirtyTracker::default(),
+            was_closed_cleanly: false,
+            is_modified: AtomicBool::new(false),
             was_compacted: AtomicBool::new(was_compacted),
-            cleaning: Mutex::new(()),
+            cleaning: Mutex::default(),
             is_cleaning_stopped: AtomicBool::new(false),
             is_truncation_pending: AtomicBool::new(false),
             flushing: RwLock::new(()),

@@ -35,7 +35,12 @@ impl Log {
     /// run only if `cleanup.policy` includes `delete`.
     pub(crate) fn apply_retention(&self, now: Timestamp, save_start: SaveStart<'_>) -> Result<Removed, StorageError> {
         // A cleaning round can take a long time, so skip this run instead of waiting.
-        let Some(_cleaning) = self.cleaning.try_lock() else { return Ok(Removed::default()) };
+        let Some(mut paused_round) = self.cleaning.try_lock() else { return Ok(Removed::default()) };
+        if paused_round.exists() && self.config().cleanup_policy.compact {
+            return Ok(Removed::default());
+        }
+        // The engine does not resume the round of a log that is no longer compacted.
+        paused_round.abandon();
         let _writer = self.writer.lock();
         let mut removal = Removal { save_start, removed: Removed::default() };
         match self.run_retention_passes(&mut removal, now) {
@@ -51,7 +56,11 @@ impl Log {
         let mut after = None;
         loop {
             let _writer = self.writer.lock();
+            let count = self.derived().producer_count();
             after = self.derived.expire_producers(after, now, expiration_ms);
+            if self.derived().producer_count() < count {
+                self.mark_modified();
+            }
             if after.is_none() {
                 return;
             }
@@ -82,7 +91,8 @@ impl Log {
 
     /// Deletes the segments that are entirely below the log start offset.
     pub(crate) fn trim(&self, save_start: SaveStart<'_>) -> Result<Removed, StorageError> {
-        let _cleaning = self.cleaning.lock();
+        let mut paused_round = self.cleaning.lock();
+        paused_round.abandon();
         let _writer = self.writer.lock();
         let mut removal = Removal { save_start, removed: Removed::default() };
         self.remove_below_start(&mut removal)?;
@@ -116,6 +126,7 @@ impl Log {
         if count == 0 {
             return Ok(());
         }
+        self.mark_modified();
         if count == segments.len() {
             match self.roll(&self.active(), end) {
                 // There is no space for a new segment. Keep the active one, and delete the others to free space.
@@ -143,6 +154,7 @@ impl Log {
             offsets.recovery_point = offsets.recovery_point.max(offsets.start);
             removed
         };
+        *self.pending_start.lock() = None;
         self.removals.fetch_add(1, Ordering::AcqRel);
         let start = self.offsets().start;
         self.truncate_epochs_from_start(start);

@@ -47,10 +47,12 @@ impl Log {
     /// Runs `change` while appends, flushes, compaction and retention are excluded.
     fn exclusively(&self, change: impl FnOnce() -> Result<(), StorageError>) -> Result<(), StorageError> {
         self.is_truncation_pending.store(true, Ordering::Release);
-        let _cleaning = self.cleaning.lock();
+        let mut paused_round = self.cleaning.lock();
+        paused_round.abandon();
         self.is_truncation_pending.store(false, Ordering::Release);
         let _flushing = self.flushing.write();
         let mut writer = self.writer.lock();
+        self.mark_modified();
         let result = change();
         self.truncations.fetch_add(1, Ordering::AcqRel);
         match &result {

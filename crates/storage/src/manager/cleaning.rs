@@ -9,11 +9,10 @@ use super::LogManager;
 use super::log_dir::LogDir;
 use crate::error::IoResultExt;
 use crate::files::checkpoint::{self, CLEANER_OFFSETS};
-use crate::log::Round;
 
 impl LogManager {
     /// Runs a cleaning round if one is due according to the log's configuration. The caller must check
-    /// `cleanup.policy`.
+    /// `cleanup.policy`. A round that exceeds the job's I/O budget pauses, and the next job for the log resumes it.
     ///
     /// Appends, reads and flushes run concurrently. Retention skips the log during the round. Truncation, deletion and
     /// shutdown abort the round and wait for it to end.
@@ -26,22 +25,21 @@ impl LogManager {
     /// Fails on an I/O error, a full disk, or a corrupt batch or transaction index. An I/O error takes the log
     /// directory offline. After a full disk, the log stays readable and a later round cleans the rest.
     pub fn clean(&self, job: &LogClean) -> Result<CleanReport, StorageError> {
-        let LogClean { log, now, dedupe_buffer_bytes } = *job;
+        let LogClean { log, now, .. } = *job;
         if log == LogId::METADATA {
             // The metadata log uses snapshots instead of compaction.
             return Ok(CleanReport::default());
         }
-        self.with_log(log, |log_dir, log| {
-            if log.maybe_advance_checkpoint(now)? {
-                log_dir.mark_checkpoints_dirty();
+        self.modify_log(log, |log_dir, log| {
+            // The engine does not resume a round after an error, and a paused round would keep retention from freeing
+            // a full disk.
+            if log.maybe_advance_checkpoint(now).inspect_err(|_| log.abandon_paused_round())? {
+                log_dir.checkpoints.mark_changed(log.id);
             }
             let key = (Arc::clone(&log.topic), log.partition());
             let cleaned_to = || log_dir.cleaned.lock().get(&key).copied();
-            let dedupe_buffer_bytes = usize::try_from(dedupe_buffer_bytes).unwrap_or(usize::MAX);
-            let round = Round { now, dedupe_buffer_bytes };
-            log.clean(&round, cleaned_to, |cleaned_to| {
-                log_dir.mark_checkpoints_dirty();
-                self.write_checkpoints(log_dir)?;
+            log.clean(job, cleaned_to, |cleaned_to| {
+                self.checkpoint_log(log_dir, log)?;
                 // The log's entry in the cleaner checkpoint tells recovery that compaction may have left offset gaps.
                 self.update_cleaner_checkpoint(log_dir, &key, Some(cleaned_to))
             })

@@ -3,16 +3,16 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::Timestamp;
 use ottla_protocol::log::StorageError;
 use parking_lot::Mutex;
 
 use super::LogManager;
 use super::log_dir::LogDir;
 use crate::error::{IoResultExt, into_fatal};
-use crate::files::checkpoint::{self, HIGH_WATERMARKS, LOG_STARTS, Offsets, RECOVERY_POINTS};
 use crate::files::clean_shutdown;
 use crate::files::partition_metadata;
+use crate::log::Log;
 
 /// A file or directory that is deleted after a delay.
 #[derive(Debug)]
@@ -35,25 +35,42 @@ impl LogManager {
         self.pending_deletions.lock().push(PendingDeletion { path, is_dir: true, delay_ms, due: None });
     }
 
-    pub(super) fn do_housekeeping(&self, now: Timestamp) -> Vec<StorageError> {
+    /// Schedules housekeeping for a log if its recovery checkpoint can advance.
+    pub(super) fn track_recovery_checkpoint(&self, log: &Log) {
+        if log.is_checkpoint_behind() {
+            self.checkpoints_behind.lock().insert(log.id);
+        }
+    }
+
+    fn advance_recovery_checkpoints(&self, now: Timestamp) -> Vec<StorageError> {
         let mut errors = Vec::new();
-        for (log_dir, log) in self.all_logs() {
+        let behind = std::mem::take(&mut *self.checkpoints_behind.lock());
+        for (log_dir, log) in behind.into_iter().filter_map(|log| self.find(log).ok()) {
             if log_dir.is_online() && log.is_checkpoint_behind() {
                 match log.maybe_advance_checkpoint(now) {
-                    Ok(true) => log_dir.mark_checkpoints_dirty(),
                     Ok(false) => {}
                     Err(_) if log.is_deleted() => {}
-                    Err(error) => errors.push(self.handle_error(&log_dir, error)),
+                    // The checkpoint may have advanced before an error.
+                    advanced => {
+                        log_dir.checkpoints.mark_changed(log.id);
+                        errors.extend(advanced.err().map(|error| self.handle_error(&log_dir, error)));
+                    }
                 }
+                self.track_recovery_checkpoint(&log);
             }
         }
+        errors
+    }
+
+    pub(super) fn do_housekeeping(&self, now: Timestamp) -> Vec<StorageError> {
+        let mut errors = self.advance_recovery_checkpoints(now);
         for log_dir in self.log_dirs.iter() {
             if log_dir.is_online()
                 && let Err(error) = log_dir.journal.drain_idle().context("write to a segment in", &log_dir.path)
             {
                 errors.push(self.handle_error(log_dir, error));
             }
-            if log_dir.is_online() && log_dir.checkpoints.is_dirty() {
+            if log_dir.is_online() {
                 errors.extend(self.write_checkpoints(log_dir).err().map(|error| self.handle_error(log_dir, error)));
             }
         }
@@ -64,9 +81,10 @@ impl LogManager {
     pub(super) fn is_housekeeping_due(&self) -> bool {
         !self.pending_deletions.lock().is_empty()
             || self.log_dirs.iter().any(|log_dir| {
+                // Network threads call this, so it must not wait for the fsyncs of a checkpoint write.
                 log_dir.is_online() && (log_dir.checkpoints.is_dirty() || log_dir.journal.needs_housekeeping())
             })
-            || self.logs.read().values().any(|(log_dir, log)| log_dir.is_online() && log.is_checkpoint_behind())
+            || !self.checkpoints_behind.lock().is_empty()
     }
 
     /// Deletes the files and directories whose delay has expired. Errors are ignored: the next startup recognizes a
@@ -89,46 +107,14 @@ impl LogManager {
     /// Writes a log directory's recovery point, high watermark and log start offset checkpoints if they are dirty.
     /// Entries of unopened logs are preserved.
     pub(super) fn write_checkpoints(&self, log_dir: &LogDir) -> Result<(), StorageError> {
-        log_dir.checkpoints.persist(|| log_dir.drop_stale_checkpoints(|| self.write_checkpoints_now(log_dir)))
+        let find = |log| self.find(log).ok().filter(|(at, _)| std::ptr::eq(Arc::as_ptr(at), log_dir));
+        log_dir.checkpoints.write(self.disk.as_ref(), &log_dir.path, |log| find(log).map(|(_, log)| log))
     }
 
-    fn write_checkpoints_now(&self, log_dir: &LogDir) -> Result<(), StorageError> {
-        let mut recovery_points = self.unopened(log_dir, &log_dir.loaded.recovery_points);
-        let mut starts = self.unopened(log_dir, &log_dir.loaded.starts);
-        let mut high_watermarks = self.unopened(log_dir, &log_dir.loaded.high_watermarks);
-        for log in self.logs_in(log_dir) {
-            let offsets = log.offsets();
-            let key = || (Arc::clone(&log.topic), log.partition());
-            recovery_points.insert(key(), log.checkpoint_offset());
-            high_watermarks.insert(key(), offsets.high_watermark);
-            let start = log.start_to_save();
-            if start > Offset::ZERO {
-                starts.insert(key(), start);
-            } else {
-                // A log that has just been opened can still be listed as unopened, in which case `starts` may hold its
-                // old entry.
-                starts.remove(&key());
-            }
-        }
-        // Write the log start offsets last. Otherwise a later write could fail after a new log start offset was already
-        // persisted, and the caller would wrongly conclude that the offset had not advanced.
-        let files = [(RECOVERY_POINTS, recovery_points), (HIGH_WATERMARKS, high_watermarks), (LOG_STARTS, starts)];
-        for (name, offsets) in files {
-            let path = log_dir.path.join(name);
-            checkpoint::write_offsets(self.disk.as_ref(), &path, &offsets).context("write", &path)?;
-        }
-        Ok(())
-    }
-
-    fn unopened(&self, log_dir: &LogDir, loaded: &Offsets) -> Offsets {
-        let unopened = log_dir.unopened.lock();
-        let is_unopened =
-            |topic: &str, partition| unopened.contains_key(&crate::files::names::partition_dir(topic, partition));
-        loaded
-            .iter()
-            .filter(|((topic, partition), _)| is_unopened(topic, *partition))
-            .map(|(key, offset)| (key.clone(), *offset))
-            .collect()
+    /// Persists a log's current offsets.
+    pub(super) fn checkpoint_log(&self, log_dir: &LogDir, log: &Log) -> Result<(), StorageError> {
+        log_dir.checkpoints.mark_changed(log.id);
+        self.write_checkpoints(log_dir)
     }
 
     pub(super) fn close_all(&self, broker_epoch: i64) -> Result<(), StorageError> {
@@ -153,6 +139,7 @@ impl LogManager {
                 *outcome.lock() = Err(error);
             }
         });
+        logs.iter().for_each(|log| log_dir.checkpoints.mark_changed(log.id));
         outcome.into_inner()
     }
 
@@ -161,13 +148,13 @@ impl LogManager {
     fn has_unopened_log(&self, log_dir: &LogDir) -> bool {
         let has_no_id =
             |name| matches!(partition_metadata::read(self.disk.as_ref(), &log_dir.path.join(name)), Ok(None));
-        !log_dir.unopened.lock().keys().all(has_no_id)
+        !log_dir.unopened.lock().iter().all(has_no_id)
     }
 
     fn close_log_dir(&self, log_dir: &LogDir, broker_epoch: i64) -> Result<(), StorageError> {
         self.close_logs(log_dir)?;
         log_dir.journal.close().map_err(into_fatal).context("drain the journal in", &log_dir.path)?;
-        log_dir.mark_checkpoints_dirty();
+        log_dir.checkpoints.mark_all_files_dirty();
         self.write_checkpoints(log_dir)?;
         // If the previous shutdown was unclean, a log that has not been opened since still needs recovery, so the clean
         // shutdown marker must not be written.

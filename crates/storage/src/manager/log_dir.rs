@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
-use ottla_protocol::log::{StorageError, StorageErrorKind};
+use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 use parking_lot::Mutex;
 
+use super::checkpoints::Checkpoints;
 use super::failed_flush;
-use crate::dirty::DirtyTracker;
 use crate::disk::create_dir_durably;
-use crate::files::checkpoint::{self, CLEANER_OFFSETS, HIGH_WATERMARKS, LOG_STARTS, Offsets, RECOVERY_POINTS};
+use crate::files::checkpoint::{self, CLEANER_OFFSETS, Offsets};
 use crate::files::properties::{self, MetaProperties};
 use crate::files::{clean_shutdown, names};
 use crate::journal::{Journal, JournalConfig};
@@ -31,23 +31,6 @@ pub(super) enum LogDirError {
 /// The lock on a log directory, and its `meta.properties` if it has been formatted.
 pub(super) type LockedDir = (Box<dyn DiskLock>, Option<MetaProperties>);
 
-/// The content of the checkpoint files at startup.
-#[derive(Debug, Default)]
-pub(super) struct Checkpoints {
-    pub(super) recovery_points: Offsets,
-    pub(super) starts: Offsets,
-    pub(super) high_watermarks: Offsets,
-}
-
-/// The names of removed partition directories.
-#[derive(Debug, Default)]
-struct StaleNames {
-    /// Directories that were removed after the last checkpoint write started.
-    waiting: BTreeSet<String>,
-    /// Directories whose entries the checkpoint write in progress is dropping.
-    being_dropped: BTreeSet<String>,
-}
-
 /// One of the directories in `log.dirs`.
 #[derive(Debug)]
 pub(super) struct LogDir {
@@ -56,13 +39,15 @@ pub(super) struct LogDir {
     /// The message of the error that took the directory offline.
     offline: Mutex<Option<String>>,
     _lock: Option<Box<dyn DiskLock>>,
-    pub(super) loaded: Checkpoints,
+    pub(super) checkpoints: Checkpoints,
     /// The content of `cleaner-offset-checkpoint`.
     pub(super) cleaned: Mutex<Offsets>,
     /// `Some` if the directory had a clean shutdown marker at startup. The inner value is the marker's broker epoch.
     pub(super) clean_shutdown: Option<Option<i64>>,
     /// Partition directories found at startup that have not been opened yet.
-    pub(super) unopened: Mutex<BTreeMap<String, ()>>,
+    pub(super) unopened: Mutex<BTreeSet<String>>,
+    /// The directory names of the logs that the startup scan found and that have not been opened yet.
+    pub(super) scanned: Mutex<BTreeMap<LogId, String>>,
     /// Locked before the topic id of a directory in `unopened` is read, and held until that directory has been renamed.
     /// Otherwise a new log could take the directory's name in between, and the new log's directory would be renamed by
     /// mistake.
@@ -70,11 +55,6 @@ pub(super) struct LogDir {
     /// Present if the file system ignores case, as macOS does by default. Held while a log is created, because topics
     /// such as `Orders` and `orders` would map to the same directories.
     pub(super) case_insensitive_creation: Option<Mutex<()>>,
-    /// Removed partition directories that may still have entries in the checkpoint files. A new log with the same name
-    /// must not inherit those entries.
-    stale: Mutex<StaleNames>,
-    /// Tracks changes to the recovery point, log start offset and high watermark checkpoints.
-    pub(super) checkpoints: DirtyTracker,
     /// The number of open logs. It is cached because counting them again whenever a log is created would take quadratic
     /// time.
     pub(super) open_logs: AtomicUsize,
@@ -142,43 +122,29 @@ impl LogDir {
         let disk = disk.as_ref();
         let clean_shutdown = clean_shutdown::take(disk, path)?;
         let entries = disk.list(path)?;
-        let unopened: BTreeMap<String, ()> = entries
+        let unopened: BTreeSet<String> = entries
             .into_iter()
             .filter(|entry| entry.is_dir && matches!(names::parse_dir(&entry.name), names::DirName::Partition(..)))
-            .map(|entry| (entry.name, ()))
+            .map(|entry| entry.name)
             .collect();
         // Treat an unreadable checkpoint as empty. Without recovery points, recovery after an unclean shutdown scans
         // each log from the start.
-        let read = |name| checkpoint::read_offsets(disk, &path.join(name)).unwrap_or_default();
-        let loaded = Checkpoints {
-            recovery_points: read(RECOVERY_POINTS),
-            starts: read(LOG_STARTS),
-            high_watermarks: read(HIGH_WATERMARKS),
-        };
-        // The files are written one after another, so after a crash they can list different logs.
-        let keys =
-            [&loaded.recovery_points, &loaded.starts, &loaded.high_watermarks].into_iter().flat_map(Offsets::keys);
-        let listed = keys.map(|(topic, partition)| names::partition_dir(topic, *partition));
-        let stale = StaleNames {
-            waiting: listed.filter(|name| !unopened.contains_key(name)).collect(),
-            ..StaleNames::default()
-        };
+        let read = |name: &str| checkpoint::read_offsets(disk, &path.join(name)).unwrap_or_default();
         Ok(Self {
             path: path.to_owned(),
             id,
             offline: Mutex::new(None),
             _lock: Some(lock),
-            loaded,
+            checkpoints: Checkpoints::load(read, |name| unopened.contains(name)),
             cleaned: Mutex::new(read(CLEANER_OFFSETS)),
             clean_shutdown,
             unopened: Mutex::new(unopened),
+            scanned: Mutex::default(),
             renaming: Mutex::new(()),
             case_insensitive_creation: disk
                 .file_len(&path.join(properties::NAME.to_uppercase()))
                 .is_ok()
                 .then(Mutex::default),
-            stale: Mutex::new(stale),
-            checkpoints: DirtyTracker::default(),
             open_logs: AtomicUsize::new(0),
             journal,
         })
@@ -191,14 +157,13 @@ impl LogDir {
             id,
             offline: Mutex::new(Some(reason)),
             _lock: None,
-            loaded: Checkpoints::default(),
+            checkpoints: Checkpoints::load(|_| Offsets::new(), |_| false),
             cleaned: Mutex::default(),
             clean_shutdown: None,
-            unopened: Mutex::new(BTreeMap::new()),
+            unopened: Mutex::default(),
+            scanned: Mutex::default(),
             renaming: Mutex::new(()),
             case_insensitive_creation: None,
-            stale: Mutex::default(),
-            checkpoints: DirtyTracker::default(),
             open_logs: AtomicUsize::new(0),
             journal: Journal::absent(disk, path, JournalConfig::NONE, 0),
         }
@@ -252,42 +217,7 @@ impl LogDir {
 
     /// Returns the checkpointed state of one log.
     pub(super) fn checkpointed(&self, key: &(Arc<str>, PartitionId)) -> Checkpointed {
-        Checkpointed {
-            start: self.loaded.starts.get(key).copied(),
-            high_watermark: self.loaded.high_watermarks.get(key).copied(),
-            recovery_point: self.loaded.recovery_points.get(key).copied(),
-            is_clean: self.clean_shutdown.is_some(),
-            cleaned_to: self.cleaned.lock().get(key).copied(),
-        }
-    }
-
-    /// Records that the partition directory `name` was removed.
-    pub(super) fn mark_checkpoint_stale(&self, name: String) {
-        self.stale.lock().waiting.insert(name);
-    }
-
-    /// Returns whether the checkpoint files may have entries for a removed directory with this name.
-    pub(super) fn has_stale_checkpoint(&self, name: &str) -> bool {
-        let stale = self.stale.lock();
-        stale.waiting.contains(name) || stale.being_dropped.contains(name)
-    }
-
-    /// Runs `write`, which rewrites the checkpoint files without the entries of removed partition directories. Those
-    /// directories count as stale until it has succeeded. Calls must not overlap.
-    pub(super) fn drop_stale_checkpoints(
-        &self,
-        write: impl FnOnce() -> Result<(), StorageError>,
-    ) -> Result<(), StorageError> {
-        {
-            let StaleNames { waiting, being_dropped } = &mut *self.stale.lock();
-            being_dropped.append(waiting);
-        }
-        write()?;
-        self.stale.lock().being_dropped.clear();
-        Ok(())
-    }
-
-    pub(super) fn mark_checkpoints_dirty(&self) {
-        self.checkpoints.mark_dirty();
+        let cleaned_to = self.cleaned.lock().get(key).copied();
+        Checkpointed { is_clean: self.clean_shutdown.is_some(), cleaned_to, ..self.checkpoints.get(key) }
     }
 }

@@ -128,7 +128,9 @@ impl LogManager {
         }
         let (log_dir, log) = self.find(LogId::METADATA)?;
         log.advance_start(below);
-        let removed = log.trim(&|| self.save_start(&log_dir))?;
+        log_dir.checkpoints.mark_changed(log.id);
+        let removed = log.trim(&|| self.checkpoint_log(&log_dir, &log))?;
+        self.track_recovery_checkpoint(&log);
         self.schedule_file_deletion(removed.files, log.delete_delay_ms());
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! Manages all logs of a node across its log directories.
 
+mod checkpoints;
 mod cleaning;
 mod failed_flush;
 mod housekeeping;
@@ -11,7 +12,7 @@ mod start;
 mod stray;
 mod truncation;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -75,6 +76,8 @@ pub struct LogManager {
     /// The index in `log_dirs` of the metadata log directory.
     metadata: usize,
     logs: RwLock<BTreeMap<LogId, LogEntry>>,
+    /// Includes every log whose recovery checkpoint can advance, so that housekeeping need not visit the idle logs.
+    checkpoints_behind: Mutex<BTreeSet<LogId>>,
     pending_deletions: Mutex<Vec<PendingDeletion>>,
     /// See [`LogManager::take_new_strays`].
     new_strays: Mutex<Vec<PathBuf>>,
@@ -125,6 +128,7 @@ impl LogManager {
             log_dirs: log_dirs.into_iter().map(Arc::new).collect(),
             metadata,
             logs: RwLock::new(BTreeMap::new()),
+            checkpoints_behind: Mutex::default(),
             pending_deletions: Mutex::new(Vec::new()),
             new_strays: Mutex::default(),
         }
@@ -165,16 +169,25 @@ impl LogManager {
             .map_err(|error| if log.is_deleted() { missing(log.id) } else { self.handle_error(&log_dir, error) })
     }
 
+    /// Like `with_log`, for a job that may roll or flush the log.
+    fn modify_log<T>(
+        &self,
+        log: LogId,
+        job: impl FnOnce(&LogDir, &Log) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        self.with_log(log, |log_dir, log| {
+            let result = job(log_dir, log);
+            self.track_recovery_checkpoint(log);
+            result
+        })
+    }
+
     fn handle_error(&self, log_dir: &LogDir, error: StorageError) -> StorageError {
         log_dir.handle_error(self.disk.as_ref(), error)
     }
 
     fn sync_log_dir(&self, log_dir: &LogDir) -> Result<(), StorageError> {
         self.disk.sync_dir(&log_dir.path).map_err(into_fatal).context("flush", &log_dir.path)
-    }
-
-    fn all_logs(&self) -> Vec<(Arc<LogDir>, Arc<Log>)> {
-        self.logs.read().values().cloned().collect()
     }
 
     fn logs_in(&self, log_dir: &LogDir) -> Vec<Arc<Log>> {
@@ -190,7 +203,7 @@ impl LogManager {
     /// same error until the caller learns the log end offset by calling [`LogManager::open`] again. This stops appends
     /// that are already in flight from leaving a hole.
     pub fn append(&self, write: &LogWrite) -> Result<AppendReport, StorageError> {
-        self.with_log(write.log, |_, log| log.append(write))
+        self.modify_log(write.log, |_, log| log.append(write))
     }
 
     /// Makes everything below `up_to` durable. The report may cover more. Appends and reads run concurrently.
@@ -198,7 +211,7 @@ impl LogManager {
     /// # Errors
     /// A failed fsync takes the log directory offline, because a retry could falsely succeed.
     pub fn flush(&self, log: LogId, up_to: Offset) -> Result<FlushReport, StorageError> {
-        self.with_log(log, |_, log| Ok(FlushReport { up_to: log.flush(up_to)? }))
+        self.modify_log(log, |_, log| Ok(FlushReport { up_to: log.flush(up_to)? }))
     }
 
     /// If syncing the journal is enough to flush this log, returns the id of the journal's log directory. Returns
@@ -246,13 +259,13 @@ impl LogManager {
     /// # Errors
     /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
     pub fn advance_log_start(&self, log: LogId, to: Offset) -> Result<Offset, StorageError> {
-        let (log_dir, log) = self.find(log)?;
-        log_dir.check_online()?;
-        // Flush first: a durable log start offset must not be beyond the durable end of the log.
-        let raised = log
-            .flush(to.min(log.offsets().end))
-            .and_then(|_| log.advance_start_durably(to, &|| self.save_start(&log_dir)));
-        raised.map_err(|error| self.handle_error(&log_dir, error))
+        self.modify_log(log, |log_dir, log| {
+            // Flush first: a durable log start offset must not be beyond the durable end of the log.
+            log.flush(to.min(log.offsets().end))?;
+            let advanced = log.advance_start_durably(to, &|| self.checkpoint_log(log_dir, log));
+            log_dir.checkpoints.mark_changed(log.id);
+            advanced
+        })
     }
 
     /// Updates a log's high watermark, which is checkpointed and limits retention and compaction.
@@ -260,14 +273,8 @@ impl LogManager {
         if let Ok((log_dir, log)) = self.find(log)
             && log.update_high_watermark(high_watermark)
         {
-            log_dir.mark_checkpoints_dirty();
+            log_dir.checkpoints.mark_changed(log.id);
         }
-    }
-
-    /// Writes the checkpoints to persist a new log start offset.
-    fn save_start(&self, log_dir: &LogDir) -> Result<(), StorageError> {
-        log_dir.mark_checkpoints_dirty();
-        self.write_checkpoints(log_dir)
     }
 
     /// Replaces a log's configuration.
@@ -283,8 +290,11 @@ impl LogManager {
     /// # Errors
     /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
     pub fn apply_retention(&self, log: LogId, now: Timestamp) -> Result<Vec<RemovedSegments>, StorageError> {
-        self.with_log(log, |log_dir, log| {
-            let removed = log.apply_retention(now, &|| self.save_start(log_dir))?;
+        self.modify_log(log, |log_dir, log| {
+            let removed = log.apply_retention(now, &|| self.checkpoint_log(log_dir, log))?;
+            if !removed.passes.is_empty() {
+                log_dir.checkpoints.mark_changed(log.id);
+            }
             self.schedule_file_deletion(removed.files, log.delete_delay_ms());
             Ok(removed.passes)
         })
@@ -324,13 +334,13 @@ impl LogManager {
         let name = names::partition_dir(&open.topic, log.partition);
         let renamed = self.rename_uniquely(log_dir, &name, log.topic_id, new_name);
         if renamed.is_err() {
-            // Let a later open of this name find the leftover directory.
-            log_dir.unopened.lock().insert(name.clone(), ());
+            // Let a later open of this name, or `mark_stray`, find the leftover directory.
+            log_dir.scanned.lock().insert(log, name.clone());
+            log_dir.unopened.lock().insert(name.clone());
         }
         let durable = renamed.and_then(|path| self.sync_log_dir(log_dir).map(|()| path));
         let path = durable.map_err(|error| self.handle_error(log_dir, error))?;
-        log_dir.mark_checkpoint_stale(name);
-        log_dir.mark_checkpoints_dirty();
+        log_dir.checkpoints.remove(&name);
         Ok(path)
     }
 

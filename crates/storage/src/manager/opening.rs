@@ -1,8 +1,8 @@
 //! Scanning the log directories and opening logs.
 
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 
 use ottla_protocol::ids::{Offset, PartitionId, Uuid};
 use ottla_protocol::log::{LogId, LogOpen, LogState, ScannedLog, StartupScan, StorageError, StorageErrorKind};
@@ -50,7 +50,7 @@ impl LogManager {
         let (configured, name) =
             (self.metadata_log_dir(), names::partition_dir(names::METADATA_TOPIC, PartitionId::new(0)));
         let has_metadata_log = |log_dir: &&Arc<LogDir>| {
-            log_dir.is_online() && !Arc::ptr_eq(log_dir, configured) && log_dir.unopened.lock().contains_key(&name)
+            log_dir.is_online() && !Arc::ptr_eq(log_dir, configured) && log_dir.unopened.lock().contains(&name)
         };
         let Some(other) = self.log_dirs.iter().find(has_metadata_log) else { return Ok(()) };
         let (actual, configured) = (other.path.display(), configured.path.display());
@@ -68,21 +68,32 @@ impl LogManager {
         if !log_dir.is_online() {
             return Ok(());
         }
+        let mut partitions = Vec::new();
         for entry in self.disk.list(&log_dir.path).context("list", &log_dir.path)? {
             let path = log_dir.path.join(&entry.name);
             match names::parse_dir(&entry.name) {
                 DirName::Deleted if entry.is_dir => self.schedule_dir_deletion(path, 0),
                 DirName::Stray if entry.is_dir => self.new_strays.lock().push(path),
                 DirName::Partition(topic, partition) if entry.is_dir && topic != names::METADATA_TOPIC => {
-                    let id = partition_metadata::read(self.disk.as_ref(), &path).context("read", &path)?;
-                    // A directory without a topic id is not reported. It is deleted or renamed to a stray when a log
-                    // with its name is opened.
-                    if let Some(topic_id) = id {
-                        let (topic, log) = (Arc::from(topic), LogId { topic_id, partition });
-                        logs.push(ScannedLog { log, topic, log_dir: log_dir.id });
-                    }
+                    partitions.push((entry.name, topic, partition, OnceLock::new()));
                 }
                 DirName::Partition(..) | DirName::Deleted | DirName::Stray | DirName::Other => {}
+            }
+        }
+        // After a reboot nothing is cached, and each topic id takes several dependent disk reads.
+        self.disk.run_parallel(partitions.len(), &|at| {
+            if let Some((name, _, _, id)) = partitions.get(at) {
+                let path = log_dir.path.join(name);
+                id.get_or_init(|| partition_metadata::read(self.disk.as_ref(), &path).context("read", &path));
+            }
+        });
+        for (name, topic, partition, id) in partitions {
+            // A directory without a topic id is not reported. It is deleted or renamed to a stray when a log with its
+            // name is opened.
+            if let Some(topic_id) = id.into_inner().expect("`run_parallel` runs the job for every index")? {
+                let (topic, log) = (Arc::from(topic), LogId { topic_id, partition });
+                logs.push(ScannedLog { log, topic, log_dir: log_dir.id });
+                log_dir.scanned.lock().insert(log, name);
             }
         }
         Ok(())
@@ -121,14 +132,14 @@ impl LogManager {
             lost_below: opened.lost_below,
             ..state_of(&log_dir, &log)
         };
-        if self.logs.write().insert(open.log, (Arc::clone(&log_dir), log)).is_none() {
+        if self.logs.write().insert(open.log, (Arc::clone(&log_dir), Arc::clone(&log))).is_none() {
             log_dir.open_logs.fetch_add(1, Ordering::Relaxed);
         }
-        // Remove the name only after adding the log to `logs`. A concurrent checkpoint write would omit a log that is
-        // in neither `logs` nor `unopened`.
         log_dir.unopened.lock().remove(&name);
-        log_dir.mark_checkpoints_dirty();
-        let is_stale = state.lost_below.is_some() || log_dir.has_stale_checkpoint(&name);
+        log_dir.scanned.lock().remove(&open.log);
+        log_dir.checkpoints.mark_changed(open.log);
+        self.track_recovery_checkpoint(&log);
+        let is_stale = state.lost_below.is_some() || log_dir.checkpoints.has_stale_entry(&name);
         if is_stale && let Err(error) = self.write_checkpoints(&log_dir) {
             let error = self.handle_error(&log_dir, error);
             // On a full disk, housekeeping writes the checkpoints later.
@@ -147,7 +158,7 @@ impl LogManager {
             return Ok(Arc::clone(self.metadata_log_dir()));
         }
         let candidates: Vec<_> =
-            self.log_dirs.iter().filter(|log_dir| log_dir.unopened.lock().contains_key(name)).collect();
+            self.log_dirs.iter().filter(|log_dir| log_dir.unopened.lock().contains(name)).collect();
         let requested = open.log_dir.and_then(|id| self.log_dirs.iter().find(|log_dir| log_dir.id == id));
         let found = match (candidates.as_slice(), requested) {
             ([only], None) => Some(*only),
@@ -200,7 +211,7 @@ impl LogManager {
         let (topic, config) = (Arc::clone(&open.topic), Arc::clone(&open.config));
         let key = (Arc::clone(&open.topic), open.log.partition);
         let renaming = log_dir.renaming.lock();
-        let mut exists = log_dir.unopened.lock().contains_key(name);
+        let mut exists = log_dir.unopened.lock().contains(name);
         let mut lost_below = None;
         if exists {
             let found = partition_metadata::read(self.disk.as_ref(), &path).context("read", &path)?;
@@ -220,8 +231,8 @@ impl LogManager {
                 // A power loss has left the directory without a topic id. It could belong to a deleted topic, so it
                 // must not be served. If a recovery point was checkpointed for it, report the flushed data as lost.
                 None => {
-                    self.clear_dir_without_topic_id(log_dir, name)?;
                     lost_below = log_dir.checkpointed(&key).recovery_point.filter(|reached| *reached > Offset::ZERO);
+                    self.clear_dir_without_topic_id(log_dir, name)?;
                     exists = false;
                 }
             }
@@ -237,7 +248,7 @@ impl LogManager {
             if creation.is_some() {
                 self.check_no_case_collision(&path, open)?;
             }
-            if log_dir.has_stale_checkpoint(name) {
+            if log_dir.checkpoints.has_stale_entry(name) {
                 // Rewrite the checkpoints now, or the new log would inherit the deleted log's offsets after a crash. On
                 // a full disk, housekeeping retries the write.
                 match self.write_checkpoints(log_dir) {

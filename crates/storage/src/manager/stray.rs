@@ -11,7 +11,7 @@ use super::LogManager;
 use super::log_dir::LogDir;
 use crate::error::{IoResultExt, missing};
 use crate::files::checkpoint::LEADER_EPOCHS;
-use crate::files::names::{self, DirName, FileKind};
+use crate::files::names::{self, FileKind};
 use crate::files::partition_metadata;
 
 /// Builds the name of a deleted or stray directory from the partition directory's name and an id.
@@ -25,7 +25,8 @@ impl LogManager {
         std::mem::take(&mut *self.new_strays.lock())
     }
 
-    /// Renames a log's directory to `-stray` and keeps it. An open log is closed first.
+    /// Renames a log's directory to `-stray` and keeps it. An open log is closed first. Any other log must have been
+    /// found by [`LogManager::scan`].
     ///
     /// # Errors
     /// Fails if the log does not exist or the rename cannot be persisted.
@@ -37,16 +38,13 @@ impl LogManager {
         }
         for log_dir in self.log_dirs.iter().filter(|log_dir| log_dir.is_online()) {
             let _renaming = log_dir.renaming.lock();
-            let names: Vec<String> = log_dir.unopened.lock().keys().cloned().collect();
-            for name in names {
-                let DirName::Partition(_, partition) = names::parse_dir(&name) else { continue };
-                let path = log_dir.path.join(&name);
-                if partition == log.partition
-                    && partition_metadata::read(self.disk.as_ref(), &path).ok().flatten() == Some(log.topic_id)
-                {
-                    let result = self.rename_to_stray(log_dir, &name, log.topic_id);
-                    return result.map_err(|error| self.handle_error(log_dir, error));
-                }
+            let Some(name) = log_dir.scanned.lock().get(&log).cloned() else { continue };
+            // Opening a re-created topic may already have renamed the directory.
+            if log_dir.unopened.lock().contains(&name) {
+                self.rename_to_stray(log_dir, &name, log.topic_id)
+                    .map_err(|error| self.handle_error(log_dir, error))?;
+                log_dir.scanned.lock().remove(&log);
+                return Ok(());
             }
         }
         Err(missing(log))
@@ -57,7 +55,7 @@ impl LogManager {
         self.new_strays.lock().push(stray);
         self.sync_log_dir(log_dir)?;
         log_dir.unopened.lock().remove(name);
-        log_dir.mark_checkpoint_stale(name.to_owned());
+        log_dir.checkpoints.remove(name);
         Ok(())
     }
 
@@ -94,7 +92,7 @@ impl LogManager {
         }
         self.disk.remove_dir_all(&path).context("remove", &path)?;
         log_dir.unopened.lock().remove(name);
-        log_dir.mark_checkpoint_stale(name.to_owned());
+        log_dir.checkpoints.remove(name);
         Ok(())
     }
 

@@ -43,15 +43,14 @@ impl LogManager {
         log: LogId,
         truncate: impl FnOnce(&Log, SaveEnd<'_>) -> Result<(), StorageError>,
     ) -> Result<LogState, StorageError> {
-        self.with_log(log, |log_dir, log| {
+        self.modify_log(log, |log_dir, log| {
             let key = (Arc::clone(&log.topic), log.partition());
-            truncate(log, &|end| {
+            let truncated = truncate(log, &|end| {
                 self.maybe_truncate_cleaner_checkpoint(log_dir, &key, end)?;
-                log_dir.mark_checkpoints_dirty();
-                self.write_checkpoints(log_dir)
-            })?;
-            log_dir.mark_checkpoints_dirty();
-            Ok(state_of(log_dir, log))
+                self.checkpoint_log(log_dir, log)
+            });
+            log_dir.checkpoints.mark_changed(log.id);
+            truncated.map(|()| state_of(log_dir, log))
         })
     }
 }

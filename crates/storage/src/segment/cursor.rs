@@ -50,6 +50,13 @@ impl Segment {
         Ok(BatchCursor { segment: self, state, scanner, peeked: None, next_offset, end_offset })
     }
 
+    /// Returns a cursor at the batch that follows `previous`, which an earlier cursor on this segment returned.
+    pub(crate) fn cursor_behind(&self, previous: &BatchInfo) -> Result<BatchCursor<'_>, StorageError> {
+        let cursor = self.cursor()?;
+        let scanner = BatchScanner::new(self.file()?, previous.end(), cursor.state.size_bytes);
+        Ok(BatchCursor { scanner, next_offset: previous.header.next_offset(), ..cursor })
+    }
+
     /// Returns the first batch whose last offset is at or above `target`, and a cursor positioned after it.
     pub(crate) fn cursor_at(&self, target: Offset) -> Result<(BatchCursor<'_>, Option<BatchInfo>), StorageError> {
         let mut cursor = self.cursor()?;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::log::{
-    CleanerStats, CleanupPolicy, LogClean, LogConfig, LogRead, OffsetQuery, StorageError, StorageErrorKind,
+    CleanReport, CleanerStats, CleanupPolicy, LogClean, LogConfig, LogRead, OffsetQuery, StorageError, StorageErrorKind,
 };
 use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, ProducerBatch, RecordHeader, RecordIter, batches};
 use ottla_storage::{CrashKind, FaultPlan, FileMode, LogManager, MemDisk, Operation};
@@ -43,7 +43,18 @@ fn clean_with_buffer(
     now: Timestamp,
     dedupe_buffer_bytes: u64,
 ) -> Result<Option<CleanerStats>, StorageError> {
-    node.clean(&LogClean { log: LOG, now, dedupe_buffer_bytes }).map(|report| report.cleaned)
+    // The budget covers a few batches, so that every test also pauses and resumes its rounds.
+    clean_to_end(node, &LogClean { log: LOG, now, dedupe_buffer_bytes, max_io_bytes: 300 }).map(|report| report.cleaned)
+}
+
+/// Repeats a job while its round is paused, and returns the last report.
+pub(crate) fn clean_to_end(node: &LogManager, job: &LogClean) -> Result<CleanReport, StorageError> {
+    loop {
+        let report = node.clean(job)?;
+        if !report.is_paused {
+            return Ok(report);
+        }
+    }
 }
 
 /// A record's key, value and timestamp.
@@ -309,7 +320,7 @@ fn last_producer_sequence_survives_compaction(harness: &Harness) {
 
 /// Runs the cleaner once. Returns whether it cleaned the log, and when it should run again.
 fn try_clean(node: &LogManager, now: i64) -> (bool, Option<i64>) {
-    let job = LogClean { log: LOG, now: Timestamp::new(now), dedupe_buffer_bytes: 1 << 20 };
+    let job = LogClean { log: LOG, now: Timestamp::new(now), dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX };
     let report = node.clean(&job).unwrap();
     (report.cleaned.is_some(), report.next_check_at.map(Timestamp::get))
 }
@@ -635,4 +646,87 @@ fn first_batch_of_each_leader_epoch_keeps_its_header() {
     let kept = headers(&read_all(&node, at(0))).into_iter().take_while(|header| header.base_offset < at(8));
     let kept: Vec<_> = kept.map(|it| (it.base_offset.get(), it.leader_epoch.unwrap().get(), it.record_count)).collect();
     assert_eq!(kept, [(2, 2, 0), (5, 3, 0), (6, 5, 0)]);
+}
+
+/// A job that handles one batch.
+const ONE_BATCH: LogClean =
+    LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20, max_io_bytes: 0 };
+
+/// Opens a log with 40 random batches.
+fn random_log(harness: &Harness, config: LogConfig) -> (LogManager, Records) {
+    let node = harness.start();
+    open(&node, config);
+    let (mut rng, mut model, mut end) = (Rng(1), Records::new(), 0);
+    for _ in 0..40 {
+        end = append_random(&node, &mut rng, end, &mut model).unwrap();
+    }
+    node.update_high_watermark(LOG, at(end));
+    (node, model)
+}
+
+fn has_incomplete_output(harness: &Harness) -> bool {
+    harness.names("d0/t-0").iter().any(|name| name.ends_with(".cleaned"))
+}
+
+fn pause_while_rewriting(harness: &Harness, node: &LogManager) {
+    while !has_incomplete_output(harness) {
+        assert!(node.clean(&ONE_BATCH).unwrap().is_paused);
+    }
+}
+
+#[test]
+fn pauses_change_neither_the_result_nor_the_total_io() {
+    let run = |max_io_bytes| {
+        let harness = Harness::memory();
+        let (node, _) = random_log(&harness, compacted());
+        let mut io_bytes = Vec::new();
+        loop {
+            let report = node.clean(&LogClean { max_io_bytes, ..ONE_BATCH }).unwrap();
+            io_bytes.push(report.io_bytes);
+            if let Some(stats) = report.cleaned {
+                return (stats, files(&harness), io_bytes);
+            }
+            assert!(report.is_paused);
+        }
+    };
+    let ((stats, content, whole), (paused_stats, paused_content, parts)) = (run(u64::MAX), run(0));
+    assert_eq!((stats, content), (paused_stats, paused_content));
+    assert_eq!(whole, [2 * stats.size_bytes_before + stats.size_bytes_after], "two reads and one write");
+    assert_eq!(parts.iter().sum::<u64>(), whole[0]);
+    assert!(parts.len() > 40, "{parts:?}");
+}
+
+#[test]
+fn truncation_and_shutdown_abandon_a_paused_round() {
+    let harness = Harness::memory();
+    let (node, mut model) = random_log(&harness, compacted());
+    pause_while_rewriting(&harness, &node);
+    let end = node.truncate(LOG, at(40)).unwrap().log_end_offset;
+    assert!(!has_incomplete_output(&harness));
+    model.retain(|offset, _| at(*offset) < end);
+    pause_while_rewriting(&harness, &node);
+    node.stop(1).unwrap();
+    assert!(!has_incomplete_output(&harness));
+    drop(node);
+    let node = harness.start();
+    open(&node, compacted());
+    node.update_high_watermark(LOG, end);
+    let cleaned = clean(&node, Timestamp::new(0)).unwrap().unwrap();
+    check(&node, &model, cleaned.first_dirty_offset.get(), "after the restart");
+}
+
+#[test]
+fn retention_waits_for_a_paused_round_while_the_log_is_compacted() {
+    let config = |compact| LogConfig {
+        cleanup_policy: CleanupPolicy { delete: true, compact },
+        retention_bytes: Some(1),
+        ..compacted()
+    };
+    let harness = Harness::memory();
+    let (node, _) = random_log(&harness, config(true));
+    pause_while_rewriting(&harness, &node);
+    assert!(node.apply_retention(LOG, Timestamp::new(0)).unwrap().is_empty());
+    node.configure(LOG, Arc::new(config(false)));
+    assert!(!node.apply_retention(LOG, Timestamp::new(0)).unwrap().is_empty());
+    assert!(!has_incomplete_output(&harness));
 }

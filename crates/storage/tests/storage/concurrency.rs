@@ -193,7 +193,13 @@ fn flush_does_not_cover_batches_appended_after_a_concurrent_truncation() {
 #[test]
 fn compaction_does_not_restore_truncated_records() {
     let clean = |node: &LogManager| {
-        node.clean(&LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20 }).unwrap();
+        node.clean(&LogClean {
+            log: LOG,
+            now: Timestamp::new(0),
+            dedupe_buffer_bytes: 1 << 20,
+            max_io_bytes: u64::MAX,
+        })
+        .unwrap();
     };
     let truncate = |node: &LogManager| {
         let end = node.truncate(LOG, at(3)).unwrap().log_end_offset.get();
@@ -254,7 +260,8 @@ fn concurrent_operations_are_unaffected_by_truncation() {
                     assert_eq!(node.run_housekeeping(Timestamp::new(round * 70_000)), []);
                     if is_compacted {
                         let now = Timestamp::new(round);
-                        node.clean(&LogClean { log: LOG, now, dedupe_buffer_bytes: 1 << 20 }).unwrap();
+                        node.clean(&LogClean { log: LOG, now, dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX })
+                            .unwrap();
                     }
                 });
             });

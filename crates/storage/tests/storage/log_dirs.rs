@@ -140,6 +140,7 @@ fn deleted_topic_in_another_log_dir_is_not_mistaken_for_the_log(harness: &Harnes
             node.stop(1).unwrap();
         }
         let node = start(&[&a, &b, &c]);
+        node.scan().unwrap();
         node.mark_stray(deleted).unwrap();
         let state = node.open(&open_request(log, "t", small_config())).unwrap();
         assert_eq!((state.created, state.log_end_offset.get()), (false, 1), "{order:?}");

@@ -477,6 +477,7 @@ fn recreated_log_opens_while_the_old_log_is_marked_stray(harness: &Harness) {
         node.open(&open_request(stray, "t", config())).unwrap();
         drop(node);
         let node = harness.start();
+        node.scan().unwrap();
         let opened = std::thread::scope(|scope| {
             // Either thread may find that the other has already renamed the directory.
             scope.spawn(|| node.mark_stray(stray));

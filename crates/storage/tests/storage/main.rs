@@ -13,6 +13,7 @@ mod derived;
 mod faults;
 mod full_disk;
 mod gaps;
+mod idle_logs;
 mod journal;
 mod kafka_log_dir;
 mod log_dirs;

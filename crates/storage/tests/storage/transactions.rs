@@ -141,7 +141,9 @@ impl Fixture {
     }
 
     fn try_clean(&self, now: i64, dedupe_buffer_bytes: u64) -> Result<CleanReport, StorageError> {
-        self.node.clean(&LogClean { log: LOG, now: Timestamp::new(now), dedupe_buffer_bytes })
+        // Pause after every batch, so that the state of each transaction must survive a pause.
+        let job = LogClean { log: LOG, now: Timestamp::new(now), dedupe_buffer_bytes, max_io_bytes: 0 };
+        crate::clean::clean_to_end(&self.node, &job)
     }
 
     /// Calls `seal` and runs a cleaning round. Returns the remaining batches.

@@ -341,7 +341,7 @@ fn records_appended_after_truncation_are_dirty(harness: &Harness) {
     let node = harness.start();
     open(&node, compacted());
     let clean = || {
-        let job = LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20 };
+        let job = LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX };
         node.clean(&job).unwrap().cleaned.unwrap().first_dirty_offset.get()
     };
     let checkpoint = || {

@@ -1,5 +1,7 @@
 //! `ottla partition` and `ottla broker drain`.
 
+use ottla_client::admin::ConfigResource;
+use ottla_client::{Admin, NodeId, Producer, Record};
 use serde_json::{Value, json};
 
 use super::column;
@@ -80,4 +82,65 @@ fn exclusive_move_outlives_its_command_until_it_is_cancelled() {
     let running = eventually(|| cluster.items("partition status").get(0).cloned());
     assert_eq!((&running["topic"], &running["to"]), (&json!(topic), &json!([1])));
     cluster.run("partition cancel --yes").success();
+}
+
+/// Creates a topic whose only replica is on broker 1, and is several times larger than one replica fetch.
+async fn large_topic(cluster: &Cluster) -> String {
+    let topic = cluster.topic_with("-p 1 -r 1");
+    cluster.run(&format!("partition move {topic} -p 0 --to 1 --yes")).success();
+    cluster.await_metadata();
+    let producer = Producer::builder(cluster.bootstrap()).set("compression.type", "none").connect().await.unwrap();
+    let value = vec![7_u8; 600_000];
+    for _ in 0..10 {
+        producer.send(Record::new(topic.as_str()).value(&value)).await.unwrap().await.unwrap();
+    }
+    topic
+}
+
+/// Returns the values of the throttle configs that are set on a resource.
+async fn throttles(cluster: &Cluster, admin: &Admin, resource: ConfigResource) -> Vec<String> {
+    cluster.await_metadata();
+    let names = ["follower", "leader"]
+        .map(|side| ["rate", "replicas"].map(|kind| format!("{side}.replication.throttled.{kind}")));
+    let mut described = admin.describe_named_configs([resource.clone()], names.as_flattened()).await;
+    let entries = described.remove(&resource).unwrap().unwrap().into_iter();
+    entries.filter(|it| it.source == resource.source()).filter_map(|it| it.value).collect()
+}
+
+#[tokio::test]
+async fn throttled_move_is_held_back_until_its_rate_is_raised() {
+    let cluster = Cluster::own(3);
+    let (slow, other, admin) = (large_topic(&cluster).await, large_topic(&cluster).await, cluster.admin_client().await);
+    let of_topic = async |topic: &str| throttles(&cluster, &admin, ConfigResource::Topic(topic.to_owned())).await;
+    let of_broker = async |id| throttles(&cluster, &admin, ConfigResource::Broker(NodeId::new(id))).await;
+    let plan = &cluster.items(&format!("partition move {slow} -p 0 --to 2 --throttle 100 --no-wait --yes"))[0];
+    assert_eq!(plan["moves"][0]["throttle_bytes_per_second"], 100);
+    assert_eq!(of_topic(&slow).await, ["0:2", "0:1"]);
+
+    // A move of the same size between the same brokers starts later and still finishes first.
+    cluster.run(&format!("partition move {other} -p 0 --to 2 --yes")).success();
+    let running = cluster.items("partition status");
+    assert_eq!(column(&running, "topic"), json!([slow]));
+    assert_eq!(running[0]["throttle_bytes_per_second"], 100);
+
+    // Cancelling another throttled move keeps the rate of broker 2, which both moves need.
+    cluster.await_metadata();
+    cluster.run(&format!("partition move {other} -p 0 --to 3 --throttle 100 --no-wait --yes")).success();
+    assert_eq!(of_broker(3).await, ["100", "100"]);
+    cluster.run(&format!("partition cancel --topic {other} --yes")).success();
+    assert_eq!([of_topic(&other).await.len(), of_broker(3).await.len(), of_broker(2).await.len()], [0, 0, 2]);
+
+    let mut waiting = cluster.spawn(&["partition", "status", "--wait"]);
+    waiting.read_line();
+    cluster.run("partition throttle 1GiB/s").success();
+    waiting.wait().success();
+    assert_eq!([of_topic(&slow).await.len(), of_broker(1).await.len(), of_broker(2).await.len()], [0, 0, 0]);
+    eventually(|| (cluster.partitions(&slow, "records") == json!([10])).then_some(()));
+
+    // Without a command that waits, the throttle outlives its move.
+    cluster.run(&format!("partition move {slow} -p 0 --to 3 --throttle 1GiB --no-wait --yes")).success();
+    eventually(|| (cluster.items("partition status") == json!([])).then_some(()));
+    assert_eq!(of_topic(&slow).await, ["0:3", "0:2"]);
+    cluster.run("partition throttle off").success();
+    assert_eq!([of_topic(&slow).await.len(), of_broker(2).await.len(), of_broker(3).await.len()], [0, 0, 0]);
 }

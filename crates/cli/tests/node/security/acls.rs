@@ -121,7 +121,7 @@ fn acls_users_and_quotas_survive_a_restart_and_a_snapshot() {
     let (before, mut number) = (newest_snapshot(&cluster), 0);
     eventually(|| {
         number += 1;
-        cluster.allow("nobody", Operation::Read, &format!("filler-{number}"));
+        cluster.allow("stranger", Operation::Read, &format!("filler-{number}"));
         (newest_snapshot(&cluster) > before).then_some(())
     });
     restart_and_check(&mut cluster, &[]);

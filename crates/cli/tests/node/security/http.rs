@@ -46,7 +46,7 @@ fn anonymous_visitors(cluster: &Cluster) {
 
 fn invalid_credentials(cluster: &Cluster) {
     let expired = SigningKey::FIRST.token_with("admin", "exp", now_seconds() - 1);
-    for value in [basic("admin", "wrong"), basic("nobody", ""), format!("Bearer {expired}"), "Basic !".to_owned()] {
+    for value in [basic("admin", "wrong"), basic("stranger", ""), format!("Bearer {expired}"), "Basic !".to_owned()] {
         for (port, line) in [("http", "GET /metrics"), ("registry", "GET /subjects")] {
             assert_eq!(cluster.https(port, line, &[format!("Authorization: {value}")], "").0, 401, "{port} {value}");
         }

@@ -76,7 +76,7 @@ fn use_secrets(cluster: &Cluster) -> Vec<String> {
     let proof = cluster.connect().log_in(SCRAM, "admin", &password("admin")).unwrap().messages.remove(1);
     let proof = String::from_utf8(proof).unwrap().rsplit_once(",p=").unwrap().1.to_owned();
     cluster.connect().log_in(PLAIN, "a", &password("a")).unwrap();
-    assert_eq!(cluster.connect().log_in(PLAIN, "alice", &password("somebody-else")), Err(REJECTED));
+    assert_eq!(cluster.connect().log_in(PLAIN, "alice", &password("another-user")), Err(REJECTED));
     let mut malformed = cluster.connect();
     malformed.sasl_handshake(PLAIN).unwrap();
     assert_eq!(malformed.sasl_message(password("alice").as_bytes()).err(), Some(REJECTED));
@@ -85,7 +85,7 @@ fn use_secrets(cluster: &Cluster) -> Vec<String> {
     eventually(|| cluster.connect().present(&tokens[0]).ok());
     assert_eq!(cluster.connect().present(&tokens[1]), Err(REJECTED));
 
-    let mut values = vec![basic("alice", &password("alice")), basic("alice", &password("somebody-else"))];
+    let mut values = vec![basic("alice", &password("alice")), basic("alice", &password("another-user"))];
     values.extend(tokens.map(|token| format!("Bearer {token}")));
     for value in &values {
         cluster.https("http", "GET /api/v1/groups", &[format!("Authorization: {value}")], "");

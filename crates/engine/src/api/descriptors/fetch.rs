@@ -11,9 +11,9 @@ use crate::api::lists::{append_topics, by_partition, nested, push_unique};
 use crate::api::parts::{Budget, Plan, SplitOptions};
 use crate::api::{Api, ApiError, Size};
 
-/// The maximum number of partitions per session. Even for a tiny incremental request, the broker looks up all of the
-/// session's partitions in one step.
-pub(crate) const MAX_SESSION_PARTITIONS: usize = 10_000;
+/// The maximum number of partitions that one step serves. A larger request is split. A follower's session may hold
+/// more partitions, which it adds over several requests. Each request then visits at most this many of them.
+pub(crate) const MAX_PARTITIONS_PER_FETCH: usize = 10_000;
 
 /// Caps the `max_wait_ms` of a split request. The server serves only a limited number of split requests at a time, so a
 /// long wait would delay other split requests.
@@ -34,7 +34,7 @@ impl Api for FetchRequest {
     };
 
     /// A new fetch session must receive all its partitions in one request.
-    const STEP_LIMIT: usize = MAX_SESSION_PARTITIONS;
+    const STEP_LIMIT: usize = MAX_PARTITIONS_PER_FETCH;
 
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
         let error_code = error.code.code();
@@ -56,7 +56,7 @@ impl Api for FetchRequest {
     }
 }
 
-/// Splits a request into sessionless parts, because no session can hold this many partitions.
+/// Splits a request into sessionless parts, because a session is created in one step.
 fn split(mut request: FetchRequest, options: SplitOptions) -> Plan {
     if request.session_epoch > 0 {
         // The error makes the client fall back from an incremental fetch to a full fetch, which can be split.

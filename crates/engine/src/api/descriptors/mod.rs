@@ -33,7 +33,7 @@ use ottla_protocol::ErrorCode;
 use super::ApiError;
 
 pub(crate) use configs::{MAX_DESCRIBED_CONFIGS, too_many_configs};
-pub(crate) use fetch::MAX_SESSION_PARTITIONS;
+pub(crate) use fetch::MAX_PARTITIONS_PER_FETCH;
 pub(crate) use groups::{MAX_PROTOCOLS, join_error_response, sync_error_response};
 pub(crate) use log_dirs::map_replica_moves;
 pub(crate) use metadata::{has_invalid_cursor, is_invalid_metadata_request};

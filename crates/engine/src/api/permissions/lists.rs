@@ -4,13 +4,11 @@ use alloc::vec::Vec;
 use core::mem::take;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Uuid;
 
 use super::{Check, Rejection, Verdict, amend};
 use crate::api::Api;
 use crate::api::lists::List;
 use crate::authorization::Guard;
-use crate::metadata::TopicRef;
 
 /// The results for the denied entries of a list, each with the entry's position.
 ///
@@ -83,11 +81,6 @@ pub(super) fn each<A: Api, T: Clone, E: Send + 'static>(
 ) -> Verdict<A> {
     let denied = remove_denied(request, check, lists, require)?;
     if denied.is_empty() { Ok(None) } else { amend(move |response, _| denied.merge_into(lists.1(response))) }
-}
-
-/// Identifies the topic of an entry that has an id from `first_version_with_ids` on, and a name before that.
-pub(super) const fn topic_ref(name: &str, id: Uuid, version: i16, first_version_with_ids: i16) -> TopicRef<'_> {
-    if version >= first_version_with_ids { TopicRef::Id(id) } else { TopicRef::Name(name) }
 }
 
 #[cfg(test)]

@@ -11,19 +11,17 @@ use ottla_protocol::messages::offset_fetch_response::{
 };
 use ottla_protocol::messages::{OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, TxnOffsetCommitRequest};
 
-use super::lists::{Denied, each, remove_denied, topic_ref};
+use super::lists::{Denied, each, remove_denied};
 use super::{Authorize, Check, Verdict, amend};
 use crate::authorization::Guard;
-
-/// The first version of OffsetCommit and OffsetFetch that identifies topics by id.
-const FIRST_VERSION_WITH_IDS: i16 = 10;
+use crate::metadata::TopicIds;
 
 impl Authorize for OffsetCommitRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         check.guard.on_group(Read, &self.group_id)?;
         let version = check.version;
         each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, topic| {
-            guard.on_topic_ref(Read, topic_ref(&topic.name, topic.topic_id, version, FIRST_VERSION_WITH_IDS))
+            guard.on_topic_ref(Read, TopicIds::OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id))
         })
     }
 }
@@ -34,7 +32,7 @@ impl Authorize for TxnOffsetCommitRequest {
         check.guard.on_group(Read, &self.group_id)?;
         let version = check.version;
         each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, topic| {
-            guard.on_topic_ref(Read, topic_ref(&topic.name, topic.topic_id, version, 6))
+            guard.on_topic_ref(Read, TopicIds::TXN_OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id))
         })
     }
 }
@@ -79,7 +77,7 @@ impl Authorize for OffsetFetchRequest {
         amend(move |response: &mut Self::Response, access| {
             for (group, denied) in response.groups.iter_mut().zip(denied_topics).filter(|(it, _)| it.error_code == 0) {
                 group.topics.retain(|topic| {
-                    let topic = topic_ref(&topic.name, topic.topic_id, version, FIRST_VERSION_WITH_IDS);
+                    let topic = TopicIds::OFFSET_FETCH.topic(version, &topic.name, topic.topic_id);
                     access.topic_name(topic).is_some_and(|name| access.may_describe_topic(name))
                 });
                 denied.merge_into(&mut group.topics);
@@ -94,7 +92,7 @@ fn remove_denied_topics(
     check: &mut Check<'_>,
 ) -> Denied<OffsetFetchResponseTopics> {
     Denied::extract(group.topics.as_mut().unwrap_or(&mut Vec::new()), |topic| {
-        let identity = topic_ref(&topic.name, topic.topic_id, check.version, FIRST_VERSION_WITH_IDS);
+        let identity = TopicIds::OFFSET_FETCH.topic(check.version, &topic.name, topic.topic_id);
         let code = check.guard.on_topic_ref(Describe, identity).err()?;
         let (name, partitions) = (topic.name.clone(), failed_partitions!(OffsetFetchResponsePartitions, topic, code));
         Some(OffsetFetchResponseTopics { name, topic_id: topic.topic_id, partitions, ..Default::default() })

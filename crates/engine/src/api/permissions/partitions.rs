@@ -8,9 +8,10 @@ use ottla_protocol::messages::{
 };
 use ottla_protocol::records::parse_header;
 
-use super::lists::{each, topic_ref};
+use super::lists::each;
 use super::{Authorize, Check, Verdict};
 use crate::api::ListenerType;
+use crate::metadata::TopicIds;
 
 impl Authorize for ProduceRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
@@ -23,7 +24,7 @@ impl Authorize for ProduceRequest {
         }
         let version = check.version;
         each(self, check, (|it| &mut it.topic_data, |it| &mut it.responses), |guard, topic| {
-            guard.on_topic_ref(Write, topic_ref(&topic.name, topic.topic_id, version, 13))
+            guard.on_topic_ref(Write, TopicIds::PRODUCE.topic(version, &topic.name, topic.topic_id))
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Replica fetchers. There is one fetcher per leader, with at most one request in flight.
+//! Replica fetchers. There are `num.replica.fetchers` fetchers per leader, each with at most one request in flight.
 //!
 //! | fetcher | event | next |
 //! |---|---|---|
@@ -17,11 +17,13 @@
 //! The initial backoff is short because the first error is usually brief: an Apache Kafka leader rejects fetches with a
 //! new leader epoch until it has learned of that epoch itself.
 
+mod partitions;
 mod responses;
 mod session;
 mod stalls;
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
@@ -33,8 +35,8 @@ use super::Broker;
 use super::lifecycle::BrokerState;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
-use crate::peer::{Call, CallId, Endpoint, Link};
-use crate::replica::FetchPosition;
+use crate::peer::{Call, CallId, Endpoint, FetcherId, Link};
+use crate::replica::{FetchPosition, Replicas, Throttle};
 use crate::time::Mono;
 
 use session::Session;
@@ -51,12 +53,11 @@ struct Backoff {
 }
 
 impl Backoff {
-    /// Starts the next backoff period and returns its deadline.
-    fn record_failure(&mut self, now: Mono, max_backoff_ms: i64) -> Mono {
+    /// Starts the next backoff period.
+    fn record_failure(&mut self, now: Mono, max_backoff_ms: i64) {
         let backoff_ms = INITIAL_BACKOFF_MS << self.failures.min(20);
         self.failures += 1;
         self.until = now.plus_ms(backoff_ms.min(max_backoff_ms));
-        self.until
     }
 }
 
@@ -92,11 +93,15 @@ enum InFlight {
     ListOffsets(CallId, BoundQuery),
 }
 
-/// The fetch state for one leader.
+/// Fetches a set of partitions from their leader.
 #[derive(Debug, Default)]
 struct Fetcher {
     session: Session,
     partitions: BTreeMap<LogId, Backoff>,
+    /// The partitions to evaluate before the next fetch. The session is up to date for all others.
+    changed: BTreeSet<LogId>,
+    /// When to evaluate the partitions that are backing off or throttled.
+    retries: BTreeSet<(Mono, LogId)>,
     /// ListOffsets queries to send before the next fetch.
     queries: Vec<BoundQuery>,
     in_flight: Option<InFlight>,
@@ -104,66 +109,90 @@ struct Fetcher {
     stalls: Stalls,
 }
 
-/// All replica fetchers, by leader.
+/// All replica fetchers.
 #[derive(Debug, Default)]
 pub(super) struct Fetchers {
-    leaders: BTreeMap<NodeId, Fetcher>,
-    followed: BTreeMap<LogId, NodeId>,
+    by_id: BTreeMap<FetcherId, Fetcher>,
+    followed: BTreeMap<LogId, FetcherId>,
+    /// `num.replica.fetchers`.
+    per_leader: u32,
+    /// Limits the bytes that throttled replicas fetch: `follower.replication.throttled.rate`.
+    pub(super) throttle: Throttle,
     last_call: u64,
     /// The fetchers that may be able to send a request.
-    due: BTreeSet<NodeId>,
+    due: BTreeSet<FetcherId>,
 }
 
 impl Fetchers {
-    /// Assigns a partition to the fetcher for `leader`, or stops fetching it (`None`).
-    fn follow(&mut self, log: LogId, leader: Option<NodeId>) {
-        let previous = match leader {
-            Some(leader) => self.followed.insert(log, leader),
-            None => self.followed.remove(&log),
-        };
-        if let Some(previous) = previous
-            && let Some(fetcher) = self.leaders.get_mut(&previous)
-        {
-            fetcher.queries.retain(|query| query.log != log);
-            if leader != Some(previous) {
-                fetcher.partitions.remove(&log);
+    /// Sets the number of fetchers per leader, and divides the partitions among them.
+    pub(super) fn resize(&mut self, per_leader: u32) {
+        if core::mem::replace(&mut self.per_leader, per_leader) != per_leader {
+            for (log, id) in self.followed.clone() {
+                self.follow(log, Some(id.leader));
             }
-        }
-        if let Some(leader) = leader {
-            let backoff = self.leaders.entry(leader).or_default().partitions.entry(log).or_default();
-            // Errors from the previous leader epoch no longer apply.
-            *backoff = Backoff::default();
-            self.due.insert(leader);
         }
     }
 
-    /// Wakes a log's fetcher, which may have been waiting for a disk job.
-    pub(super) fn log_changed(&mut self, log: LogId) {
-        self.due.extend(self.followed.get(&log));
+    /// Assigns a partition to a fetcher for `leader`, or stops fetching it (`None`).
+    fn follow(&mut self, log: LogId, leader: Option<NodeId>) {
+        if let Some(fetcher) = self.followed.remove(&log).and_then(|id| self.by_id.get_mut(&id)) {
+            fetcher.queries.retain(|query| query.log != log);
+            fetcher.partitions.remove(&log);
+            fetcher.changed.insert(log);
+        }
+        if let Some(leader) = leader {
+            let id = FetcherId { leader, index: fetcher_index(log, self.per_leader) };
+            self.followed.insert(log, id);
+            // Errors from the previous leader epoch no longer apply.
+            self.by_id.entry(id).or_default().partitions.insert(log, Backoff::default());
+            self.on_replica_changed(log);
+        }
+    }
+
+    /// Makes a log's fetcher evaluate the replica again, and wakes the fetcher, which may have been waiting for it.
+    pub(super) fn on_replica_changed(&mut self, log: LogId) {
+        let Some(id) = self.followed.get(&log) else { return };
+        if let Some(fetcher) = self.by_id.get_mut(id) {
+            fetcher.changed.insert(log);
+            self.due.insert(*id);
+        }
     }
 
     /// Backs off fetching one partition.
     pub(super) fn back_off(&mut self, log: LogId, now: Mono, max_backoff_ms: i64) {
-        let fetcher = self.followed.get(&log).and_then(|leader| self.leaders.get_mut(leader));
+        let fetcher = self.followed.get(&log).and_then(|id| self.by_id.get_mut(id));
         if let Some(backoff) = fetcher.and_then(|fetcher| fetcher.partitions.get_mut(&log)) {
             backoff.record_failure(now, max_backoff_ms);
+            self.on_replica_changed(log);
         }
     }
 
     /// Wakes a fetcher whose backoff or grace period may have expired.
-    pub(super) fn on_timer(&mut self, leader: NodeId) {
-        self.due.insert(leader);
+    pub(super) fn on_timer(&mut self, id: FetcherId) {
+        self.due.insert(id);
     }
 
     /// Stops all fetchers.
     pub(super) fn stop(&mut self) {
-        *self = Self { last_call: self.last_call, ..Self::default() };
+        self.by_id.clear();
+        self.followed.clear();
     }
 
-    fn next_call(&mut self) -> CallId {
-        self.last_call += 1;
-        CallId { link: Link::Replicas, number: self.last_call }
+    /// Scans all followed replicas, and describes one whose fetcher has missed a change.
+    pub(super) fn find_lost_wakeup(&self, replicas: &Replicas) -> Option<String> {
+        self.by_id.values().find_map(|fetcher| fetcher.find_lost_wakeup(replicas))
     }
+}
+
+/// Spreads partitions over `count` fetchers. A leader often has every nth partition of a topic, so a plain remainder
+/// could give them all to one fetcher.
+fn fetcher_index(log: LogId, count: u32) -> u32 {
+    /// 2^64 divided by the golden ratio, for Fibonacci hashing.
+    const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
+    let hash = |hash: u64, part: u64| hash.wrapping_add(part).wrapping_mul(MULTIPLIER);
+    let topic = log.topic_id.to_bytes().into_iter().map(u64::from).fold(0, hash);
+    let fraction = hash(topic, log.partition.get().unsigned_abs().into()) >> 32;
+    u32::try_from((fraction * u64::from(count)) >> 32).expect("the result is below `count`")
 }
 
 impl Broker {
@@ -175,25 +204,24 @@ impl Broker {
         self.fetchers.follow(log, leader.filter(|_| !self.withdrawals.is_awaiting_space(log)));
     }
 
-    /// Sends the next request of every fetcher that is ready.
+    /// Ends a step by sending the next request of every fetcher that is ready.
     pub(crate) fn fetch_from_leaders(&mut self, cx: &mut Context<'_>) {
-        while let Some(leader) = self.fetchers.due.pop_first() {
-            self.fetch_from(leader, cx);
+        self.propagate_replica_changes();
+        while let Some(id) = self.fetchers.due.pop_first() {
+            self.send_next_request(id, cx);
         }
     }
 
-    fn fetch_from(&mut self, leader: NodeId, cx: &mut Context<'_>) {
+    fn send_next_request(&mut self, id: FetcherId, cx: &mut Context<'_>) {
         let Some(epoch) = self.epoch else { return };
-        let Some(fetcher) = self.fetchers.leaders.get(&leader) else { return };
-        if fetcher.in_flight.is_some() {
-            return;
-        }
+        let Fetchers { by_id, throttle, last_call, .. } = &mut self.fetchers;
+        let Some(fetcher) = by_id.get_mut(&id).filter(|fetcher| fetcher.in_flight.is_none()) else { return };
         if fetcher.partitions.is_empty() {
-            self.fetchers.leaders.remove(&leader);
+            by_id.remove(&id);
             return;
         }
         let backoff = fetcher.backoff.until;
-        let endpoint = leader_endpoint(leader, cx).filter(|_| backoff <= cx.now.mono);
+        let endpoint = leader_endpoint(id.leader, cx).filter(|_| backoff <= cx.now.mono);
         let Some(to) = endpoint else {
             // The fetcher is backing off, or the leader was unregistered before its partitions got a new leader.
             let retry_at = if backoff <= cx.now.mono {
@@ -201,77 +229,33 @@ impl Broker {
             } else {
                 backoff
             };
-            cx.timers.set(retry_at, Timer::Fetcher(leader));
+            cx.timers.set(retry_at, Timer::Fetcher(id));
             return;
         };
         let body = match fetcher.queries.last() {
-            Some(query) => self.list_offsets_request(query),
-            None => self.next_fetch(leader, epoch, cx),
+            Some(query) => query.to_request(self.node, &self.replicas),
+            None => fetcher.next_fetch(id, (self.node, epoch), &mut self.replicas, throttle, cx),
         };
         let Some(body) = body else { return };
-        let id = self.fetchers.next_call();
-        let Some(fetcher) = self.fetchers.leaders.get_mut(&leader) else { return };
+        *last_call += 1;
+        let call = CallId { link: Link::Replicas(id.index), number: *last_call };
         fetcher.in_flight = Some(match fetcher.queries.pop() {
-            Some(query) => InFlight::ListOffsets(id, query),
-            None => InFlight::Fetch(id),
+            Some(query) => InFlight::ListOffsets(call, query),
+            None => InFlight::Fetch(call),
         });
         let timeout_ms = cx.config.replication.socket_timeout_ms;
-        cx.effects.push(Effect::Call(Call { id, to, timeout_ms, body }.into()));
+        cx.effects.push(Effect::Call(Call { id: call, to, timeout_ms, body }.into()));
     }
+}
 
-    /// Builds the next Fetch request. Returns `None` if a disk job is still in its grace period, or no partition can be
-    /// fetched.
-    fn next_fetch(
-        &mut self,
-        leader: NodeId,
-        epoch: ottla_protocol::ids::BrokerEpoch,
-        cx: &mut Context<'_>,
-    ) -> Option<RequestBody> {
-        let fetcher = self.fetchers.leaders.get_mut(&leader)?;
-        let mut requested = BTreeMap::new();
-        let mut stalled = Vec::new();
-        let mut next_retry = None;
-        for (log, backoff) in &fetcher.partitions {
-            let Some(replica) = self.replicas.get_mut(*log) else { continue };
-            if backoff.until > cx.now.mono {
-                next_retry = Some(next_retry.map_or(backoff.until, |next: Mono| next.min(backoff.until)));
-                continue;
-            }
-            match replica.fetch_position() {
-                Some(position) => {
-                    requested.insert(*log, position);
-                }
-                None if fetcher.session.sent_position(*log).is_some()
-                    && fetcher.stalls.is_in_grace_period(cx.now.mono) =>
-                {
-                    if let Some(at) = fetcher.stalls.next_timer(cx.now.mono) {
-                        cx.timers.set(at, Timer::Fetcher(leader));
-                    }
-                    return None;
-                }
-                None => stalled.push(*log),
-            }
-            // Retry saving the log start offset if the last attempt failed.
-            replica.follow_log_start(cx.effects);
-        }
-        if let Some(at) = next_retry {
-            cx.timers.set(at, Timer::Fetcher(leader));
-        }
-        if requested.is_empty() {
-            return None;
-        }
-        let mut request = fetcher.session.request((self.node, epoch), requested, &cx.config.replication);
-        request.max_wait_ms = fetcher.stalls.fetch_without(stalled, cx.now.mono, request.max_wait_ms);
-        Some(request.into())
-    }
-
+impl BoundQuery {
     /// Builds a ListOffsets request for the leader's log end offset or log start offset.
-    fn list_offsets_request(&self, query: &BoundQuery) -> Option<RequestBody> {
-        let replica = self.replicas.get(query.log)?;
+    fn to_request(self, follower: NodeId, replicas: &Replicas) -> Option<RequestBody> {
+        let replica = replicas.get(self.log)?;
         let partition = ListOffsetsPartition {
-            partition_index: query.log.partition.get(),
-            current_leader_epoch: query.position.leader_epoch.get(),
-            timestamp: query.bound.timestamp().get(),
+            partition_index: self.log.partition.get(),
+            current_leader_epoch: self.position.leader_epoch.get(),
+            timestamp: self.bound.timestamp().get(),
             ..Default::default()
         };
         let topic = ListOffsetsTopic {
@@ -279,9 +263,7 @@ impl Broker {
             partitions: Vec::from([partition]),
             ..Default::default()
         };
-        Some(
-            ListOffsetsRequest { replica_id: self.node.get(), topics: Vec::from([topic]), ..Default::default() }.into(),
-        )
+        Some(ListOffsetsRequest { replica_id: follower.get(), topics: Vec::from([topic]), ..Default::default() }.into())
     }
 }
 

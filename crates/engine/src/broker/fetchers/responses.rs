@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId};
+use ottla_protocol::ids::{LeaderEpoch, PartitionId};
 use ottla_protocol::log::{LogId, OffsetAndEpoch};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
@@ -11,41 +11,38 @@ use super::{BoundQuery, InFlight, LogBound, offset};
 use crate::broker::Broker;
 use crate::context::Context;
 use crate::event::{Cause, EventKind};
-use crate::peer::CallId;
+use crate::peer::{CallId, FetcherId};
 
 impl Broker {
     /// Handles a leader's response, or the request's failure (`None`).
-    pub(crate) fn on_leader_response(&mut self, id: CallId, response: Option<ResponseBody>, cx: &mut Context<'_>) {
+    pub(crate) fn on_leader_response(&mut self, call: CallId, response: Option<ResponseBody>, cx: &mut Context<'_>) {
         let matches_id = |in_flight: &InFlight| match in_flight {
-            InFlight::Fetch(sent) | InFlight::ListOffsets(sent, _) => *sent == id,
+            InFlight::Fetch(sent) | InFlight::ListOffsets(sent, _) => *sent == call,
         };
-        let mut fetchers = self.fetchers.leaders.iter_mut();
-        let Some((leader, fetcher)) = fetchers.find(|(_, fetcher)| fetcher.in_flight.as_ref().is_some_and(matches_id))
+        let mut fetchers = self.fetchers.by_id.iter_mut();
+        let Some((&id, fetcher)) = fetchers.find(|(_, fetcher)| fetcher.in_flight.as_ref().is_some_and(matches_id))
         else {
             return;
         };
-        let leader = *leader;
-        cx.events.set_cause(Cause::Leader(leader));
+        cx.events.set_cause(Cause::Leader(id.leader));
         let sent = fetcher.in_flight.take();
-        self.fetchers.due.insert(leader);
+        self.fetchers.due.insert(id);
         match (sent, response) {
-            (Some(InFlight::Fetch(_)), Some(ResponseBody::Fetch(response))) => {
-                self.on_fetch_response(leader, response, cx)
-            }
+            (Some(InFlight::Fetch(_)), Some(ResponseBody::Fetch(response))) => self.on_fetch_response(id, response, cx),
             (Some(InFlight::ListOffsets(_, query)), Some(ResponseBody::ListOffsets(response))) => {
                 fetcher.backoff = Default::default();
-                self.on_list_offsets_response(leader, query, &response, cx);
+                self.on_list_offsets_response(id, query, &response, cx);
             }
             _ => {
                 // The leader may or may not have received the request, so the session state is unknown.
-                fetcher.session.reset();
+                fetcher.session.restart();
                 fetcher.backoff.record_failure(cx.now.mono, cx.config.replication.fetch_backoff_ms);
             }
         }
     }
 
-    fn on_fetch_response(&mut self, leader: NodeId, response: FetchResponse, cx: &mut Context<'_>) {
-        let Some(fetcher) = self.fetchers.leaders.get_mut(&leader) else { return };
+    fn on_fetch_response(&mut self, id: FetcherId, response: FetchResponse, cx: &mut Context<'_>) {
+        let Some(fetcher) = self.fetchers.by_id.get_mut(&id) else { return };
         if response.error_code != 0 {
             let is_session_error = matches!(
                 ErrorCode::from_code(response.error_code),
@@ -55,7 +52,7 @@ impl Broker {
                         | ErrorCode::FetchSessionTopicIdError
                 )
             );
-            fetcher.session.reset();
+            fetcher.session.restart();
             if !is_session_error {
                 fetcher.backoff.record_failure(cx.now.mono, cx.config.replication.fetch_backoff_ms);
             }
@@ -66,22 +63,20 @@ impl Broker {
         for topic in response.responses {
             for data in topic.partitions {
                 let log = LogId { topic_id: topic.topic_id, partition: PartitionId::new(data.partition_index) };
-                self.on_partition_data(leader, log, data, cx);
+                self.on_partition_data(id, log, data, cx);
             }
         }
     }
 
-    fn on_partition_data(&mut self, leader: NodeId, log: LogId, data: PartitionData, cx: &mut Context<'_>) {
-        let Some(fetcher) = self.fetchers.leaders.get_mut(&leader) else { return };
+    fn on_partition_data(&mut self, id: FetcherId, log: LogId, data: PartitionData, cx: &mut Context<'_>) {
+        let Some(fetcher) = self.fetchers.by_id.get_mut(&id) else { return };
         let (sent, backoff) = (fetcher.session.sent_position(log), fetcher.partitions.get_mut(&log));
         let (Some(sent), Some(backoff)) = (sent, backoff) else { return };
         let Some(replica) = self.replicas.get_mut(log) else { return };
         // Discard stale data: the leader, its epoch or the local log end offset may have changed since the request.
         if !replica.fetch_position().is_some_and(|position| position.has_same_offset_and_epoch(&sent)) {
-            // Within a fetch session the leader resends records and errors, but it sends each new high watermark or log
-            // start offset only once. So send a full fetch to get those two offsets again.
-            if data.error_code == 0 && data.records.as_ref().is_none_or(|records| records.size_bytes() == 0) {
-                fetcher.session.restart();
+            if data.error_code == 0 {
+                fetcher.session.rejoin(log);
             }
             return;
         }
@@ -91,6 +86,12 @@ impl Broker {
             Some(ErrorCode::None) => {}
             Some(ErrorCode::OffsetOutOfRange) => {
                 fetcher.queries.push(BoundQuery { log, bound: LogBound::Latest, position: sent });
+                return;
+            }
+            Some(ErrorCode::CorruptMessage) => {
+                backoff.record_failure(now.mono, max_backoff_ms);
+                let (part, leader, reason) = (replica.name.clone(), id.leader, "a batch is corrupt".into());
+                cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader, reason });
                 return;
             }
             _ => {
@@ -107,15 +108,17 @@ impl Broker {
         }
         let log_start_offset = offset(data.log_start_offset).unwrap_or_default();
         if replica.reset_if_unverifiable(log_start_offset, cx.effects) {
-            // The log is being reset, so this response's high watermark is not applied. The leader resends it only in
-            // response to a full fetch.
-            return fetcher.session.restart();
+            // The log is being reset, so this response's high watermark is not applied.
+            return fetcher.session.rejoin(log);
         }
         let bytes: Bytes = data.records.as_ref().and_then(|records| records.in_memory().cloned()).unwrap_or_default();
+        if replica.is_follower_throttled() {
+            self.fetchers.throttle.record(now.mono, bytes.len() as u64);
+        }
         if let Err(reason) = replica.append_fetched(&bytes, now, cx.effects) {
             backoff.record_failure(now.mono, max_backoff_ms);
             let part = replica.name.clone();
-            cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader, reason });
+            cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader: id.leader, reason });
             return;
         }
         backoff.failures = 0;
@@ -132,13 +135,13 @@ impl Broker {
     /// the local log ends before the leader's log start offset, it is reset.
     fn on_list_offsets_response(
         &mut self,
-        leader: NodeId,
+        id: FetcherId,
         query: BoundQuery,
         response: &ListOffsetsResponse,
         cx: &mut Context<'_>,
     ) {
         let BoundQuery { log, bound, position } = query;
-        let Some(fetcher) = self.fetchers.leaders.get_mut(&leader) else { return };
+        let Some(fetcher) = self.fetchers.by_id.get_mut(&id) else { return };
         let Some(replica) = self.replicas.get_mut(log) else { return };
         // Ignore a stale response: a new leader may have records that the previous leader lacked.
         if !replica.fetch_position().is_some_and(|now| now.has_same_offset_and_epoch(&position)) {

@@ -6,8 +6,7 @@
 //! grace period. After that, it fetches without the stalled partitions, and lowers `MaxWaitMs` so that they can rejoin
 //! soon.
 
-use alloc::collections::BTreeMap;
-use alloc::vec::Vec;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::log::LogId;
 
@@ -27,14 +26,32 @@ pub(super) struct Stalls {
     grace_deadline: Option<Mono>,
     /// The deadline of the most recently set grace period timer.
     timer: Mono,
-    /// The partitions omitted from the last fetch, and when each one stalled.
+    /// The partitions with a pending job that are still in the session.
+    busy: BTreeSet<LogId>,
+    /// The partitions with a pending job that are outside the session, and when each one stalled.
     since: BTreeMap<LogId, Mono>,
 }
 
 impl Stalls {
-    /// Returns whether the next fetch should keep waiting for a pending job. The first call starts the grace period.
+    /// Records that a partition has a pending job.
+    pub(super) fn add(&mut self, log: LogId, is_in_session: bool, now: Mono) {
+        if is_in_session {
+            self.busy.insert(log);
+        } else {
+            self.since.entry(log).or_insert(now);
+        }
+    }
+
+    /// Records that the fetcher no longer waits for a partition's job.
+    pub(super) fn remove(&mut self, log: LogId) {
+        self.busy.remove(&log);
+        self.since.remove(&log);
+    }
+
+    /// Returns whether the next fetch should keep waiting for a pending job. The first such call starts the grace
+    /// period.
     pub(super) fn is_in_grace_period(&mut self, now: Mono) -> bool {
-        now < *self.grace_deadline.get_or_insert(now.plus_ms(GRACE_MS))
+        !self.busy.is_empty() && now < *self.grace_deadline.get_or_insert(now.plus_ms(GRACE_MS))
     }
 
     /// Returns the deadline of the timer to set for the end of the grace period, or `None` if an earlier timer is
@@ -44,10 +61,10 @@ impl Stalls {
         Some(self.timer)
     }
 
-    /// Records a fetch that omits the `stalled` partitions. Returns its `MaxWaitMs`, at most `max_wait_ms`.
-    pub(super) fn fetch_without(&mut self, stalled: Vec<LogId>, now: Mono, max_wait_ms: i32) -> i32 {
+    /// Records a fetch, which omits the partitions with a pending job. Returns its `MaxWaitMs`, at most `max_wait_ms`.
+    pub(super) fn on_fetch(&mut self, now: Mono, max_wait_ms: i32) -> i32 {
         self.grace_deadline = None;
-        self.since = stalled.into_iter().map(|log| (log, self.since.get(&log).copied().unwrap_or(now))).collect();
+        self.since.extend(core::mem::take(&mut self.busy).into_iter().map(|log| (log, now)));
         let Some(latest) = self.since.values().max() else { return max_wait_ms };
         let stalled_ms = now.since_us(*latest) / 1000 + GRACE_MS.unsigned_abs();
         i32::try_from(stalled_ms / POLL_DIVISOR).map_or(max_wait_ms, |wait_ms| wait_ms.min(max_wait_ms))

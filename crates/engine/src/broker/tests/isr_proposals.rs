@@ -24,7 +24,7 @@ use crate::time::{Mono, Now};
 struct Leader {
     broker: Broker,
     config: Arc<NodeConfig>,
-    image: Image,
+    image: Arc<Image>,
     timers: Timers,
     log: LogId,
 }
@@ -34,14 +34,14 @@ impl Leader {
         let mut cluster = Cluster::with(&[2], &[]);
         let topic_id = cluster.create("orders", &[&[1, 2]]);
         cluster.heartbeat(2, |request| request.want_fence = true);
-        let image = cluster.node.image().clone();
+        let image = Arc::new(cluster.node.image().clone());
         let config = Arc::new(NodeConfig::from_properties(Properties::from([("node.id".into(), "1".into())])).unwrap());
         let mut broker = Broker::new(config.clone(), Uuid::from_u128(1), 1);
         broker.epoch = Some(BrokerEpoch::new(1));
         let log = LogId { topic_id, partition: PartitionId::new(0) };
         let mut leader = Self { broker, config, image, timers: Timers::default(), log };
         leader.at(0, |broker, cx| {
-            broker.open(&HostedPartition::all(cx.image, NodeId::new(1))[0], cx);
+            broker.open(&HostedPartition::all(cx.image, NodeId::new(1))[..1], cx);
             broker.on_disk_report(DiskReport::Opened(log, Ok(Disk::default().state())), cx);
             let position = FollowerPosition {
                 node: NodeId::new(2),

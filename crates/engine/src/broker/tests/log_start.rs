@@ -12,6 +12,7 @@ use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 
 use super::{Fixture, fetch_as, partition_data};
 use crate::metadata::tests::driver::Disk;
+use crate::peer::Call;
 
 impl Fixture {
     /// Reports that the storage has emptied the log and restarted it at `offset`.
@@ -85,9 +86,7 @@ fn records_that_the_leader_cannot_verify_are_never_committed() {
     assert!(!jobs.iter().any(|job| matches!(job, DiskJob::UpdateHighWatermark(_, to) if to.get() == 10)), "{jobs:?}");
     assert!(jobs.iter().any(|job| matches!(job, DiskJob::TruncateFully(_, at) if at.get() == 10)), "{jobs:?}");
     f.reset_to(10);
-    let call = f.call();
-    let RequestBody::Fetch(next) = &call.body else { panic!("not a fetch") };
-    assert_eq!(next.session_epoch, 0, "only a full fetch returns the high watermark again");
+    let call = expect_rejoin(&mut f);
     f.respond_to_fetch(&call, partition_data(15, 10));
     assert!(!f.has_job(|job| matches!(job, DiskJob::TruncateFully(..))), "the log is reset only once");
 }
@@ -100,8 +99,22 @@ fn a_discarded_response_is_requested_again() {
     // Removing a replica bumps the leader epoch.
     assert_eq!(f.cluster.reassign("orders", Some(vec![2, 1])), 0);
     f.respond_to_fetch(&call, partition_data(10, 5));
-    let RequestBody::Fetch(next) = f.call().body else { panic!("not a fetch") };
-    assert_eq!((next.session_id, next.session_epoch), (7, 0), "a full fetch");
+    expect_rejoin(&mut f);
+}
+
+/// Checks that the partition leaves the fetch session and returns, which makes the leader report its offsets again.
+/// Returns the request with which it returns.
+fn expect_rejoin(f: &mut Fixture) -> Call {
+    let topic_counts = |call: &Call| {
+        let RequestBody::Fetch(request) = &call.body else { panic!("not a fetch") };
+        (request.forgotten_topics_data.len(), request.topics.len())
+    };
+    let leaving = f.call();
+    assert_eq!(topic_counts(&leaving), (1, 0));
+    f.respond(&leaving, FetchResponse::default());
+    let returning = f.call();
+    assert_eq!(topic_counts(&returning), (0, 1));
+    returning
 }
 
 #[test]

@@ -308,10 +308,10 @@ pub(super) const KEYS: &[Row] = &[
         "log.cleaner.io.max.bytes.per.second",
         Double,
         Some("1.7976931348623157E308"),
-        Any,
+        AtLeast(1),
         ClusterWide,
-        Unsupported,
-        "Limit on the log cleaner's combined read and write rate.",
+        Supported,
+        "Maximum bytes per second that compaction reads and writes, in total over all log.cleaner.threads.",
     ),
     key(
         "log.cleaner.dedupe.buffer.size",

@@ -70,6 +70,16 @@ pub(super) const KEYS: &[Row] = &[
          port 0 picks a free port, and an empty value disables the endpoint.",
     ),
     key(
+        "ottla.metrics.max.series",
+        Int,
+        Some("2000"),
+        AtLeast(0),
+        ReadOnly,
+        Supported,
+        "Maximum number of series that the node exports for each metric with a topic or group label. The metric \
+         ottla_metrics_series_omitted counts the rest.",
+    ),
+    key(
         "ottla.offsets.topic.auto.replication.enable",
         Boolean,
         Some("true"),
@@ -178,7 +188,8 @@ pub(super) const KEYS: &[Row] = &[
         ReadOnly,
         Supported,
         "SCRAM users that the controller creates if the cluster has none, separated by semicolons. Each has the \
-         syntax of kafka-storage format --add-scram, such as SCRAM-SHA-512=[name=admin,password=secret].",
+         syntax of kafka-storage format --add-scram, such as SCRAM-SHA-512=[name=admin,password=secret]. While it \
+         is set on the active controller, even to an empty value, the last SCRAM user cannot be deleted.",
     ),
     key(
         "ottla.http.security.protocol",

@@ -85,8 +85,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("1"),
         AtLeast(1),
         ClusterWide,
-        NoEffect,
-        "Number of fetcher threads that a Kafka follower runs per leader. Ottla has no fetcher threads.",
+        Supported,
+        "Number of connections over which a follower fetches from each leader. The partitions are divided among them, \
+         and each connection has one request in flight.",
     ),
     key(
         "replica.high.watermark.checkpoint.interval.ms",
@@ -190,16 +191,15 @@ pub(super) const KEYS: &[Row] = &[
         Supported,
         "Length of each window for controller mutation quotas. See controller.quota.window.num.",
     ),
-    // Throttles are accepted and stored, but not enforced.
     key(
         "leader.replication.throttled.rate",
         Long,
         Some("9223372036854775807"),
         AtLeast(0),
         ClusterWide,
-        NoEffect,
-        "Maximum bytes per second that a leader sends for throttled replicas. Ottla stores this value but does not \
-         throttle.",
+        Supported,
+        "Maximum bytes per second that this broker sends to followers for the replicas in \
+         leader.replication.throttled.replicas. In-sync followers count against the rate but are never delayed.",
     ),
     key(
         "follower.replication.throttled.rate",
@@ -207,9 +207,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("9223372036854775807"),
         AtLeast(0),
         ClusterWide,
-        NoEffect,
-        "Maximum bytes per second that a follower fetches for throttled replicas. Ottla stores this value but does \
-         not throttle.",
+        Supported,
+        "Maximum bytes per second that this broker fetches from leaders for the replicas in \
+         follower.replication.throttled.replicas. In-sync replicas count against the rate but are never delayed.",
     ),
     key(
         "replica.alter.log.dirs.io.max.bytes.per.second",

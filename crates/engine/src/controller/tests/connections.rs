@@ -76,7 +76,7 @@ fn broker_that_responds_to_probes_keeps_its_session() {
     close(&mut cluster, 20);
     for _ in 0..17 {
         let id = take_probe(&mut cluster).expect("a probe");
-        cluster.node.step(Input::PeerResponse(id, Some(Box::new(ApiVersionsResponse::default().into()))));
+        cluster.node.step(Input::peer_response(id, Box::new(ApiVersionsResponse::default().into())));
         assert_eq!(cluster.state("orders", 0).0, Some(2));
         cluster.send_heartbeat(3);
         cluster.node.advance_with_ticks(500);

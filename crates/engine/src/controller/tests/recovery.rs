@@ -111,7 +111,8 @@ impl Cluster {
                 Some(OffsetForLeaderTopicResult { topic: topic.topic, partitions: vec![entry], ..Default::default() })
             });
             let response = |topics| Box::new(OffsetForLeaderEpochResponse { topics, ..Default::default() }.into());
-            self.node.step(Input::PeerResponse(call.id, topics.collect::<Option<_>>().map(response)));
+            let input = topics.collect::<Option<_>>().map(|topics| Input::peer_response(call.id, response(topics)));
+            self.node.step(input.unwrap_or(Input::PeerResponse(call.id, None)));
         }
     }
 }

@@ -15,6 +15,8 @@ pub struct GroupReport {
     pub id: Arc<str>,
     /// The generation of a classic group, or the group epoch (KIP-848).
     pub generation: i32,
+    /// The state as Kafka names it, such as `Stable`.
+    pub state: &'static str,
     /// The number of members.
     pub members: usize,
     /// The approximate memory charged to `ottla.group.memory.max.bytes` for the group, in bytes. Excludes offsets.
@@ -40,6 +42,7 @@ fn report(id: &Arc<str>, group: &Group) -> GroupReport {
     GroupReport {
         id: id.clone(),
         generation: group.members.generation(),
+        state: group.members.listing().state,
         members: group.members.count(),
         held_bytes: group.memory_bytes(id),
         rebalances: group.history.to_vec(),

@@ -24,15 +24,13 @@ use crate::coordinator::{Write, WriteKind};
 use crate::event::Cause;
 use crate::group::offsets::{self, Admission};
 use crate::input::{Request, RequestId};
-use crate::metadata::{Image, TopicRef, locate};
+use crate::metadata::{Image, TopicIds, locate};
 use crate::replica::{Guard, Marker, MarkerSlot, Replicas, TransactionCheck};
 use crate::verifier::{ClientProtocol, Requester, Verdicts, Verification, VerificationError, Verifier};
 
 /// From this TxnOffsetCommit version on, the group coordinator adds the group's `__consumer_offsets` partition to the
 /// transaction (KIP-890). With earlier versions, the producer adds the partition.
 const FIRST_VERSION_WITH_IMPLICIT_ADD: i16 = 5;
-/// The first TxnOffsetCommit version that identifies topics by id (KIP-1319).
-const FIRST_VERSION_WITH_IDS: i16 = 6;
 
 /// A TxnOffsetCommit request that waits for the transaction coordinator.
 #[derive(Debug)]
@@ -190,8 +188,7 @@ fn unverified_response(
 ) -> TxnOffsetCommitResponse {
     let mut response = body.error_response(version, &code.into());
     for topic in &mut response.topics {
-        let id =
-            if version >= FIRST_VERSION_WITH_IDS { TopicRef::Id(topic.topic_id) } else { TopicRef::Name(&topic.name) };
+        let id = TopicIds::TXN_OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id);
         for partition in &mut topic.partitions {
             if let Err(unknown) = locate(image, id, partition.partition_index) {
                 partition.error_code = unknown.code();
@@ -226,7 +223,7 @@ fn to_offset_commit(body: &TxnOffsetCommitRequest, version: i16) -> (OffsetCommi
         topics: topics.collect(),
         ..Default::default()
     };
-    (request, offsets::FIRST_VERSION_WITH_IDS - i16::from(version < FIRST_VERSION_WITH_IDS))
+    (request, TopicIds::OFFSET_COMMIT.first_version - i16::from(!TopicIds::TXN_OFFSET_COMMIT.are_used(version)))
 }
 
 /// Converts an OffsetCommit response to a TxnOffsetCommit response.

@@ -13,10 +13,7 @@ use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartiti
 use ottla_protocol::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitRequest, OffsetCommitResponse, OffsetCommitValue};
 
-use crate::metadata::{Image, TopicRef, locate};
-
-/// The first OffsetCommit version that identifies topics by id.
-pub(crate) const FIRST_VERSION_WITH_IDS: i16 = 10;
+use crate::metadata::{Image, TopicIds, locate};
 
 /// The result of validating a request.
 #[derive(Debug, Clone, PartialEq)]
@@ -41,7 +38,7 @@ pub fn admit(
         if request.retention_time_ms < 0 { -1 } else { now.get().saturating_add(request.retention_time_ms) };
     let mut admission = Admission { response: OffsetCommitResponse::default(), records: Vec::new() };
     for topic in &request.topics {
-        let named = topic_ref(topic, version);
+        let named = TopicIds::OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id);
         let partition = |partition: &OffsetCommitRequestPartition| {
             let located = locate(image, named, partition.partition_index)?;
             let metadata = partition.committed_metadata.clone().unwrap_or_default();
@@ -85,10 +82,6 @@ pub fn fail_admitted(response: &mut OffsetCommitResponse, code: ErrorCode) {
     for partition in partitions.filter(|partition| partition.error_code == 0) {
         partition.error_code = code.code();
     }
-}
-
-fn topic_ref(topic: &OffsetCommitRequestTopic, version: i16) -> TopicRef<'_> {
-    if version >= FIRST_VERSION_WITH_IDS { TopicRef::Id(topic.topic_id) } else { TopicRef::Name(&topic.name) }
 }
 
 fn topic_response(

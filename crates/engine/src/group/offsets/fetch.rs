@@ -24,10 +24,9 @@ use ottla_protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
 
 use super::{Committed, Offsets};
 use crate::api::{MAX_OFFSET_FETCH_BYTES, offset_entry_bytes, single_group_offsets, to_batched_group};
-use crate::metadata::Image;
+use crate::metadata::{Image, TopicIds};
 
 const FIRST_VERSION_WITH_GROUPS: i16 = 8;
-const FIRST_VERSION_WITH_IDS: i16 = 10;
 
 fn too_large_group_response(group: &OffsetFetchRequestGroup) -> OffsetFetchResponseGroup {
     let error_code = ErrorCode::MessageTooLarge.code();
@@ -119,7 +118,7 @@ fn topics(
 
 /// Returns the id and name of a requested topic, or `None` if it does not exist.
 fn resolve_topic<'a>(topic: &OffsetFetchRequestTopics, version: i16, image: &'a Image) -> Option<(TopicId, &'a str)> {
-    let is_by_id = version >= FIRST_VERSION_WITH_IDS;
+    let is_by_id = TopicIds::OFFSET_FETCH.are_used(version);
     let known = if is_by_id { image.topics.by_id(topic.topic_id) } else { image.topics.by_name(&topic.name) };
     known.map(|known| (known.id, &*known.name))
 }
@@ -131,7 +130,7 @@ fn topic_response(
     offsets: &Offsets,
 ) -> OffsetFetchResponseTopics {
     let known = resolve_topic(topic, version, image);
-    let is_unknown = version >= FIRST_VERSION_WITH_IDS && known.is_none();
+    let is_unknown = TopicIds::OFFSET_FETCH.are_used(version) && known.is_none();
     let code = if is_unknown { ErrorCode::UnknownTopicId } else { ErrorCode::None };
     let partition = |index: &i32| {
         let committed = committed(topic, known, *index, offsets);
@@ -159,7 +158,7 @@ fn committed<'a>(
 /// topic no longer exists.
 fn all_topic_offsets(name: &str, version: i16, image: &Image, offsets: &Offsets) -> Option<OffsetFetchResponseTopics> {
     let id: Option<TopicId> = image.topics.by_name(name).map(|topic| topic.id);
-    let is_by_id = version >= FIRST_VERSION_WITH_IDS;
+    let is_by_id = TopicIds::OFFSET_FETCH.are_used(version);
     let partitions = offsets.committed.get(name)?.keys();
     let partitions: Vec<_> = partitions
         .filter_map(|partition| Some(partition_result(partition.get(), Some(offsets.get(name, id, *partition)?), 0)))

@@ -17,7 +17,6 @@ use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestam
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
 use ottla_protocol::records::TransactionResult;
 
-pub(crate) use commit::FIRST_VERSION_WITH_IDS;
 pub use commit::{Admission, admit, fail_admitted};
 pub use expiry::Retention;
 pub use fetch::fetch_response;

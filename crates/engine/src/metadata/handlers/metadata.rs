@@ -11,7 +11,8 @@ use ottla_protocol::messages::metadata_response::{
 };
 
 use super::{ALL_CLUSTER_OPERATIONS, ALL_TOPIC_OPERATIONS, AUTHORIZED_OPERATIONS_OMITTED, View};
-use crate::metadata::image::{Partition, Topic, node_ids_to_wire};
+use crate::api::ENTRIES_PER_STEP;
+use crate::metadata::image::{Image, Partition, Topic, node_ids_to_wire};
 use crate::metadata::names;
 
 /// The topics that a Metadata request selects.
@@ -42,6 +43,18 @@ impl<'a> RequestedTopics<'a> {
 /// Returns the topics that a Metadata request selects by name.
 pub(crate) fn topics_by_name(request: &MetadataRequest, version: i16) -> Vec<&str> {
     RequestedTopics::of(request, version).names(version)
+}
+
+/// Returns whether the response to a request has too many topics and partitions to be built in one step.
+pub(crate) fn exceeds_step(request: &MetadataRequest, version: i16, image: &Image) -> bool {
+    let find = |topic: &MetadataRequestTopic| {
+        image.topics.by_id(topic.topic_id).or_else(|| image.topics.by_name(topic.name.as_deref()?))
+    };
+    let entries = match RequestedTopics::of(request, version) {
+        RequestedTopics::All => image.topics.len() + image.topics.partition_count(),
+        RequestedTopics::Topics(topics) => topics.iter().filter_map(find).map(|topic| topic.partitions.len()).sum(),
+    };
+    entries > ENTRIES_PER_STEP
 }
 
 fn by_id(topics: &[MetadataRequestTopic], version: i16) -> bool {

@@ -22,17 +22,21 @@ type Filter<'a> = BTreeMap<&'a str, Option<EntityName>>;
 
 /// Returns the quotas of the entities that match the request's filter.
 pub(super) fn describe(view: View<'_>, request: &DescribeClientQuotasRequest) -> DescribeClientQuotasResponse {
-    let filter = match read_filter(request) {
+    let mut filter = match read_filter(request) {
         Ok(filter) => filter,
         Err(error) => return request.error_response(view.request.version, &error),
     };
+    let quotas = view.image.security.quotas();
+    if let Some(ip) = filter.get_mut(QuotaEntity::IP) {
+        *ip = quotas.as_stored(QuotaEntity { ip: ip.take(), ..QuotaEntity::default() }).ip;
+    }
     let is_selected = |entity: &QuotaEntity| {
         let matching = entity.parts().filter(|(entity_type, name)| {
             filter.get(entity_type).is_some_and(|required| required.as_ref().is_none_or(|required| required == *name))
         });
         matching.count() == filter.len() && (!request.strict || entity.parts().count() == filter.len())
     };
-    let selected = view.image.security.quotas().iter().filter(|(entity, _)| is_selected(entity));
+    let selected = quotas.iter().filter(|(entity, _)| is_selected(entity));
     let entries = selected.map(|(entity, values)| {
         let parts = entity.parts().map(|(entity_type, name)| EntityData {
             entity_type: entity_type.into(),

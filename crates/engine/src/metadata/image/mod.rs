@@ -5,6 +5,7 @@
 
 mod broker;
 mod configs;
+mod partition_counts;
 mod replay;
 mod security;
 mod snapshot;
@@ -20,6 +21,7 @@ use ottla_protocol::messages::RegisterControllerRecord;
 
 pub use broker::{Broker, Endpoint};
 pub use configs::{ConfigResource, Configs, ResourceType};
+pub use partition_counts::PartitionCounts;
 pub use replay::ReplayError;
 pub(in crate::metadata) use replay::type_name;
 pub use security::SecurityMetadata;

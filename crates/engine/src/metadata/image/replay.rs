@@ -135,8 +135,7 @@ impl Image {
     }
 
     fn change_partition(&mut self, r: &PartitionChangeRecord) -> Result {
-        let partition = self.topics.partition_mut(r.topic_id, r.partition_id).ok_or("the partition does not exist")?;
-        partition.change(r);
+        self.topics.change_partition(r).ok_or("the partition does not exist")?;
         Ok(())
     }
 

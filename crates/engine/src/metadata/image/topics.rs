@@ -8,6 +8,8 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::{PartitionChangeRecord, PartitionRecord};
 
+use super::PartitionCounts;
+
 /// The wire value for a partition without a leader.
 pub(crate) const NO_LEADER: i32 = -1;
 /// The wire value for an unchanged leader in a `PartitionChangeRecord`.
@@ -179,6 +181,7 @@ pub struct Topics {
     /// The normalized name (`.` replaced with `_`) and id of each topic whose name contains `.` or `_`.
     normalized: BTreeSet<(String, TopicId)>,
     partition_count: usize,
+    counts: PartitionCounts,
 }
 
 impl Topics {
@@ -223,6 +226,12 @@ impl Topics {
         self.partition_count
     }
 
+    /// Returns the number of partitions by state.
+    #[must_use]
+    pub const fn partition_counts(&self) -> PartitionCounts {
+        self.counts
+    }
+
     /// Returns a topic whose name equals `name` when `.` and `_` are treated as equal. Such names collide in Kafka's
     /// metric names.
     #[must_use]
@@ -251,6 +260,7 @@ impl Topics {
             self.normalized.remove(&(normalized, id));
         }
         self.partition_count -= topic.partitions.len();
+        topic.partitions.iter().for_each(|partition| self.counts.remove(partition));
         Some(topic)
     }
 
@@ -261,10 +271,12 @@ impl Topics {
         if index > partitions.len() {
             return false;
         }
+        self.counts.add(&partition);
         if index == partitions.len() {
             partitions.push(partition);
             self.partition_count += 1;
         } else {
+            self.counts.remove(&partitions[index]);
             partitions[index] = partition;
         }
         true
@@ -292,8 +304,13 @@ impl Topics {
         }
     }
 
-    pub(super) fn partition_mut(&mut self, topic_id: TopicId, id: i32) -> Option<&mut Partition> {
-        let topic = self.by_id.get_mut(&topic_id)?;
-        Arc::make_mut(topic).partitions.get_mut(usize::try_from(id).ok()?)
+    /// Applies a change record. Returns `None` if the partition does not exist.
+    pub(super) fn change_partition(&mut self, record: &PartitionChangeRecord) -> Option<()> {
+        let topic = self.by_id.get_mut(&record.topic_id)?;
+        let partition = Arc::make_mut(topic).partitions.get_mut(usize::try_from(record.partition_id).ok()?)?;
+        self.counts.remove(partition);
+        partition.change(record);
+        self.counts.add(partition);
+        Some(())
     }
 }

@@ -144,6 +144,7 @@ impl Node {
         while let Some(input) = inputs.pop_front() {
             let (mut effects, mut events) = (Effects::new(), Vec::<Event>::new());
             self.node.step(self.now(), input, &mut effects, &mut events);
+            assert_eq!(self.node.find_lost_wakeup(), None);
             self.events.extend(events.into_iter().filter_map(metadata_event));
             inputs.extend(effects.into_iter().filter_map(|effect| self.execute(effect)));
         }
@@ -223,6 +224,8 @@ impl Node {
                 self.responses.push((id, response));
                 None
             }
+            Effect::RespondLater(id, response) => self.execute(Effect::Respond(id, response.build())),
+            Effect::EncodeSnapshot(job) => Some(job.encode()),
             Effect::Fatal(message) => {
                 self.fatal = Some(message);
                 None
@@ -300,7 +303,7 @@ impl Node {
         }
     }
 
-    pub(crate) const fn image(&self) -> &Image {
+    pub(crate) fn image(&self) -> &Image {
         self.node.image()
     }
 

@@ -221,7 +221,7 @@ fn assert_replay_matches(node: &Node) {
     for batch in all.filter(|batch| behind.contains(&batch.base_offset)) {
         replayed.apply(batch, &Cause::Node).unwrap();
     }
-    assert_eq!(replayed.image(), node.image());
+    assert_eq!(&**replayed.image(), node.image());
 }
 
 proptest! {

@@ -198,6 +198,31 @@ fn bootstrap_credentials_are_written_only_if_the_cluster_has_none() {
 }
 
 #[test]
+fn last_user_cannot_be_deleted_if_the_cluster_uses_bootstrap_credentials() {
+    let mut node = Node::with(&[("ottla.sasl.scram.bootstrap.credentials", "")]);
+    let rejected = ErrorCode::PolicyViolation.code();
+    assert_eq!(alter_users(&mut node, &[], vec![upsertion("a", 1, 4096), upsertion("b", 1, 4096)]), [OK, OK]);
+    assert_eq!(alter_users(&mut node, &[("a", 1), ("b", 1)], Vec::new()), [OK, rejected]);
+    assert_eq!(alter_users(&mut node, &[], vec![upsertion("b", 2, 4096)]), [OK]);
+    node.crash(false);
+    assert_eq!(alter_users(&mut node, &[("b", 1)], Vec::new()), [rejected]);
+    assert_eq!(node.image().security.users().collect::<Vec<_>>(), ["b"]);
+}
+
+#[test]
+fn spellings_of_an_address_name_one_quota_entity() {
+    let mut node = Node::new();
+    for (name, value) in [("0:0:0:0:0:0:0:1", 1.0), ("::1", 2.0)] {
+        assert_eq!(set_quota(&mut node, &[("ip", Some(name))], "connection_creation_rate", value), OK);
+    }
+    assert_eq!(node.image().security.quotas().iter().count(), 1);
+    let ip =
+        ComponentData { entity_type: "ip".into(), match_type: 0, r#match: Some("::1".into()), ..Default::default() };
+    let request = DescribeClientQuotasRequest { components: vec![ip], ..Default::default() };
+    assert_eq!(call!(node, DescribeClientQuotas, 1, request).entries.unwrap()[0].values[0].value, 2.0);
+}
+
+#[test]
 fn quotas_are_validated_described_and_announced_after_a_restart() {
     let mut node = Node::new();
     let (ann, any_client, ip) = (("user", Some("ann")), ("client-id", None), ("ip", Some("10.0.0.1")));
@@ -243,7 +268,7 @@ fn snapshot_preserves_security_records_and_yields_their_changes() {
 
     loaded.security = Image::default().security;
     let changes = changes_between(&image, &loaded, NodeId::new(1));
-    assert_eq!(changes, [Change::QuotasChanged, Change::UserDeleted("ann".into())]);
+    assert_eq!(changes, [Change::AclsChanged, Change::QuotasChanged, Change::UserDeleted("ann".into())]);
 }
 
 #[test]

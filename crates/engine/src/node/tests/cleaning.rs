@@ -82,8 +82,8 @@ fn cleaning_is_reported_and_rescheduled() {
         first_dirty_offset: Offset::new(7),
     };
     let at = |m: &TestNode, ms: i64| Some(Timestamp::new(m.now().wall.get() + ms));
-    m.disk.cleanings.push_back(CleanReport { cleaned: Some(cleaned), next_check_at: at(&m, 0) });
-    m.disk.cleanings.push_back(CleanReport { cleaned: None, next_check_at: at(&m, 100_000) });
+    m.disk.cleanings.push_back(CleanReport { cleaned: Some(cleaned), next_check_at: at(&m, 0), ..Default::default() });
+    m.disk.cleanings.push_back(CleanReport { next_check_at: at(&m, 100_000), ..Default::default() });
     m.events.clear();
     m.advance(BACKOFF_MS + 1);
     let reported: Vec<_> = m.events.iter().map(|event| alloc::format!("{} {:?}", event.kind, event.cause)).collect();
@@ -159,4 +159,47 @@ fn cleaner_honors_enable_flag_and_cleanup_policy_changes() {
     m.configure_topic("orders", "cleanup.policy", "compact");
     m.advance(100);
     assert_eq!(clean_jobs(&mut m), 1);
+}
+
+/// Returns a node whose only compacted log needs `jobs` jobs of `io_bytes` each before the one that ends its round.
+fn with_long_round(rate: &str, jobs: usize, io_bytes: u64) -> TestNode {
+    let mut m = TestNode::with(&[("log.cleaner.io.max.bytes.per.second", rate)]);
+    m.create_topic("state", 1, COMPACTED);
+    m.disk.cleanings.extend(vec![CleanReport { is_paused: true, io_bytes, ..Default::default() }; jobs]);
+    m.advance(BACKOFF_MS);
+    m
+}
+
+#[test]
+fn paused_round_continues_at_the_io_limit() {
+    let mut m = with_long_round("1000000", 1000, 100_000);
+    assert_eq!(clean_jobs(&mut m), 11, "a burst of one second, and the job that exceeds it");
+    m.advance(10_050);
+    assert_eq!(clean_jobs(&mut m), 100);
+}
+
+#[test]
+fn raised_io_limit_applies_to_a_paused_round() {
+    let mut m = with_long_round("1", 5, 100_000);
+    m.advance(10_000);
+    assert_eq!(clean_jobs(&mut m), 1);
+    m.configure_brokers("log.cleaner.io.max.bytes.per.second", "1e9");
+    m.advance(100);
+    assert_eq!(clean_jobs(&mut m), 5);
+}
+
+#[test]
+fn paused_round_keeps_its_thread_until_its_log_is_deleted() {
+    let mut m = with_long_round("100000", 1000, 100_000);
+    let first = m.log_id("state", 0);
+    let others = |m: &TestNode| {
+        m.seen.iter().filter(|it| matches!(it, Effect::Disk(DiskJob::Clean(job)) if job.log != first)).count()
+    };
+    m.create_topic("other", 1, COMPACTED);
+    m.advance(2 * BACKOFF_MS);
+    assert_eq!(others(&m), 0);
+    let topics = vec![DeleteTopicState { name: Some("state".into()), ..Default::default() }];
+    m.request(6, DeleteTopicsRequest { topics, timeout_ms: 1000, ..Default::default() });
+    m.advance(2000);
+    assert!(others(&m) > 0);
 }

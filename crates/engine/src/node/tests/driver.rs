@@ -9,6 +9,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
+use ottla_access::Principal;
 use ottla_protocol::frame::encode_response;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::{
@@ -158,7 +159,11 @@ pub(super) struct TestNode {
     pub(super) events: Vec<Event>,
     /// Every effect emitted, in order.
     pub(super) seen: Vec<Effect>,
+    /// The number of responses that were built outside a step.
+    pub(super) deferred_responses: usize,
     pub(super) fatal: Option<String>,
+    /// The sender of the next requests.
+    pub(super) principal: Principal,
     micros: u64,
     incarnation: u128,
     last_request: u64,
@@ -187,7 +192,9 @@ impl TestNode {
             versions: BTreeMap::new(),
             events: Vec::new(),
             seen: Vec::new(),
+            deferred_responses: 0,
             fatal: None,
+            principal: Principal::anonymous(),
             micros: 0,
             incarnation: 1,
             last_request: 0,
@@ -239,27 +246,38 @@ impl TestNode {
         self.micros += 1;
         let mut effects = Effects::new();
         self.node.step(self.now(), input, &mut effects, &mut self.events);
+        assert_eq!(self.node.find_lost_wakeup(), None);
         for effect in effects {
-            self.seen.push(effect.clone());
-            match effect {
-                Effect::Respond(id, response) => {
-                    if let Response::Body(body) = &response {
-                        encode_response(1, self.versions[&id], body)
-                            .expect("the response is encodable at the request's version");
-                    }
-                    assert!(self.responses.insert(id, response).is_none(), "{id:?} gets only one response");
-                }
-                Effect::Fatal(message) => self.fatal = Some(message),
+            if let Effect::RespondLater(id, response) = effect {
+                self.deferred_responses += 1;
+                self.on_response(id, response.build());
+                continue;
+            }
+            match &effect {
+                Effect::Respond(id, response) => self.on_response(*id, response.clone()),
+                Effect::Fatal(message) => self.fatal = Some(message.clone()),
                 Effect::IdTaken => self.fatal = Some("the id is taken".into()),
                 Effect::Ready
+                | Effect::RespondLater(..)
                 | Effect::Denied(_)
                 | Effect::SecurityChanged(_)
                 | Effect::Stopped { .. }
                 | Effect::Disk(DiskJob::UpdateHighWatermark(..))
                 | Effect::Disk(DiskJob::Configure(..)) => {}
-                job => self.jobs.push(job),
+                Effect::Disk(job) => self.jobs.push(Effect::Disk(job.clone())),
+                Effect::CheckRecords(ticket, jobs) => self.jobs.push(Effect::CheckRecords(*ticket, jobs.clone())),
+                Effect::EncodeSnapshot(job) => self.jobs.push(Effect::EncodeSnapshot(job.clone())),
+                Effect::Call(call) => self.jobs.push(Effect::Call(call.clone())),
             }
+            self.seen.push(effect);
         }
+    }
+
+    fn on_response(&mut self, id: RequestId, response: Response) {
+        if let Response::Body(body) = &response {
+            encode_response(1, self.versions[&id], body).expect("the response is encodable at the request's version");
+        }
+        assert!(self.responses.insert(id, response).is_none(), "{id:?} gets only one response");
     }
 
     /// Advances time by `ms`, firing each timer at its deadline.
@@ -340,6 +358,7 @@ impl TestNode {
             Effect::Disk(DiskJob::WriteSnapshot { end_offset, .. }) if self.disk.is_full => {
                 Input::Disk(DiskReport::SnapshotWritten(end_offset, Err(disk_full_error())))
             }
+            Effect::EncodeSnapshot(job) => job.encode(),
             Effect::CheckRecords(ticket, jobs) => {
                 Input::RecordsChecked(ticket, jobs.iter().map(|job| check(&job.records, &job.rules)).collect())
             }
@@ -440,6 +459,7 @@ impl TestNode {
             }
             Effect::Disk(DiskJob::TrimMetadata(_))
             | Effect::Respond(..)
+            | Effect::RespondLater(..)
             | Effect::Disk(DiskJob::UpdateHighWatermark(..))
             | Effect::Disk(DiskJob::Configure(..))
             | Effect::Ready
@@ -481,7 +501,7 @@ impl TestNode {
                 dialled: (Arc::from("localhost"), 9092),
                 peer: Arc::from("127.0.0.1:50000"),
                 address: [127, 0, 0, 1].into(),
-                principal: ottla_access::Principal::anonymous(),
+                principal: self.principal.clone(),
             }),
             client_id: Some("test".into()),
             version,

@@ -1,15 +1,18 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_access::acl::{Operation, PatternType, Permission, ResourceType};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{DiskJob, StorageErrorKind};
+use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::fetch_request::ForgottenTopic;
-use ottla_protocol::messages::{DeleteTopicsRequest, FetchRequest};
+use ottla_protocol::messages::{CreateAclsRequest, DeleteTopicsRequest, FetchRequest};
 
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce};
+use crate::config::STANDARD_AUTHORIZER;
 use crate::effect::Effect;
 use crate::input::{ConnectionId, Input};
 
@@ -221,6 +224,70 @@ fn incremental_fetch_returns_only_changes() {
     m.request(9, produce(1, "orders", vec![(1, batch(&["c"], None)), (2, batch(&["d"], None))]));
     let fourth = fetched(m.request(12, in_session(id, 3, forgotten)));
     assert_eq!(partitions(&fourth).iter().map(|data| data.partition_index).collect::<Vec<_>>(), [1]);
+}
+
+/// Opens a session on the two empty partitions of `orders`, which become idle. Returns its first incremental request.
+fn idle_session(m: &mut TestNode, max_wait_ms: i32, min_bytes: i32) -> FetchRequest {
+    let id = fetched(m.request(12, in_session(0, 0, fetch(0, 1, "orders", &[(0, 0), (1, 0)])))).session_id;
+    in_session(id, 1, FetchRequest { topics: vec![], ..fetch(max_wait_ms, min_bytes, "orders", &[]) })
+}
+
+#[test]
+fn writes_to_idle_partitions_count_towards_min_bytes() {
+    let mut m = with_records(2, &[]);
+    let one = batch(&["a"], None).len();
+    let request = idle_session(&mut m, 60_000, i32::try_from(2 * one).unwrap());
+    let id = m.send(12, request);
+    m.request(9, produce(1, "orders", vec![(1, batch(&["a"], None))]));
+    assert!(m.take_response(id).is_none(), "one batch is less than min_bytes");
+    m.request(9, produce(1, "orders", vec![(0, batch(&["b"], None))]));
+    let response = fetched(m.response(id));
+    assert_eq!(partitions(&response).iter().map(|data| bytes(data).len()).collect::<Vec<_>>(), [one, one]);
+}
+
+#[test]
+fn write_to_an_idle_partition_during_a_read_is_not_missed() {
+    let mut m = with_records(2, &[]);
+    let request = idle_session(&mut m, 60_000, i32::try_from(2 * batch(&["a"], None).len()).unwrap());
+    m.request(9, produce(1, "orders", vec![(0, batch(&["a"], None))]));
+    m.hold(|effect| matches!(effect, Effect::Disk(DiskJob::Read(..))));
+    let id = m.send(12, request);
+    m.request(9, produce(1, "orders", vec![(1, batch(&["b"], None))]));
+    m.release();
+    assert_eq!(partitions(&fetched(m.response(id))).len(), 2);
+}
+
+#[test]
+fn deletion_of_an_idle_partition_completes_the_parked_fetch() {
+    let mut m = with_records(2, &[]);
+    let request = idle_session(&mut m, 60_000, 1);
+    let id = m.send(12, request);
+    let names = vec![DeleteTopicState { name: Some("orders".into()), ..Default::default() }];
+    m.request(6, DeleteTopicsRequest { topics: names, timeout_ms: 1000, ..Default::default() });
+    assert_eq!(partitions(&fetched(m.response(id)))[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
+}
+
+#[test]
+fn new_acl_applies_to_idle_and_parked_partitions() {
+    let properties = [("authorizer.class.name", STANDARD_AUTHORIZER), ("allow.everyone.if.no.acl.found", "true")];
+    let mut m = TestNode::with(&properties);
+    m.create_topic("orders", 2, &[]);
+    let request = idle_session(&mut m, 500, 1);
+    let id = m.send(12, FetchRequest { topics: fetch(0, 1, "orders", &[(0, 0)]).topics, ..request });
+    let only_ann = AclCreation {
+        resource_type: ResourceType::Topic.code(),
+        resource_name: "orders".into(),
+        resource_pattern_type: PatternType::Literal.code(),
+        principal: "User:ann".into(),
+        host: "*".into(),
+        operation: Operation::Read.code(),
+        permission_type: Permission::Allow.code(),
+        ..Default::default()
+    };
+    m.request(3, CreateAclsRequest { creations: vec![only_ann], ..Default::default() });
+    m.advance(501);
+    let codes: Vec<_> = partitions(&fetched(m.response(id))).iter().map(|data| data.error_code).collect();
+    assert_eq!(codes, [ErrorCode::TopicAuthorizationFailed.code(); 2]);
 }
 
 #[test]

@@ -1,8 +1,10 @@
 //! Tests that drive a node only through `step`, with in-memory disks.
 
 mod alter_log_dirs;
+mod authorization;
 mod cleaning;
 mod consumer_groups;
+mod deferred_work;
 mod disk_full;
 mod driver;
 mod fetching;
@@ -10,6 +12,7 @@ mod group_memory;
 mod group_writes;
 mod groups;
 mod lifecycle;
+mod many_partitions;
 mod model;
 mod producing;
 mod queries;

@@ -21,7 +21,7 @@ use crate::input::RequestId;
 use crate::peer::{Call, CallId, Endpoint};
 use crate::raft::batches::{Content, Entry, VersionedRecord};
 use crate::raft::peers::ReplicaKey;
-use crate::raft::snapshot_file::SnapshotId;
+use crate::raft::snapshot_file::{self, SnapshotId};
 use crate::raft::voter_changes::VoterChange;
 use crate::raft::voters::Voter;
 use crate::raft::{Fatal, Raft, RaftEvent, RaftSetup, Timeouts};
@@ -402,8 +402,9 @@ impl Cluster {
             RaftEvent::SnapshotDue => {
                 let id = SnapshotId { end_offset: member.end, epoch: member.epoch };
                 let records = member.applied.iter().flat_map(to_snapshot).map(VersionedRecord::of).collect::<Vec<_>>();
-                let raft = member.raft.as_mut().unwrap();
-                raft.write_snapshot(id, &records, now.wall, now, effects).unwrap();
+                let quorum = member.raft.as_mut().unwrap().begin_snapshot(id);
+                let batches = snapshot_file::write(id, quorum, &records, now.wall, now.wall);
+                Raft::write_snapshot(id, batches, effects).unwrap();
             }
             RaftEvent::VotersChanged(number, outcome) => {
                 let error_code = outcome.map_or_else(|error| error.code.code(), |()| 0);

@@ -48,6 +48,8 @@ fn voter_that_rejoins_its_leader_waits_for_pending_writes_before_fetching() {
     member.respond(2, Some(response.into()));
     assert!(matches!(member.jobs[0], DiskJob::Append(_)));
     member.advance(2100);
+    member.respond(2, None);
+    assert!(!member.is_fetching(), "the repeated fetch has failed");
     for other in [2, 3] {
         member.respond(other, Some(messages::build_vote_response(ErrorCode::None, &led_by(2, 3), false).into()));
     }

@@ -12,7 +12,6 @@ use ottla_protocol::records::Records;
 
 use super::disk::Disk;
 use super::member::{Member, batch, led_by, state};
-use crate::effect::Effects;
 use crate::input::RequestId;
 use crate::raft::committed::Committed;
 use crate::raft::messages::{self, FetchResult, SnapshotChunk};
@@ -74,9 +73,7 @@ fn late_write_of_an_older_snapshot_does_not_replace_the_newest() {
     let mut member = follower_with_fetched_snapshot(2);
     member.run_disk_job();
     let own = SnapshotId { end_offset: Offset::new(1), epoch: 1 };
-    let (now, mut effects) = (member.now(), Effects::new());
-    member.raft.write_snapshot(own, &[], NOW, now, &mut effects).unwrap();
-    assert_eq!(effects.len(), 1);
+    member.raft.begin_snapshot(own);
     member.jobs.push_back(DiskJob::WriteSnapshot { end_offset: own.end_offset, epoch: 1, batches: snapshot(own) });
     member.run_disk_jobs();
     assert_eq!(member.raft.snapshots.newest(), Some(FIVE));

@@ -97,11 +97,11 @@ fn new_leader_rejects_appends_until_fetched_batches_are_written() {
 }
 
 #[test]
-fn corrupt_and_overlapping_batches_are_rejected() {
+fn malformed_and_overlapping_batches_are_rejected() {
     let mut b = follower(log_of(&[1, 1, 1]));
     let mut damaged = BytesMut::from(&batch(3, 1, 1)[..]);
-    let last = damaged.len() - 1;
-    damaged[last] ^= 1;
+    // An unknown magic byte.
+    damaged[16] = 9;
     for bytes in [damaged.freeze(), batch(2, 1, 1)] {
         assert!(b.take(&bytes).is_err());
     }

@@ -12,7 +12,7 @@ use ottla_protocol::records::ProducerBatch;
 use super::{Advance, Harness, ME, empty_log, hosted, summary};
 use crate::event::{Cause, Events};
 use crate::metadata::HostedPartition;
-use crate::replica::{FollowerPosition, IsrOutcome, Replicas};
+use crate::replica::{FollowerPosition, IsrOutcome, ReplicationReport};
 use crate::time::{Mono, Now};
 
 const LEADER_EPOCH: i32 = 3;
@@ -225,15 +225,14 @@ fn stale_alter_partition_response_is_ignored() {
 #[test]
 fn under_replicated_partitions_are_counted() {
     let count = |isr: &[i32], min_insync_replicas| {
-        let mut replicas = Replicas::default();
-        replicas.insert(leader(isr, min_insync_replicas).replica);
-        let found = replicas.report(&crate::metadata::Image::default());
+        let replica = leader(isr, min_insync_replicas).replica;
+        let found = ReplicationReport::of(&[replica.report(&crate::metadata::Image::default(), false)]);
         assert_eq!((found.partitions, found.led, found.offline), (1, 1, 0));
-        (found.under_replicated, found.under_min_isr)
+        (found.under_replicated, found.at_min_isr, found.under_min_isr)
     };
-    assert_eq!(count(&[1, 2, 3], 2), (0, 0));
-    assert_eq!(count(&[1, 2], 2), (1, 0));
-    assert_eq!(count(&[1], 2), (1, 1));
+    assert_eq!(count(&[1, 2, 3], 2), (0, 0, 0));
+    assert_eq!(count(&[1, 2], 2), (1, 1, 0));
+    assert_eq!(count(&[1], 2), (1, 0, 1));
 }
 
 /// The leader receives the same partition state twice: in the AlterPartition response, then in a metadata update. It

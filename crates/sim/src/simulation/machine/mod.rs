@@ -401,7 +401,8 @@ impl Machine {
 
     /// Delivers the response to a call, or `None` if the call failed.
     pub(crate) fn on_call_response(&mut self, now: u64, epoch_ms: i64, call: CallId, body: Option<ResponseBody>) {
-        self.step(now, epoch_ms, Input::PeerResponse(call, body.map(Box::new)));
+        let input = body.map_or(Input::PeerResponse(call, None), |body| Input::peer_response(call, Box::new(body)));
+        self.step(now, epoch_ms, input);
     }
 
     pub(crate) fn run_task(&mut self, now: u64, epoch_ms: i64, task: Task) {
@@ -437,7 +438,12 @@ impl Machine {
             Now { mono: Mono::from_micros(now - process.started_at), wall: Timestamp::new(wall(now, epoch_ms)) };
         let mut effects = Vec::new();
         let mut events: Vec<Event> = Vec::new();
+        // A missed change stays missed until the partition changes again, so it is enough to scan after some steps.
+        let scans = matches!(input, Input::Tick | Input::Request(_));
         process.node.step(clock, input, &mut effects, &mut events);
+        if let Some(detail) = scans.then(|| process.node.find_lost_wakeup()).flatten() {
+            self.on_event(&EventKind::InvariantViolated { name: "L7", detail });
+        }
         events.iter().for_each(|event| self.on_event(&event.kind));
         if self.plan.keeps_events {
             let node = self.plan.is_cluster().then(|| self.node_id());
@@ -488,6 +494,8 @@ impl Machine {
                 };
                 self.responses.push(OutgoingResponse { connection, correlation_id, version, body });
             }
+            Effect::RespondLater(id, response) => self.execute_effect(now, Effect::Respond(id, response.build())),
+            Effect::EncodeSnapshot(job) => self.schedule_report(now, None, job.encode()),
             Effect::Ready => {
                 process.is_serving = true;
                 self.became_ready = true;

@@ -30,9 +30,7 @@ pub(super) enum FilterResult {
 
 /// Decides which records compaction retains.
 #[derive(Debug)]
-pub(super) struct RecordFilter<'a> {
-    /// Provides the producer state.
-    log: &'a Log,
+pub(super) struct RecordFilter {
     offset_map: OffsetMap,
     now: Timestamp,
     /// The horizon to set on batches that contain tombstones, and on markers whose transaction has no data left in the
@@ -43,12 +41,12 @@ pub(super) struct RecordFilter<'a> {
     epoch_starts: BTreeSet<Offset>,
 }
 
-impl<'a> RecordFilter<'a> {
-    pub(super) fn new(log: &'a Log, offset_map: OffsetMap, now: Timestamp, delete_retention_ms: i64) -> Self {
+impl RecordFilter {
+    pub(super) fn new(log: &Log, offset_map: OffsetMap, now: Timestamp, delete_retention_ms: i64) -> Self {
         let delete_horizon = Timestamp::new(now.get().saturating_add(delete_retention_ms));
         let epochs = log.epochs();
         let epoch_starts = epochs.entries().iter().filter(|(epoch, _)| epoch.get() > 0).map(|(_, at)| *at).collect();
-        Self { log, offset_map, now, delete_horizon, epoch_starts }
+        Self { offset_map, now, delete_horizon, epoch_starts }
     }
 
     /// Returns the end of the offset map. Batches at or above this offset are not filtered.
@@ -59,6 +57,7 @@ impl<'a> RecordFilter<'a> {
     /// Filters a batch. The last batch of the output segment (`is_end`) always keeps at least its header.
     pub(super) fn filter_batch(
         &self,
+        log: &Log,
         header: &BatchHeader,
         batch: &[u8],
         kind: BatchKind,
@@ -72,15 +71,16 @@ impl<'a> RecordFilter<'a> {
             // of batch, so verify their CRC here.
             BatchView::parse(batch).and_then(|view| view.check_crc()).map_err(|error| error.to_string())?;
         }
+        let is_needed = || self.is_needed(log, header, is_end);
         let set_horizon = |horizon| rebuild(header, batch, horizon, |_| true).map(FilterResult::Rewritten);
         match (kind, delete_horizon_of(header)) {
-            (BatchKind::Committed, _) => self.filter_records(header, batch, is_end),
-            (BatchKind::Aborted | BatchKind::EmptyControl, _) => Ok(self.remove_records(header, is_end)),
+            (BatchKind::Committed, _) => self.filter_records(header, batch, is_needed),
+            (BatchKind::Aborted | BatchKind::EmptyControl, _) => Ok(remove_records(header, is_needed)),
             // The leader set this delete horizon after it removed the transaction's data. This replica still has that
             // data, so clear the horizon.
             (BatchKind::Marker(_), Some(_)) => set_horizon(None),
             (BatchKind::MarkerWithoutData, None) => set_horizon(Some(self.delete_horizon)),
-            (BatchKind::MarkerWithoutData, Some(horizon)) if horizon <= self.now && !self.is_needed(header, is_end) => {
+            (BatchKind::MarkerWithoutData, Some(horizon)) if horizon <= self.now && !is_needed() => {
                 Ok(FilterResult::Dropped)
             }
             // If an expired marker is still needed, Apache Kafka keeps only its header. Keep the whole marker instead:
@@ -91,7 +91,12 @@ impl<'a> RecordFilter<'a> {
         }
     }
 
-    fn filter_records(&self, header: &BatchHeader, batch: &[u8], is_end: bool) -> Result<FilterResult, String> {
+    fn filter_records(
+        &self,
+        header: &BatchHeader,
+        batch: &[u8],
+        is_needed: impl Fn() -> bool,
+    ) -> Result<FilterResult, String> {
         let horizon = delete_horizon_of(header);
         let (mut kept, mut tombstones, mut all) = (0_usize, 0_usize, 0_usize);
         each_record(batch, |record| {
@@ -102,7 +107,7 @@ impl<'a> RecordFilter<'a> {
             }
         })?;
         if kept == 0 {
-            return Ok(self.remove_records(header, is_end));
+            return Ok(remove_records(header, is_needed));
         }
         if kept == all && (tombstones == 0 || horizon.is_some()) {
             return Ok(FilterResult::Unchanged);
@@ -116,18 +121,12 @@ impl<'a> RecordFilter<'a> {
         !is_expired && record.key.is_some_and(|key| !self.offset_map.is_superseded(key, record.offset))
     }
 
-    /// Returns the result for a batch that retains no record.
-    fn remove_records(&self, header: &BatchHeader, is_end: bool) -> FilterResult {
-        match (self.is_needed(header, is_end), header.record_count) {
-            (true, 0) => FilterResult::Unchanged,
-            (true, _) => FilterResult::Rewritten(empty_batch(header)),
-            (false, _) => FilterResult::Dropped,
-        }
-    }
-
     /// Returns whether a batch's header must stay in the log.
-    fn is_needed(&self, header: &BatchHeader, is_end: bool) -> bool {
-        is_end || header.next_offset() == self.end() || self.is_last_of_producer(header) || self.starts_epoch(header)
+    fn is_needed(&self, log: &Log, header: &BatchHeader, is_end: bool) -> bool {
+        is_end
+            || header.next_offset() == self.end()
+            || Self::is_last_of_producer(log, header)
+            || self.starts_epoch(header)
     }
 
     /// Returns whether a leader epoch starts in this batch. A follower learns the epochs from the batches that it
@@ -140,8 +139,8 @@ impl<'a> RecordFilter<'a> {
 
     /// Returns whether `header` belongs to the last data batch or the last marker of an active producer. A replica that
     /// rebuilds producer state from the log needs both to validate the producer's next sequence number and its epoch.
-    fn is_last_of_producer(&self, header: &BatchHeader) -> bool {
-        let Some(state) = header.producer_id.and_then(|id| self.log.producer(id)) else { return false };
+    fn is_last_of_producer(log: &Log, header: &BatchHeader) -> bool {
+        let Some(state) = header.producer_id.and_then(|id| log.producer(id)) else { return false };
         if header.attributes.is_control() {
             // The producer state does not store a marker's offset, so match by epoch and timestamp. Matching by epoch
             // alone would retain every marker of the producer's current epoch, and those markers would accumulate, for
@@ -149,6 +148,15 @@ impl<'a> RecordFilter<'a> {
             return state.epoch == header.producer_epoch && state.last_timestamp == header.max_timestamp;
         }
         state.batches.last().is_some_and(|last| last.last_offset == header.last_offset())
+    }
+}
+
+/// Returns the result for a batch that retains no record. Its header stays if it `is_needed`.
+fn remove_records(header: &BatchHeader, is_needed: impl Fn() -> bool) -> FilterResult {
+    match (is_needed(), header.record_count) {
+        (true, 0) => FilterResult::Unchanged,
+        (true, _) => FilterResult::Rewritten(empty_batch(header)),
+        (false, _) => FilterResult::Dropped,
     }
 }
 

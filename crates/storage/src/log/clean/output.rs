@@ -10,6 +10,7 @@ use ottla_protocol::log::StorageError;
 use crate::error::IoResultExt;
 use crate::files::names::{CLEANED, FileKind, append_suffix};
 use crate::index::AbortedEntry;
+use crate::log::Log;
 use crate::segment::remove_if_exists;
 use crate::{Disk, DiskFile, FileMode};
 
@@ -18,22 +19,23 @@ const BUFFER_BYTES: usize = 1 << 20;
 
 /// Writes `<base>.log.cleaned` and `<base>.txnindex.cleaned`.
 #[derive(Debug)]
-pub(super) struct Output<'a> {
-    disk: &'a dyn Disk,
-    dir: &'a Path,
+pub(super) struct Output {
+    disk: Arc<dyn Disk>,
+    dir: PathBuf,
     base: Offset,
     log: CleanedFile,
     /// Created with its first entry.
     txn_index: Option<CleanedFile>,
-    /// Whether a batch of the source segments was rewritten or dropped.
+    /// Whether the output differs from its first source segment.
     pub(super) is_changed: bool,
     /// Whether a transaction marker was dropped.
     pub(super) has_dropped_marker: bool,
 }
 
-impl<'a> Output<'a> {
-    pub(super) fn create(disk: &'a dyn Disk, dir: &'a Path, base: Offset) -> Result<Self, StorageError> {
-        let log = CleanedFile::create(disk, &FileKind::Log.path(dir, base))?;
+impl Output {
+    pub(super) fn create(log: &Log, base: Offset) -> Result<Self, StorageError> {
+        let (disk, dir) = (Arc::clone(&log.shared.disk), log.dir.clone());
+        let log = CleanedFile::create(&*disk, &FileKind::Log.path(&dir, base))?;
         Ok(Self { disk, dir, base, log, txn_index: None, is_changed: false, has_dropped_marker: false })
     }
 
@@ -45,7 +47,9 @@ impl<'a> Output<'a> {
     pub(super) fn write_aborted(&mut self, entry: &AbortedEntry) -> Result<(), StorageError> {
         let file = match &mut self.txn_index {
             Some(file) => file,
-            none => none.insert(CleanedFile::create(self.disk, &FileKind::TransactionIndex.path(self.dir, self.base))?),
+            none => {
+                none.insert(CleanedFile::create(&*self.disk, &FileKind::TransactionIndex.path(&self.dir, self.base))?)
+            }
         };
         file.write(&entry.encode())
     }
@@ -62,7 +66,12 @@ impl<'a> Output<'a> {
 
     /// Removes the files.
     pub(super) fn discard(&self) -> Result<(), StorageError> {
-        self.txn_index.iter().chain([&self.log]).try_for_each(|file| remove_if_exists(self.disk, &file.path))
+        self.txn_index.iter().chain([&self.log]).try_for_each(|file| remove_if_exists(&*self.disk, &file.path))
+    }
+
+    /// Frees the space of an incomplete output. If the removal fails, the next startup deletes the files.
+    pub(super) fn abandon(&self) {
+        let _ignored = self.discard();
     }
 }
 

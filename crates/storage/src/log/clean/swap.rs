@@ -26,13 +26,9 @@ use crate::{Disk, FileMode};
 
 impl Log {
     /// Replaces the group with its finished output.
-    pub(super) fn swap(
-        &self,
-        group: &[SealedSegment],
-        output: &Output<'_>,
-        next_base: Offset,
-    ) -> Result<(), StorageError> {
+    pub(super) fn swap(&self, group: &[SealedSegment], output: &Output, next_base: Offset) -> Result<(), StorageError> {
         let Some(base) = group.first().map(|first| first.segment.base) else { return Ok(()) };
+        self.mark_modified();
         for SealedSegment { segment, .. } in group {
             // Keep the old files open for current readers. This also invalidates the segment's journal entries, so that
             // journal replay cannot overwrite the new segment with old data.

@@ -15,6 +15,9 @@ impl Recovery<'_> {
         for (at, base) in self.bases.iter().enumerate() {
             let next = self.bases.get(at + 1).copied();
             let (segment, is_indexed) = Segment::load(self.shared, self.dir, *base, next.unwrap_or(*base))?;
+            // A log that was never written has no index files, and needs none.
+            let is_unwritten = self.bases == [Offset::ZERO] && segment.size_bytes() == 0;
+            let is_indexed = is_indexed || (is_unwritten && self.recovery_point() == Offset::ZERO);
             segments.push(segment);
             if !is_indexed && self.recovery_point() > *base {
                 // The loss of a transaction index cannot be detected, because a segment without aborts has no such file

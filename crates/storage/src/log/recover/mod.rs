@@ -59,6 +59,8 @@ pub(super) struct Recovered {
     pub(super) truncated_bytes: u64,
     /// The checkpointed recovery point, if the log ends below it.
     pub(super) lost_below: Option<Offset>,
+    /// Whether the log was as a clean shutdown left it.
+    pub(super) is_clean: bool,
     /// Whether the leader epoch checkpoint must be rewritten.
     pub(super) epochs_changed: bool,
     /// The offset of the producer snapshot that was loaded.
@@ -164,6 +166,7 @@ impl Recovery<'_> {
             lost_below: self.checkpointed.recovery_point.filter(|reached| *reached > end),
             offsets: LogOffsets { start, high_watermark, recovery_point: recovery_point.max(start), end },
             derived: DerivedStateWriter::new(self.producers, self.epochs),
+            is_clean: self.checkpointed.is_clean,
             // After an unclean shutdown, the leader epoch checkpoint may lack epochs that recovery found.
             epochs_changed: self.epochs_changed || !self.checkpointed.is_clean,
             segments,

@@ -1,32 +1,34 @@
 //! Converts the node's events into metric counters and log lines.
 
+mod traffic;
+
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use ottla_engine::event::{Level, TransactionChange};
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::{Event, EventKind, Observer};
 use ottla_protocol::records::TransactionResult;
-use prometheus_client::metrics::counter::Counter;
-use prometheus_client::metrics::histogram::Histogram;
 use tracing::Span;
 
+use crate::histogram::Histogram;
+pub(crate) use traffic::{Traffic, TrafficCounters};
+
 /// The number of dropped log lines. Global, because all nodes in a process share one log.
-pub(crate) static DROPPED_LOG_LINES: LazyLock<Counter> = LazyLock::new(Counter::default);
+pub(crate) static DROPPED_LOG_LINES: AtomicU64 = AtomicU64::new(0);
 
 /// Adds one to the metric `ottla_log_lines_dropped_total`.
 pub fn count_dropped_log_line() {
-    DROPPED_LOG_LINES.inc();
+    DROPPED_LOG_LINES.fetch_add(1, Ordering::Relaxed);
 }
 
 /// Counters since startup. Only the observer writes them, under the core lock.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Counters {
     pub(crate) events: AtomicU64,
     pub(crate) alarms: AtomicU64,
-    pub(crate) records_appended: AtomicU64,
-    pub(crate) bytes_appended: AtomicU64,
-    pub(crate) bytes_fetched: AtomicU64,
+    pub(crate) traffic: TrafficCounters,
     pub(crate) batches_failed: AtomicU64,
     pub(crate) batches_duplicate: AtomicU64,
     pub(crate) segments_rolled: AtomicU64,
@@ -43,42 +45,10 @@ pub struct Counters {
     pub(crate) transactions_aborted: AtomicU64,
     pub(crate) transactions_timed_out: AtomicU64,
     pub(crate) producers_fenced: AtomicU64,
-    pub(crate) ack_seconds: Histogram,
+    pub(crate) rebalances: AtomicU64,
+    pub(crate) offset_commits: AtomicU64,
+    pub(crate) ack_time: Histogram,
 }
-
-impl Default for Counters {
-    fn default() -> Self {
-        let zero = || AtomicU64::new(0);
-        Self {
-            events: zero(),
-            alarms: zero(),
-            records_appended: zero(),
-            bytes_appended: zero(),
-            bytes_fetched: zero(),
-            batches_failed: zero(),
-            batches_duplicate: zero(),
-            segments_rolled: zero(),
-            segments_removed: zero(),
-            compactions: zero(),
-            bytes_compacted: zero(),
-            logs_uncleanable: zero(),
-            partitions_online: zero(),
-            partitions_offline: zero(),
-            log_dirs_full: zero(),
-            controllers_missing: zero(),
-            flushes: zero(),
-            transactions_committed: zero(),
-            transactions_aborted: zero(),
-            transactions_timed_out: zero(),
-            producers_fenced: zero(),
-            ack_seconds: Histogram::new(ACK_BUCKETS_SECONDS),
-        }
-    }
-}
-
-/// The buckets range from the latency of a page cache write to that of a nearly unresponsive disk.
-const ACK_BUCKETS_SECONDS: [f64; 13] =
-    [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 2.0];
 
 /// The production observer. It runs under the core lock, so the process's `tracing` subscriber must not block.
 #[derive(Debug)]
@@ -113,14 +83,20 @@ impl Counters {
     fn count(&self, event: &Event) {
         add(&self.events, 1);
         match &event.kind {
-            EventKind::LogAppended { base, leo, bytes, .. } => {
-                add(&self.records_appended, leo.distance_from(*base));
-                add(&self.bytes_appended, *bytes);
-            }
-            EventKind::FetchCompleted { bytes, .. } => add(&self.bytes_fetched, *bytes),
+            EventKind::LogAppended { part, base, leo, bytes, is_fetched, .. } => self.traffic.add(&part.topic, |it| {
+                let (records, size_bytes) = if *is_fetched {
+                    (&mut it.replication_records_in, &mut it.replication_bytes_in)
+                } else {
+                    (&mut it.records_in, &mut it.bytes_in)
+                };
+                *records += leo.distance_from(*base);
+                *size_bytes += bytes;
+            }),
+            EventKind::FetchCompleted { part, bytes, .. } => self.traffic.add(&part.topic, |it| it.bytes_out += bytes),
+            EventKind::Metadata(MetadataEventKind::TopicDeleted { topic, .. }) => self.traffic.remove_topic(topic),
             EventKind::ProducerAcked { latency_us, is_duplicate, .. } => {
                 add(&self.batches_duplicate, u64::from(*is_duplicate));
-                self.ack_seconds.observe(std::time::Duration::from_micros(*latency_us).as_secs_f64());
+                self.ack_time.observe(Duration::from_micros(*latency_us));
             }
             EventKind::ProducerFailed { .. } => add(&self.batches_failed, 1),
             EventKind::LogRolled { .. } => add(&self.segments_rolled, 1),
@@ -137,6 +113,8 @@ impl Counters {
             EventKind::Metadata(MetadataEventKind::ControllerFound { .. }) => subtract(&self.controllers_missing, 1),
             EventKind::LogDirFull { .. } => add(&self.log_dirs_full, 1),
             EventKind::LogDirWritable { .. } => subtract(&self.log_dirs_full, 1),
+            EventKind::Group { change, .. } => add(&self.rebalances, u64::from(change.completes_rebalance())),
+            EventKind::OffsetCommitted { .. } => add(&self.offset_commits, 1),
             EventKind::Transaction { change, .. } => self.count_transaction(change),
             _ => {}
         }

@@ -1,0 +1,97 @@
+//! Keeps a fetcher's session up to date with its replicas. Only the replicas that have changed are evaluated.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::String;
+
+use ottla_protocol::ids::{BrokerEpoch, NodeId};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::RequestBody;
+
+use super::Fetcher;
+use crate::context::{Context, Timer};
+use crate::peer::FetcherId;
+use crate::replica::{FetchPosition, Replica, Replicas, Throttle};
+
+impl Fetcher {
+    /// Builds the next Fetch request. Returns `None` if a disk job is still in its grace period, or no partition can be
+    /// fetched.
+    pub(super) fn next_fetch(
+        &mut self,
+        id: FetcherId,
+        follower: (NodeId, BrokerEpoch),
+        replicas: &mut Replicas,
+        throttle: &Throttle,
+        cx: &mut Context<'_>,
+    ) -> Option<RequestBody> {
+        let now = cx.now.mono;
+        while let Some((_, log)) = self.retries.first().copied().filter(|(at, _)| *at <= now) {
+            self.retries.pop_first();
+            self.changed.insert(log);
+        }
+        while let Some(log) = self.changed.pop_first() {
+            let position = self.evaluate(log, replicas, throttle, cx);
+            self.session.set(log, position);
+        }
+        if self.stalls.is_in_grace_period(now) {
+            if let Some(at) = self.stalls.next_timer(now) {
+                cx.timers.set(at, Timer::Fetcher(id));
+            }
+            return None;
+        }
+        if let Some((at, _)) = self.retries.first() {
+            cx.timers.set(*at, Timer::Fetcher(id));
+        }
+        let mut request = self.session.request(follower, &cx.config.replication)?;
+        request.max_wait_ms = self.stalls.on_fetch(now, request.max_wait_ms);
+        Some(request.into())
+    }
+
+    /// Returns the position at which to fetch a partition, or `None` to leave it out of the session.
+    fn evaluate(
+        &mut self,
+        log: LogId,
+        replicas: &mut Replicas,
+        throttle: &Throttle,
+        cx: &mut Context<'_>,
+    ) -> Option<FetchPosition> {
+        let now = cx.now.mono;
+        let Some((backoff, replica)) = self.partitions.get(&log).zip(replicas.get(log)) else {
+            self.stalls.remove(log);
+            return None;
+        };
+        let retry_at = backoff.until.max(if is_throttled(replica, cx) { throttle.available_at(now) } else { now });
+        if retry_at > now {
+            self.retries.insert((retry_at, log));
+            self.stalls.remove(log);
+            return None;
+        }
+        let position = replica.fetch_position();
+        match position {
+            Some(_) => self.stalls.remove(log),
+            None => self.stalls.add(log, self.session.sent_position(log).is_some(), now),
+        }
+        // Retry saving the log start offset if the last attempt failed.
+        if replica.due_log_start().is_some() {
+            replicas.get_mut(log)?.follow_log_start(cx.effects);
+        }
+        position
+    }
+
+    /// Scans all partitions, and describes one that the next request would fetch at the wrong position or not at all.
+    pub(super) fn find_lost_wakeup(&self, replicas: &Replicas) -> Option<String> {
+        let retried: BTreeSet<LogId> = self.retries.iter().map(|(_, log)| *log).collect();
+        let logs = self.partitions.keys().copied().chain(self.session.logs());
+        logs.filter(|log| !self.changed.contains(log) && !retried.contains(log)).find_map(|log| {
+            let replica = replicas.get(log).filter(|_| self.partitions.contains_key(&log));
+            let (actual, planned) = (replica.and_then(Replica::fetch_position), self.session.next_position(log));
+            (actual != planned).then(|| format!("{log} is at {actual:?}, but its fetcher has {planned:?}"))
+        })
+    }
+}
+
+/// Returns whether the replication throttle may hold back a replica. It never holds back a member of the ISR (KIP-73).
+fn is_throttled(replica: &Replica, cx: &Context<'_>) -> bool {
+    let partition = || cx.image.topics.by_id(replica.log.topic_id)?.partition(replica.log.partition);
+    replica.is_follower_throttled() && partition().is_some_and(|it| !it.isr.contains(&cx.config.node_id))
+}

@@ -1,0 +1,104 @@
+//! Replication throttles (KIP-73) and `num.replica.fetchers`.
+
+use alloc::collections::BTreeSet;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+use ottla_protocol::log::{DiskJob, DiskReport, ReadSlice};
+use ottla_protocol::messages::fetch_response::PartitionData;
+use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_protocol::messages::{FetchResponse, IncrementalAlterConfigsRequest, RequestBody, ResponseBody};
+use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
+
+use super::{Fixture, follower_request, partition_data};
+
+const TOPIC: i8 = 2;
+const BROKER: i8 = 4;
+
+impl Fixture {
+    fn set_config(&mut self, resource_type: i8, resource: &str, name: &str, value: &str) {
+        let configs = vec![AlterableConfig { name: name.into(), value: Some(value.into()), ..Default::default() }];
+        let resource_name = resource.into();
+        let resources = vec![AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() }];
+        let request = IncrementalAlterConfigsRequest { resources, ..Default::default() };
+        let ResponseBody::IncrementalAlterConfigs(response) = self.cluster.node.request(1, request) else { panic!() };
+        assert_eq!(response.responses[0].error_code, 0, "{response:?}");
+    }
+
+    /// Throttles `orders` to 1,000 bytes per second. `side` is `leader` or `follower`.
+    fn throttle(&mut self, side: &str) {
+        self.set_config(TOPIC, "orders", &alloc::format!("{side}.replication.throttled.replicas"), "*");
+        self.set_config(BROKER, "1", &alloc::format!("{side}.replication.throttled.rate"), "1000");
+    }
+
+    /// Fetches as `broker`, and returns whether the leader reads. A read returns 3,000 bytes.
+    fn is_served(&mut self, broker: i32) -> bool {
+        let request = follower_request(&self.cluster, broker, self.log.topic_id, 0..0);
+        self.cluster.node.jobs.clear();
+        self.cluster.node.send(17, request);
+        let Some(DiskJob::Read(ticket, _)) = self.cluster.node.jobs.pop() else { return false };
+        let records = Records::Memory(Bytes::from(vec![0; 3000]));
+        let read = ReadSlice { records, next_offset: Offset::new(1), first_timestamp: None, aborted: vec![] };
+        self.report(DiskReport::Read(ticket, vec![Ok(read)]));
+        true
+    }
+}
+
+#[test]
+fn leader_holds_back_only_followers_outside_the_isr() {
+    let mut f = Fixture::new(&[1, 2, 3]);
+    f.fence(3);
+    f.throttle("leader");
+    assert!(f.is_served(2));
+    assert!(!f.is_served(3), "the in-sync follower has used up the rate");
+    assert!(f.is_served(2));
+    f.cluster.node.advance_with_ticks(4000);
+    assert!(!f.is_served(3), "6,000 bytes take 5 s after the burst");
+    f.cluster.node.advance_with_ticks(1100);
+    assert!(f.is_served(3));
+}
+
+#[test]
+fn follower_holds_back_only_replicas_outside_the_isr() {
+    for is_in_sync in [true, false] {
+        let mut f = Fixture::new(if is_in_sync { &[2, 1] } else { &[2] });
+        if !is_in_sync {
+            assert_eq!(f.cluster.reassign("orders", Some(vec![2, 1])), 0);
+            f.opened();
+        }
+        f.throttle("follower");
+        let mut batch = BatchBuilder::new().base_offset(Offset::new(10)).leader_epoch(LeaderEpoch::new(0));
+        batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: Some(&[0; 3000]), headers: &[] });
+        let call = f.call();
+        f.respond_to_fetch(
+            &call,
+            PartitionData { records: Some(Records::Memory(batch.build())), ..partition_data(20, 0) },
+        );
+        f.cluster.node.advance_with_ticks(1900);
+        assert_eq!(f.cluster.node.calls.len(), usize::from(is_in_sync));
+        f.cluster.node.advance_with_ticks(300);
+        assert_eq!(f.cluster.node.calls.len(), 1, "3,000 bytes take 2 s after the burst");
+    }
+}
+
+#[test]
+fn partitions_are_divided_among_the_fetchers() {
+    let mut f = Fixture::new(&[2, 1]);
+    f.cluster.node.holds_logs = false;
+    f.cluster.create("wide", &[&[2, 1][..]; 11]);
+    f.set_config(BROKER, "1", "num.replica.fetchers", "2");
+    // A response without a session id makes the next request of that fetcher list all of its partitions.
+    for call in core::mem::take(&mut f.cluster.node.calls) {
+        f.respond(&call, FetchResponse::default());
+    }
+    let (mut links, mut partitions) = (BTreeSet::new(), Vec::new());
+    for call in &f.cluster.node.calls {
+        let RequestBody::Fetch(request) = &call.body else { panic!() };
+        links.insert(call.id.link);
+        partitions
+            .extend(request.topics.iter().flat_map(|it| it.partitions.iter().map(|p| (it.topic_id, p.partition))));
+    }
+    assert_eq!((links.len(), partitions.len(), BTreeSet::from_iter(&partitions).len()), (2, 12, 12));
+}

@@ -1,0 +1,67 @@
+//! The replicas of a topic that replication throttles apply to (KIP-73).
+
+use alloc::collections::BTreeSet;
+use alloc::string::String;
+
+use ottla_protocol::ids::{NodeId, PartitionId};
+
+/// The value of `leader.replication.throttled.replicas` or `follower.replication.throttled.replicas`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ThrottledReplicas {
+    /// `*`: every replica of the topic.
+    All,
+    /// The listed `partition:broker` pairs.
+    Listed(BTreeSet<(PartitionId, NodeId)>),
+}
+
+impl ThrottledReplicas {
+    /// Parses the items of the list. Returns `None` unless they are a single `*` or `partition:broker` pairs.
+    pub(super) fn parse(items: &[String]) -> Option<Self> {
+        let id = |text: &str| text.parse::<i32>().ok().filter(|id| *id >= 0);
+        let pair = |item: &String| {
+            let (partition, broker) = item.split_once(':')?;
+            Some((PartitionId::new(id(partition)?), NodeId::new(id(broker)?)))
+        };
+        match items {
+            [only] if only == "*" => Some(Self::All),
+            _ => items.iter().map(pair).collect::<Option<_>>().map(Self::Listed),
+        }
+    }
+
+    /// Returns whether the replica of `partition` on `broker` is throttled.
+    #[must_use]
+    pub fn contains(&self, partition: PartitionId, broker: NodeId) -> bool {
+        match self {
+            Self::All => true,
+            Self::Listed(replicas) => replicas.contains(&(partition, broker)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec::Vec;
+
+    use super::*;
+
+    fn parse(text: &str) -> Option<ThrottledReplicas> {
+        ThrottledReplicas::parse(&text.split(',').map(String::from).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn pairs_name_the_partition_before_the_broker() {
+        let contains =
+            |text, partition, broker| parse(text).unwrap().contains(PartitionId::new(partition), NodeId::new(broker));
+        assert!(contains("0:1,2:3", 2, 3));
+        assert!(!contains("0:1,2:3", 3, 2));
+        assert!(!contains("0:1,2:3", 0, 3));
+        assert!(contains("*", 7, 7));
+    }
+
+    #[test]
+    fn malformed_lists_are_rejected() {
+        for text in ["*,0:1", "0", "0:", "0:1:2", "-1:1", "a:1"] {
+            assert_eq!(parse(text), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Decides which partitions of a session are idle, and activates them when their replicas change.
+//!
+//! A request does not visit the idle partitions of its session, so its cost depends only on the partitions that have
+//! changed. A partition is idle if a visit would have no effect: the response would omit it, and the leader has already
+//! recorded the follower's position.
+//!
+//! That condition depends on the replica, on the request's parameters and on the ACLs. A change to any of them
+//! activates the partition. The condition also depends on the partition's metadata and on its followers' brokers, but
+//! those changes are applied to the replica. [`Fetches::find_lost_wakeup`] checks this reasoning with a full scan.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use ottla_protocol::log::LogId;
+
+use super::plan::View;
+use super::requester::Requester;
+use super::session::CachedPartition;
+use super::{Fetches, Stage};
+use crate::context::Context;
+use crate::replica::IdleFetch;
+
+/// Returns the partition's log if the partition is idle.
+pub(super) fn idle_log(requester: &Requester, partition: &CachedPartition, view: View<'_>) -> Option<LogId> {
+    let found = requester.look_up(&partition.request, view).ok()?;
+    let is_reported = partition.reported == Some((found.high_watermark.get(), found.log_start_offset.get()));
+    let is_recorded = || {
+        requester.follower.is_none_or(|follower| {
+            let position = follower.position(&partition.request, &found, view.image);
+            view.replicas.get(found.log).is_some_and(|replica| replica.has_recorded(position))
+        })
+    };
+    (found.from >= found.bound && found.redirect.is_none() && is_reported && is_recorded()).then_some(found.log)
+}
+
+impl Fetches {
+    /// Activates a partition in every session in which it is idle. The sessions' parked requests start to wait for it.
+    pub(crate) fn on_replica_changed(&mut self, log: LogId) {
+        while let Some((id, max_bytes)) = self.sessions.activate_next(log) {
+            if let Some(Stage::Parked { logs, .. }) = self.pending.get_mut(&id).map(|fetch| &mut fetch.stage) {
+                logs.push(log);
+                self.waiting.entry(log).or_default().insert(id, max_bytes.into());
+            }
+        }
+    }
+
+    /// Authorizes all partitions of consumers again: those of the requests in flight now, and the idle ones at their
+    /// next visit.
+    pub(crate) fn on_acls_changed(&mut self, cx: &mut Context<'_>) {
+        for fetch in self.pending.values_mut() {
+            fetch.requester.authorize(&mut fetch.slots, cx);
+        }
+        for log in self.sessions.idle_consumer_logs() {
+            self.on_replica_changed(log);
+        }
+    }
+
+    /// Removes and returns a follower's last fetch of a partition that is no longer idle. The leader must record it
+    /// before it next checks the ISR.
+    pub(crate) fn pop_idle_fetch(&mut self) -> Option<IdleFetch> {
+        self.sessions.pop_idle_fetch()
+    }
+
+    /// Returns the latest fetch of each follower for which a partition is idle.
+    pub(crate) fn idle_fetches(&self, log: LogId) -> Vec<IdleFetch> {
+        self.sessions.idle_fetches(log)
+    }
+
+    /// Scans all sessions, and describes a partition that is marked as idle but needs a visit.
+    pub(crate) fn find_lost_wakeup(&self, view: View<'_>) -> Option<String> {
+        let mut idle = self.sessions.idle_partitions();
+        let (log, requester, partition) =
+            idle.find(|(log, it, partition)| idle_log(it, partition, view) != Some(*log))?;
+        let found = requester.look_up(&partition.request, view);
+        Some(format!("{log} is idle in the fetch session of {requester:?} as {partition:?}, but is now {found:?}"))
+    }
+}

@@ -1,0 +1,107 @@
+//! The sender of a Fetch request, and the partitions that it may read.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+
+use ottla_access::acl::Operation;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LeaderEpoch;
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::{ApiKey, FetchRequest};
+
+use super::Slot;
+use super::followers::Follower;
+use crate::authorization::{Access, Guard};
+use crate::context::Context;
+use crate::event::Isolation;
+use crate::input::{Origin, Request};
+use crate::replica::{FetchIsolation, Replica, Replicas};
+
+/// The first version that lets consumers read from a follower (KIP-392).
+const FIRST_VERSION_WITH_RACK: i16 = 11;
+
+/// The parameters of a request that affect the result for each of its partitions.
+#[derive(Debug, Clone)]
+pub(super) struct Requester {
+    pub(super) origin: Arc<Origin>,
+    pub(super) version: i16,
+    pub(super) isolation: Isolation,
+    /// `None` for a consumer.
+    pub(super) follower: Option<Follower>,
+    /// Whether the request claims to come from a follower, but its sender lacks the permission.
+    pub(super) is_impostor: bool,
+    /// The consumer's `client.rack`; empty if it is not set.
+    pub(super) rack: String,
+}
+
+impl PartialEq for Requester {
+    /// Ignores the connection, because a session outlives it.
+    fn eq(&self, other: &Self) -> bool {
+        let Self { origin, version, isolation, follower, is_impostor, rack } = self;
+        (&origin.principal, origin.address) == (&other.origin.principal, other.origin.address)
+            && (*version, *isolation, *follower, *is_impostor, rack)
+                == (other.version, other.isolation, other.follower, other.is_impostor, &other.rack)
+    }
+}
+
+impl Requester {
+    /// Identifies the sender of a request, and authorizes it if it claims to be a follower.
+    pub(super) fn of(request: &Request, body: &mut FetchRequest, cx: &mut Context<'_>) -> Self {
+        let follower = Follower::of(request.version, body);
+        let access = follower.and_then(|_| Access::of(&request.origin, cx.config, cx.image));
+        let is_impostor = access.is_some_and(|access| {
+            let mut guard = Guard::new(access, ApiKey::Fetch);
+            let is_denied = guard.on_cluster(Operation::ClusterAction).is_err();
+            guard.finish(cx.effects);
+            is_denied
+        });
+        Self {
+            origin: request.origin.clone(),
+            version: request.version,
+            isolation: if body.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
+            // An impostor's request must not count as the progress of the follower that it claims to come from.
+            follower: follower.filter(|_| !is_impostor),
+            is_impostor,
+            rack: core::mem::take(&mut body.rack_id),
+        }
+    }
+
+    /// Marks the partitions that the requester may not read.
+    pub(super) fn authorize(&self, slots: &mut [Slot], cx: &mut Context<'_>) {
+        if self.is_impostor {
+            slots.iter_mut().for_each(|slot| slot.denial = Some(ErrorCode::TopicAuthorizationFailed));
+        } else if self.follower.is_none()
+            && let Some(access) = Access::of(&self.origin, cx.config, cx.image)
+        {
+            let mut guard = Guard::new(access, ApiKey::Fetch);
+            for slots in slots.chunk_by_mut(|one, next| one.request.topic == next.request.topic) {
+                let denial = guard.on_topic_ref(Operation::Read, slots[0].request.topic.to_ref()).err();
+                slots.iter_mut().for_each(|slot| slot.denial = denial);
+            }
+            guard.finish(cx.effects);
+        }
+    }
+
+    /// Returns the fetch isolation. Followers read up to the log end offset, and consumers read only committed records.
+    pub(super) const fn fetch_isolation(&self) -> FetchIsolation {
+        match self.follower {
+            Some(_) => FetchIsolation::LogEnd,
+            None => FetchIsolation::Committed(self.isolation),
+        }
+    }
+
+    /// Returns the local replica if it may serve this requester. The replica must be the leader, unless the requester
+    /// is a consumer that supports follower fetching (KIP-392).
+    pub(super) fn replica_for<'a>(
+        &self,
+        log: LogId,
+        epoch: Option<LeaderEpoch>,
+        replicas: &'a Replicas,
+    ) -> Result<&'a Replica, ErrorCode> {
+        if self.follower.is_none() && self.version >= FIRST_VERSION_WITH_RACK {
+            replicas.get_readable(log, epoch)
+        } else {
+            replicas.get_leader(log, epoch)
+        }
+    }
+}

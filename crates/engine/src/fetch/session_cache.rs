@@ -1,0 +1,278 @@
+//! The fetch session cache (KIP-227). A client lists its partitions once, and after that only the changes.
+//!
+//! | session id, epoch | meaning |
+//! |---|---|
+//! | 0, -1 | a full fetch without a session |
+//! | 0, 0 | a full fetch that creates a session |
+//! | s, 0 | a full fetch that closes session s and creates a new one |
+//! | s, -1 | a full fetch that closes session s |
+//! | s, n > 0 | the nth incremental fetch of session s |
+
+use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, TopicId};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::FetchRequest;
+use ottla_protocol::messages::fetch_request::FetchTopic;
+
+use super::requester::Requester;
+use super::session::{CachedPartition, IdleIndex, Session, Visit};
+use super::{PartitionKey, PartitionRequest, TopicKey};
+use crate::api::MAX_PARTITIONS_PER_FETCH;
+use crate::input::RequestId;
+use crate::metadata::names::MAX_NAME_BYTES;
+use crate::random::Random;
+use crate::replica::IdleFetch;
+use crate::time::Mono;
+
+/// The first version that uses topic ids.
+const FIRST_VERSION_WITH_IDS: i16 = 13;
+/// A session that is unused for longer than this may be evicted.
+const EVICTION_MS: i64 = 120_000;
+/// The maximum number of partitions across all sessions, which bounds the cache's memory.
+const MAX_PARTITIONS: usize = 1_000_000;
+
+/// How a request uses a session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum SessionUse {
+    /// A full fetch without a session.
+    None,
+    /// A full fetch that created this session. The response includes every partition.
+    Created(i32, RequestId),
+    /// An incremental fetch. The response includes only changed partitions.
+    Continued(i32, RequestId),
+}
+
+impl SessionUse {
+    /// The id for the response; 0 for none.
+    pub(super) const fn id(self) -> i32 {
+        match self {
+            Self::None => 0,
+            Self::Created(id, _) | Self::Continued(id, _) => id,
+        }
+    }
+
+    pub(super) const fn is_incremental(self) -> bool {
+        matches!(self, Self::Continued(..))
+    }
+}
+
+/// All sessions of a node.
+#[derive(Debug)]
+pub(super) struct SessionCache {
+    slots: usize,
+    sessions: BTreeMap<i32, Session>,
+    idle: IdleIndex,
+    partition_count: usize,
+    random: Random,
+}
+
+impl SessionCache {
+    pub(super) fn new(slots: u32, seed: u128) -> Self {
+        Self {
+            slots: usize::try_from(slots).unwrap_or(usize::MAX),
+            sessions: BTreeMap::new(),
+            idle: IdleIndex::default(),
+            partition_count: 0,
+            random: Random::stream(seed, "fetch sessions"),
+        }
+    }
+
+    /// Creates, closes or continues the request's session, and returns the partitions to visit.
+    pub(super) fn resolve(
+        &mut self,
+        request: RequestId,
+        mut body: FetchRequest,
+        requester: &Requester,
+        now: Mono,
+    ) -> Result<(SessionUse, Vec<PartitionRequest>), ErrorCode> {
+        let partitions = flatten_partitions(core::mem::take(&mut body.topics), requester);
+        if !matches!(body.session_epoch, -1 | 0) {
+            return self.continue_session(request, &body, partitions, requester, now);
+        }
+        self.remove(body.session_id);
+        let is_cacheable =
+            (1..=MAX_PARTITIONS_PER_FETCH).contains(&partitions.len()) && !has_overlong_name(&partitions);
+        if body.session_epoch == -1 || !is_cacheable || !self.evict_for(None, partitions.len(), requester, now) {
+            return Ok((SessionUse::None, partitions));
+        }
+        let id = loop {
+            let id = self.random.positive_i32();
+            if !self.sessions.contains_key(&id) {
+                break id;
+            }
+        };
+        let mut session = Session::new(id, requester.clone(), request, now);
+        partitions.iter().for_each(|partition| session.upsert(partition.clone(), &mut self.idle));
+        self.partition_count += session.partitions.len();
+        self.sessions.insert(id, session);
+        Ok((SessionUse::Created(id, request), partitions))
+    }
+
+    fn continue_session(
+        &mut self,
+        request: RequestId,
+        body: &FetchRequest,
+        partitions: Vec<PartitionRequest>,
+        requester: &Requester,
+        now: Mono,
+    ) -> Result<(SessionUse, Vec<PartitionRequest>), ErrorCode> {
+        let id = body.session_id;
+        let session = self.sessions.get(&id).ok_or(ErrorCode::FetchSessionIdNotFound)?;
+        if uses_ids(&session.requester) != uses_ids(requester) {
+            return Err(ErrorCode::FetchSessionTopicIdError);
+        }
+        if session.next_epoch != body.session_epoch {
+            return Err(ErrorCode::InvalidFetchSessionEpoch);
+        }
+        if has_overlong_name(&partitions) || !self.evict_for(Some(id), partitions.len(), requester, now) {
+            self.remove(id);
+            return Err(ErrorCode::FetchSessionIdNotFound);
+        }
+        let session = self.sessions.get_mut(&id).ok_or(ErrorCode::FetchSessionIdNotFound)?;
+        let is_same_requester = session.requester == *requester;
+        if !is_same_requester {
+            session.activate_all(&mut self.idle);
+            session.requester = requester.clone();
+        }
+        self.partition_count -= session.partitions.len();
+        partitions.into_iter().for_each(|partition| session.upsert(partition, &mut self.idle));
+        for topic in &body.forgotten_topics_data {
+            let key = topic_key(&topic.topic, topic.topic_id, requester);
+            topic.partitions.iter().for_each(|partition| session.forget(&(key.clone(), *partition), &mut self.idle));
+        }
+        self.partition_count += session.partitions.len();
+        // This request is not a fetch of the old positions above, so their activation had to use the previous time.
+        (session.last_used, session.request) = (now, request);
+        session.next_epoch = session.next_epoch.checked_add(1).unwrap_or(1);
+        // Only a follower's session may outgrow one request, and a client cannot activate all of it repeatedly.
+        if session.partitions.len() > MAX_PARTITIONS_PER_FETCH && !(is_same_requester && requester.follower.is_some()) {
+            self.remove(id);
+            return Err(ErrorCode::FetchSessionIdNotFound);
+        }
+        if session.partitions.is_empty() {
+            self.sessions.remove(&id);
+            return Ok((SessionUse::None, Vec::new()));
+        }
+        Ok((SessionUse::Continued(id, request), session.list_active()))
+    }
+
+    /// Evicts sessions, least recently used first, until `partitions` more partitions fit into the session `existing`
+    /// or into a new session. Returns `false` if they still do not fit.
+    ///
+    /// As in Kafka, a follower may evict any consumer. Without a session, each of its requests would list all of its
+    /// partitions.
+    fn evict_for(&mut self, existing: Option<i32>, partitions: usize, requester: &Requester, now: Mono) -> bool {
+        let is_evictable = |(id, session): &(&i32, &Session)| {
+            let is_outranked = requester.follower.is_some() && session.requester.follower.is_none();
+            Some(**id) != existing && (is_outranked || session.last_used.plus_ms(EVICTION_MS) < now)
+        };
+        while (existing.is_none() && self.sessions.len() >= self.slots)
+            || self.partition_count.saturating_add(partitions) > MAX_PARTITIONS
+        {
+            let oldest = self.sessions.iter().filter(is_evictable).min_by_key(|(_, session)| session.last_used);
+            let Some((&id, _)) = oldest else { return false };
+            self.remove(id);
+        }
+        true
+    }
+
+    fn remove(&mut self, id: i32) {
+        if let Some(mut session) = self.sessions.remove(&id) {
+            session.activate_all(&mut self.idle);
+            self.partition_count -= session.partitions.len();
+        }
+    }
+
+    /// Returns a request's session, unless the session has been closed or has received a newer request.
+    pub(super) fn session_of(&mut self, used: SessionUse) -> Option<&mut Session> {
+        current(&mut self.sessions, used)
+    }
+
+    /// Ends a request; see [`Session::finish`].
+    pub(super) fn finish(
+        &mut self,
+        used: SessionUse,
+        visited: Vec<(PartitionKey, Visit)>,
+        idle_log: impl Fn(&Requester, &CachedPartition) -> Option<LogId>,
+    ) {
+        if let Some(session) = current(&mut self.sessions, used) {
+            session.finish(visited, idle_log, &mut self.idle);
+        }
+    }
+
+    /// Activates a log in one session in which it is idle. Returns that session's latest request, and its `max_bytes`
+    /// for the partition.
+    pub(super) fn activate_next(&mut self, log: LogId) -> Option<(RequestId, u32)> {
+        let (id, key) = self.idle_in(log).next().map(|(id, key)| (id, key.clone()))?;
+        let session = self.sessions.get_mut(&id).expect("a closed session has no idle partitions");
+        session.activate(&key, &mut self.idle);
+        Some((session.request, session.partitions.get(&key)?.request.max_bytes))
+    }
+
+    pub(super) fn pop_idle_fetch(&mut self) -> Option<IdleFetch> {
+        self.idle.fetches.pop()
+    }
+
+    pub(super) fn idle_fetches(&self, log: LogId) -> Vec<IdleFetch> {
+        self.idle_in(log).filter_map(|(id, key)| self.sessions.get(&id)?.idle_fetch(log, key)).collect()
+    }
+
+    /// Returns the logs that are idle in the session of a consumer.
+    pub(super) fn idle_consumer_logs(&self) -> Vec<LogId> {
+        let is_consumer = |id: &i32| self.sessions.get(id).is_some_and(|it| it.requester.follower.is_none());
+        self.idle.partitions.keys().filter(|(_, id)| is_consumer(id)).map(|(log, _)| *log).collect()
+    }
+
+    pub(super) fn idle_partitions(&self) -> impl Iterator<Item = (LogId, &Requester, &CachedPartition)> {
+        self.idle.partitions.iter().filter_map(|((log, id), key)| {
+            let session = self.sessions.get(id)?;
+            Some((*log, &session.requester, session.partitions.get(key)?))
+        })
+    }
+
+    /// Returns the id of each session in which a log is idle, and the partition's key in that session.
+    fn idle_in(&self, log: LogId) -> impl Iterator<Item = (i32, &PartitionKey)> {
+        self.idle.partitions.range((log, 0)..=(log, i32::MAX)).map(|((_, id), key)| (*id, key))
+    }
+}
+
+fn current(sessions: &mut BTreeMap<i32, Session>, used: SessionUse) -> Option<&mut Session> {
+    let (SessionUse::Created(id, request) | SessionUse::Continued(id, request)) = used else { return None };
+    sessions.get_mut(&id).filter(|session| session.request == request)
+}
+
+/// The cache is bounded by its number of partitions, so it must not hold names that no topic can have.
+fn has_overlong_name(requests: &[PartitionRequest]) -> bool {
+    requests.iter().any(|request| matches!(&request.topic, TopicKey::Name(name) if name.len() > MAX_NAME_BYTES))
+}
+
+const fn uses_ids(requester: &Requester) -> bool {
+    requester.version >= FIRST_VERSION_WITH_IDS
+}
+
+fn topic_key(name: &str, id: TopicId, requester: &Requester) -> TopicKey {
+    if uses_ids(requester) { TopicKey::Id(id) } else { TopicKey::Name(Arc::from(name)) }
+}
+
+fn flatten_partitions(topics: Vec<FetchTopic>, requester: &Requester) -> Vec<PartitionRequest> {
+    let mut requests = Vec::new();
+    for topic in topics {
+        let key = topic_key(&topic.topic, topic.topic_id, requester);
+        for partition in topic.partitions {
+            requests.push(PartitionRequest {
+                topic: key.clone(),
+                partition: partition.partition,
+                fetch_offset: partition.fetch_offset,
+                max_bytes: u32::try_from(partition.partition_max_bytes).unwrap_or(0),
+                current_leader_epoch: LeaderEpoch::from_wire(partition.current_leader_epoch),
+                last_epoch: LeaderEpoch::from_wire(partition.last_fetched_epoch),
+                log_start_offset: partition.log_start_offset,
+            });
+        }
+    }
+    requests
+}

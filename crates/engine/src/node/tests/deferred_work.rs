@@ -1,0 +1,38 @@
+//! Work whose cost grows with the metadata is left to the driver.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use ottla_access::Principal;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
+use ottla_protocol::messages::{MetadataRequest, ResponseBody};
+
+use super::driver::TestNode;
+use crate::api::ENTRIES_PER_STEP;
+use crate::config::STANDARD_AUTHORIZER;
+
+const WIDE: usize = ENTRIES_PER_STEP + 1;
+
+/// Requests one topic, or all. Returns the error code and the partition count of each topic in the response.
+fn describe(m: &mut TestNode, name: Option<&str>) -> Vec<(i16, usize)> {
+    let topics = name.map(|name| vec![MetadataRequestTopic { name: Some(name.into()), ..Default::default() }]);
+    let response = m.request(12, MetadataRequest { topics, ..Default::default() });
+    let ResponseBody::Metadata(response) = response else { panic!("{response:?}") };
+    response.topics.iter().map(|topic| (topic.error_code, topic.partitions.len())).collect()
+}
+
+#[test]
+fn large_metadata_responses_are_built_outside_the_step_and_respect_acls() {
+    let mut m = TestNode::with(&[("authorizer.class.name", STANDARD_AUTHORIZER), ("super.users", "User:ANONYMOUS")]);
+    m.create_topic("narrow", 2, &[]);
+    assert_eq!((describe(&mut m, None), m.deferred_responses), (vec![(0, 2)], 0));
+    m.create_topic("wide", i32::try_from(WIDE).unwrap(), &[]);
+    assert_eq!((describe(&mut m, Some("narrow")), m.deferred_responses), (vec![(0, 2)], 0));
+    assert_eq!((describe(&mut m, Some("wide")), m.deferred_responses), (vec![(0, WIDE)], 1));
+    assert_eq!((describe(&mut m, None), m.deferred_responses), (vec![(0, 2), (0, WIDE)], 2));
+
+    m.principal = Principal::user("ann");
+    assert_eq!((describe(&mut m, None), m.deferred_responses), (vec![], 3));
+    assert_eq!(describe(&mut m, Some("wide")), [(ErrorCode::TopicAuthorizationFailed.code(), 0)]);
+}

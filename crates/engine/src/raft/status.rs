@@ -1,0 +1,37 @@
+//! A member's view of the quorum, for metrics.
+
+use ottla_protocol::ids::{NodeId, Offset};
+
+use super::Raft;
+
+/// The state of the quorum as one member knows it. It is stale while the member cannot reach the leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct QuorumStatus {
+    /// The current epoch.
+    pub epoch: i32,
+    /// The leader of that epoch, if known.
+    pub leader: Option<NodeId>,
+    /// The size of the voter set.
+    pub voters: usize,
+    /// The end of this member's log, exclusive.
+    pub log_end_offset: Offset,
+    /// The end of the committed records in this member's log, exclusive.
+    pub high_watermark: Offset,
+    /// The end of the records that are known to be committed, including those that this member has yet to fetch.
+    pub leader_high_watermark: Offset,
+}
+
+impl Raft {
+    /// Returns this member's view of the quorum.
+    #[must_use]
+    pub fn status(&self) -> QuorumStatus {
+        QuorumStatus {
+            epoch: self.epoch(),
+            leader: self.leader_id(),
+            voters: self.voter_ids().count(),
+            log_end_offset: self.log_end_offset(),
+            high_watermark: self.high_watermark,
+            leader_high_watermark: self.leader_high_watermark.max(self.high_watermark),
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! The driver's thread pools. Each kind of work has its own, so that a backlog of one kind cannot delay another.
+
+use ottla_protocol::log::{DiskJob, LogId};
+use tokio::runtime::Handle;
+
+use super::Pool;
+
+/// The minimum size of the pool for slow disk jobs.
+const MIN_JOB_THREADS: usize = 8;
+/// More parallel flushes barely increase a disk's throughput.
+const FLUSH_THREADS: usize = 16;
+/// One thread for the metadata log's queue, and one for its flush.
+const QUORUM_THREADS: usize = 2;
+
+/// All pools of a node.
+#[derive(Debug)]
+pub(super) struct Pools {
+    /// Runs disk jobs that are too slow for a network thread.
+    pub(super) jobs: Pool,
+    /// Flushes partition logs.
+    pub(super) flush: Pool,
+    /// Runs the jobs and flushes of the metadata log. Behind the partitions' jobs on a saturated disk, they could wait
+    /// long enough to cause an election.
+    pub(super) quorum: Pool,
+    /// Runs compaction, which takes much longer than other disk jobs. This pool has no limit of its own, because the
+    /// core limits the number of concurrent compaction rounds.
+    cleaning: Pool,
+    /// Builds large Metadata responses and encodes snapshots.
+    pub(super) metadata: Pool,
+    /// Validates batches that are too expensive for a network thread.
+    pub(super) light_checks: Pool,
+    /// Validates batches that are too expensive for `light_checks`.
+    pub(super) heavy_checks: Pool,
+    /// Validates batches against parsed schemas.
+    pub(super) schema_checks: Pool,
+}
+
+impl Pools {
+    pub(super) fn new(cores: usize, runtime: &Handle) -> Self {
+        let pool = |name, limit| Pool::new(name, limit, runtime.clone());
+        Self {
+            jobs: pool("jobs", MIN_JOB_THREADS.max(cores)),
+            flush: pool("flush", FLUSH_THREADS),
+            quorum: pool("quorum", QUORUM_THREADS),
+            cleaning: pool("cleaning", Pool::UNLIMITED),
+            metadata: pool("metadata", cores / 2),
+            light_checks: pool("check", cores),
+            heavy_checks: pool("heavy-check", cores / 2),
+            schema_checks: pool("schema-check", cores),
+        }
+    }
+
+    /// Returns the pool for a disk job that does not run inline.
+    pub(super) fn for_job(&self, job: &DiskJob) -> &Pool {
+        if matches!(job, DiskJob::Clean(_)) {
+            &self.cleaning
+        } else if job.ordering_key() == Some(LogId::METADATA) {
+            &self.quorum
+        } else {
+            &self.jobs
+        }
+    }
+
+    pub(super) const fn all(&self) -> [&Pool; 8] {
+        let Self { jobs, flush, quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks } = self;
+        [jobs, flush, quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks]
+    }
+}

@@ -1,0 +1,113 @@
+//! Reads the state that the metrics describe, once per scrape.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use ottla_engine::config::NodeConfig;
+use ottla_engine::group::GroupReport;
+use ottla_engine::group::lag::GroupLag;
+use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, ReplicationReport, TransactionReport};
+use ottla_protocol::log::{LogDirUsage, LogId};
+
+use crate::descriptors::Descriptors;
+use crate::driver::Driver;
+use crate::lag::LagMonitor;
+use crate::net::{Net, NetStats};
+use crate::observe::{Counters, Traffic};
+use crate::platform::{self, Memory};
+use crate::registry::Registry;
+use crate::security::Security;
+
+/// The parts of a node that metrics are read from.
+#[derive(Debug)]
+pub(in crate::http) struct Sources {
+    pub(in crate::http) config: NodeConfig,
+    pub(in crate::http) started_at: SystemTime,
+    pub(in crate::http) counters: Arc<Counters>,
+    pub(in crate::http) net: Arc<Net>,
+    pub(in crate::http) driver: Arc<Driver>,
+    pub(in crate::http) descriptors: Arc<Descriptors>,
+    pub(in crate::http) lag: Arc<LagMonitor>,
+    pub(in crate::http) registry: Arc<Registry>,
+    pub(in crate::http) security: Arc<Security>,
+}
+
+/// The state that several metrics share, or that is costly to read. Its parts are read one after the other, so they
+/// may disagree about a change that happens meanwhile.
+#[derive(Debug)]
+pub(super) struct Scrape {
+    pub(super) node: Arc<Sources>,
+    pub(super) net: NetStats,
+    pub(super) memory: Option<Memory>,
+    /// `None` unless this node is the active controller.
+    pub(super) cluster: Option<ClusterHealth>,
+    pub(super) metadata: MetadataStatus,
+    pub(super) replication: ReplicationReport,
+    /// The online replicas, sorted by topic name and partition.
+    pub(super) replicas: Vec<ReplicaReport>,
+    pub(super) log_dirs: Vec<LogDirUsage>,
+    /// The size of each open log, in bytes.
+    pub(super) log_sizes: HashMap<LogId, u64>,
+    /// The topics that have a replica on this node.
+    pub(super) topics: BTreeMap<Arc<str>, TopicUsage>,
+    pub(super) transactions: TransactionReport,
+    /// The groups that this node coordinates, sorted by id.
+    pub(super) groups: Vec<GroupReport>,
+    measured_groups: Arc<Vec<GroupLag>>,
+}
+
+/// A topic's share of this node's traffic and disk space.
+#[derive(Debug)]
+pub(super) struct TopicUsage {
+    pub(super) traffic: Traffic,
+    pub(super) size_bytes: u64,
+}
+
+impl Scrape {
+    /// Reads the node's state. This blocks for a time that grows with the number of replicas, but holds the core lock
+    /// for only a bounded number of them at once.
+    pub(super) fn read(node: Arc<Sources>) -> Self {
+        let mut replicas = node.driver.replicas();
+        let replication = ReplicationReport::of(&replicas);
+        let log_dirs = node.driver.storage().describe_log_dirs();
+        let log_sizes = log_dirs.iter().flat_map(|log_dir| &log_dir.logs).copied().collect();
+        let topics = topics(&replicas, &log_sizes, &node.counters);
+        replicas.retain(|replica| replica.is_online);
+        replicas.sort_by(|a, b| a.name.cmp(&b.name));
+        Self {
+            net: node.net.stats(),
+            memory: platform::memory(),
+            cluster: node.driver.cluster_health(),
+            metadata: node.driver.metadata_status(),
+            replication,
+            replicas,
+            log_dirs,
+            log_sizes,
+            topics,
+            transactions: node.driver.transactions(),
+            groups: node.driver.groups(),
+            measured_groups: node.lag.coordinated(),
+            node,
+        }
+    }
+
+    /// Returns the lag of the groups, except those that have moved to another coordinator since they were measured.
+    pub(super) fn group_lags(&self) -> impl Iterator<Item = &GroupLag> {
+        self.measured_groups.iter().filter(|lag| self.groups.binary_search_by(|it| it.id.cmp(&lag.group.id)).is_ok())
+    }
+}
+
+fn topics(
+    replicas: &[ReplicaReport],
+    log_sizes: &HashMap<LogId, u64>,
+    counters: &Counters,
+) -> BTreeMap<Arc<str>, TopicUsage> {
+    let mut topics = BTreeMap::new();
+    for ReplicaReport { log, name, .. } in replicas {
+        let unsized_usage = || TopicUsage { traffic: counters.traffic.of_topic(&name.topic), size_bytes: 0 };
+        let usage = topics.entry(Arc::clone(&name.topic)).or_insert_with(unsized_usage);
+        usage.size_bytes += log_sizes.get(log).copied().unwrap_or(0);
+    }
+    topics
+}

@@ -1,0 +1,92 @@
+//! The metrics of log directories, disk jobs and open files.
+
+use ottla_protocol::log::LogDirUsage;
+
+use super::definition::{Metric, counter, gauge};
+use super::page::Page;
+use super::scrape::Scrape;
+
+pub(super) const METRICS: &[Metric] = &[
+    gauge("ottla_log_dir_online", "1 if a log directory is usable, or 0 after it has failed", |s, out| {
+        by_log_dir(s, out, |log_dir| Some(log_dir.is_online.into()))
+    })
+    .labels(&["path"])
+    .jmx("kafka.log:type=LogManager,name=LogDirectoryOffline,logDirectory=*"),
+    gauge("ottla_log_dir_size_bytes", "Size of the segments in a log directory", |s, out| {
+        by_log_dir(s, out, |log_dir| Some(log_dir.logs.iter().map(|(_, size_bytes)| size_bytes).sum()))
+    })
+    .labels(&["path"]),
+    gauge("ottla_log_dir_free_bytes", "Usable space on the volume of a log directory", |s, out| {
+        by_log_dir(s, out, |log_dir| log_dir.usable_bytes)
+    })
+    .labels(&["path"]),
+    gauge("ottla_log_dir_capacity_bytes", "Size of the volume of a log directory", |s, out| {
+        by_log_dir(s, out, |log_dir| log_dir.total_bytes)
+    })
+    .labels(&["path"]),
+    gauge(
+        "ottla_log_dirs_full",
+        "Log directories on this node without enough free space to accept writes",
+        |s, out| out.value(&s.node.counters.log_dirs_full),
+    ),
+    gauge("ottla_jobs_waiting", "Disk jobs queued behind earlier jobs for the same log", |s, out| {
+        out.value(s.node.driver.backlog().0)
+    }),
+    gauge(
+        "ottla_logs_flushing",
+        "Flushes that are queued or running; all logs that share a log directory's journal count as one",
+        |s, out| out.value(s.node.driver.backlog().1),
+    ),
+    counter("ottla_flushes_total", "Completed log flushes, counted once per log", |s, out| {
+        out.value(&s.node.counters.flushes)
+    }),
+    counter(
+        "ottla_segments_rolled_total",
+        "Log segments rolled, not counting the first segment of each log",
+        |s, out| out.value(&s.node.counters.segments_rolled),
+    ),
+    counter("ottla_segments_removed_total", "Log segments deleted by retention", |s, out| {
+        out.value(&s.node.counters.segments_removed)
+    }),
+    counter("ottla_compactions_total", "Log compaction rounds that rewrote segments", |s, out| {
+        out.value(&s.node.counters.compactions)
+    }),
+    counter("ottla_bytes_compacted_total", "Bytes of record batches removed by log compaction", |s, out| {
+        out.value(&s.node.counters.bytes_compacted)
+    }),
+    counter(
+        "ottla_logs_uncleanable_total",
+        "Logs in which compaction found corrupt data; such a log is not compacted again until the node restarts",
+        |s, out| out.value(&s.node.counters.logs_uncleanable),
+    )
+    .jmx("kafka.log:type=LogCleanerManager,name=uncleanable-partitions-count,logDirectory=*"),
+    gauge("ottla_log_files_cached", "Segment and index files currently held open in the file cache", |s, out| {
+        out.value(s.node.descriptors.file_stats().cached)
+    }),
+    gauge(
+        "ottla_log_files_cached_max",
+        "Maximum number of segment and index files held open in the file cache",
+        |s, out| out.value(s.node.descriptors.file_stats().limits.cached),
+    ),
+    counter(
+        "ottla_log_files_evicted_total",
+        "Segment and index files closed to free space in the file cache",
+        |s, out| out.value(s.node.descriptors.file_stats().evictions),
+    ),
+    gauge("ottla_log_files_retained", "Segment file handles held by unsent responses and journals", |s, out| {
+        out.value(s.node.descriptors.file_stats().retained)
+    }),
+    gauge(
+        "ottla_log_files_retained_max",
+        "Maximum number of segment file handles that unsent responses and journals may hold",
+        |s, out| out.value(s.node.descriptors.file_stats().limits.retained),
+    ),
+];
+
+fn by_log_dir(scrape: &Scrape, out: &mut Page, value: fn(&LogDirUsage) -> Option<u64>) {
+    for log_dir in &scrape.log_dirs {
+        if let Some(value) = value(log_dir) {
+            out.labeled(&[&log_dir.path], value);
+        }
+    }
+}

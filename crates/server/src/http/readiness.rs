@@ -1,0 +1,39 @@
+//! Decides whether a node that has started is ready, so that a rolling restart may stop the next node.
+
+use std::sync::Arc;
+
+use ottla_engine::node::{CatchUp, CatchUpStatus};
+use ottla_protocol::ids::NodeId;
+use parking_lot::Mutex;
+
+use crate::driver::Driver;
+
+/// The state that the readiness probe keeps between requests.
+#[derive(Debug)]
+pub(super) struct Readiness(Mutex<CatchUp>);
+
+impl Readiness {
+    pub(super) fn new(node: NodeId) -> Self {
+        Self(Mutex::new(CatchUp::new(node)))
+    }
+
+    /// Checks that the node serves clients, and that its replicas have rejoined their ISRs.
+    ///
+    /// # Errors
+    /// The reason. It names no topic, because the probe needs no login.
+    pub(super) async fn check(&self, driver: &Arc<Driver>) -> Result<(), &'static str> {
+        if !driver.is_ready() {
+            // Fencing removes the broker from the ISRs, so its replicas have to catch up again.
+            self.0.lock().reset();
+            return Err("fenced or shutting down");
+        }
+        loop {
+            let status = driver.with_image(|image| self.0.lock().advance(image));
+            match status {
+                CatchUpStatus::Complete => return Ok(()),
+                CatchUpStatus::Behind => return Err("catching up"),
+                CatchUpStatus::Unfinished => tokio::task::yield_now().await,
+            }
+        }
+    }
+}

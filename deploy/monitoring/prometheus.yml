@@ -1,0 +1,18 @@
+# An example Prometheus configuration. docs/monitoring.md also shows how to scrape secured nodes.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files:
+  - alerts.yml
+
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: []  # for example, [alertmanager:9093]
+
+scrape_configs:
+  # Use one job per cluster, with "ottla" in its name. List every node, including dedicated controllers.
+  - job_name: ottla
+    static_configs:
+      - targets: [node-1:9080, node-2:9080, node-3:9080]
