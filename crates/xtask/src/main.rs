@@ -3,6 +3,7 @@
 #![allow(clippy::wildcard_enum_match_arm, reason = "the code generator treats all primitive field types alike")]
 
 mod codegen;
+mod dist;
 mod process;
 mod start;
 mod steps;
@@ -44,6 +45,10 @@ Usage: cargo xtask COMMAND
       Build the explorer as a static site in target/site, with the engine in WebAssembly. Needs Node.js and clang.
       --check also tests the site in Chromium and compares 100 simulations with the native build.
 
+  dist [--binary FILE]
+      Build the release archive for this platform, and its checksum, in target/dist. Needs Node.js.
+      --binary packages an existing release binary instead of building one.
+
   codegen [--definitions DIR] [--check]
       Generate crates/protocol/src/messages from Apache Kafka's message definitions, which Maven downloads unless DIR
       contains them (in common/message and common/metadata). --check only verifies that the committed code is current.
@@ -64,6 +69,8 @@ fn main() -> Result<()> {
         ["web"] => web::build(&workspace),
         ["site"] => web::build_site(&workspace),
         ["site", "--check"] => web::check_site(&workspace),
+        ["dist"] => dist::run(&workspace, None),
+        ["dist", "--binary", binary] => dist::run(&workspace, Some(binary)),
         ["codegen", args @ ..] => codegen::run(&workspace, &codegen_options(args)?),
         [] | ["help" | "--help" | "-h"] => {
             print!("{HELP}");

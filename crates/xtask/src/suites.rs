@@ -10,12 +10,15 @@ use anyhow::Result;
 
 use crate::process::Run as _;
 use crate::steps::{Step, Suite};
-use crate::tools::{self, CC, CHROMIUM, CLANG, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PYTHON, Tool, XZ};
+use crate::tools::{
+    self, CC, CHROMIUM, CLANG, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, Tool, XZ,
+};
 use crate::workspace::Workspace;
 use crate::{codegen, web};
 
 const MACOS_TARGET: &str = "aarch64-apple-darwin";
 const CLIENT_TOOLS: &[Tool] = &[CC, GO, JAVA, KCAT, MAVEN, NODE, PYTHON];
+const LOAD_TOOLS: &[Tool] = &[CC, GO, JAVA, MAVEN, PYTHON];
 
 const TESTS: Step = Step::new("tests", "unit, property and integration tests", tests).needs(&[CC]);
 const SIMULATION: Step = Step::new("simulation", "100 simulated runs with injected faults", simulation).needs(&[CC]);
@@ -54,6 +57,8 @@ pub(crate) const SOAK: Suite = Suite {
     steps: &[
         Step::new("simulation", "2,000 new seeds on one node and 10,000 on three", soak_simulation).needs(&[CC]),
         Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
+        Step::new("upgrade", "a rolling upgrade and rollback under load", upgrade).needs(LOAD_TOOLS),
+        Step::new("endurance", "an hour of mixed load with faults, checked for leaks", endurance).needs(LOAD_TOOLS),
         Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
             .needs(&[CC, JAVA, MAVEN, PYTHON]),
         Step::new("registry", "the schema registry, with serializers in four languages", soak_registry)
@@ -64,6 +69,10 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(&[CC, JAVA, MAVEN, POSTGRES, PYTHON]),
         Step::new("client", "the client library and commands on Apache Kafka, and in mixed groups", client)
             .needs(&[CC, JAVA, MAVEN, PYTHON]),
+        Step::new("deploy", "the image, chart, Compose file and unit, with rolling restarts", deploy)
+            .needs(&[CC, OPENSSL, PYTHON]),
+        Step::new("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults", monitoring)
+            .needs(&[CC, PROMETHEUS, PYTHON]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
         Step::new("site", "the static site in Chromium", web::check_site).needs(&[CC, CHROMIUM, CLANG, NODE, XZ]),
         Step::new("fuzz", "5 minutes of fuzzing per target", |workspace| fuzz(workspace, "300")).needs(&[CXX]),
@@ -162,6 +171,18 @@ fn soak_conformance(workspace: &Workspace) -> Result<()> {
     )
 }
 
+fn upgrade(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("upgrade", &[])])
+}
+
+fn endurance(workspace: &Workspace) -> Result<()> {
+    if !cfg!(target_os = "linux") {
+        println!("skipped, because the endurance test reads /proc");
+        return Ok(());
+    }
+    run_conformance(workspace, &[("endurance", &[])])
+}
+
 fn registry(workspace: &Workspace) -> Result<()> {
     run_conformance(workspace, &[("registry", &["--clients", "confluent-kafka,ottla"])])
 }
@@ -199,6 +220,14 @@ fn pipeline(workspace: &Workspace) -> Result<()> {
 
 fn client(workspace: &Workspace) -> Result<()> {
     run_conformance(workspace, &[("client", &[]), ("client", &["--broker", "ottla", "--only", "groups"])])
+}
+
+fn deploy(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("deploy", &[])])
+}
+
+fn monitoring(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("monitoring", &[])])
 }
 
 fn run_conformance(workspace: &Workspace, runs: &[(&str, &[&str])]) -> Result<()> {

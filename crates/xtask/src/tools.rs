@@ -39,6 +39,8 @@ pub(crate) const GO: Tool = Tool::new("Go", ("go", &["version"]), "golang-go");
 pub(crate) const KCAT: Tool = Tool::new("kcat", ("kcat", &["-V"]), "kcat");
 pub(crate) const OPENSSL: Tool =
     Tool::new("OpenSSL 3 or later", ("sh", &["-c", "openssl version | grep -q '^OpenSSL [3-9]'"]), "openssl");
+pub(crate) const PROMETHEUS: Tool =
+    Tool::new("Prometheus, with promtool", ("sh", &["-c", "prometheus --version && promtool --version"]), "prometheus");
 /// Debian keeps PostgreSQL's server programs outside `PATH`.
 pub(crate) const POSTGRES: Tool =
     Tool::new("PostgreSQL", ("sh", &["-c", "command -v initdb || ls /usr/lib/postgresql/*/bin/initdb"]), "postgresql");

@@ -1,0 +1,67 @@
+# Three nodes on one machine, without authentication or encryption. Build the image first; see docs/deploying.md.
+#
+# Programs on the host connect to localhost:19091, and other services in this file to ottla-1:9092.
+name: ottla
+
+x-node: &node
+  image: ${OTTLA_IMAGE:-localhost/ottla}
+  command: [start]
+  restart: unless-stopped
+  # A graceful shutdown may take 80 s.
+  stop_grace_period: 2m
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  ulimits:
+    nofile: 524288
+  # Healthy means that the node serves clients. To wait for its replicas as well, request /readyz.
+  healthcheck:
+    test: [CMD, ottla, cluster, info, --bootstrap, "localhost:9092", --timeout, 8s]
+    interval: 10s
+    timeout: 10s
+    start_period: 5m
+
+x-settings: &settings
+  OTTLA_CLUSTER_ID: b3R0bGEtY29tcG9zZS0wMQ
+  OTTLA_PROCESS_ROLES: broker,controller
+  OTTLA_CONTROLLER_QUORUM_VOTERS: 1@ottla-1:9093,2@ottla-2:9093,3@ottla-3:9093
+  OTTLA_LISTENERS: INTERNAL://:9092,CONTROLLER://:9093,HOST://:9094
+  OTTLA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,HOST:PLAINTEXT
+  OTTLA_INTER_BROKER_LISTENER_NAME: INTERNAL
+  OTTLA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+  OTTLA_HTTP_LISTENER: ":9080"
+  OTTLA_DEFAULT_REPLICATION_FACTOR: "3"
+  OTTLA_MIN_INSYNC_REPLICAS: "2"
+
+services:
+  ottla-1:
+    <<: *node
+    environment:
+      <<: *settings
+      OTTLA_NODE_ID: "1"
+      OTTLA_ADVERTISED_LISTENERS: INTERNAL://ottla-1:9092,CONTROLLER://ottla-1:9093,HOST://localhost:19091
+    ports: ["127.0.0.1:19091:9094", "127.0.0.1:19081:9080", "127.0.0.1:18081:8081"]
+    volumes: ["ottla-1:/var/lib/ottla"]
+
+  ottla-2:
+    <<: *node
+    environment:
+      <<: *settings
+      OTTLA_NODE_ID: "2"
+      OTTLA_ADVERTISED_LISTENERS: INTERNAL://ottla-2:9092,CONTROLLER://ottla-2:9093,HOST://localhost:19092
+    ports: ["127.0.0.1:19092:9094", "127.0.0.1:19082:9080", "127.0.0.1:18082:8081"]
+    volumes: ["ottla-2:/var/lib/ottla"]
+
+  ottla-3:
+    <<: *node
+    environment:
+      <<: *settings
+      OTTLA_NODE_ID: "3"
+      OTTLA_ADVERTISED_LISTENERS: INTERNAL://ottla-3:9092,CONTROLLER://ottla-3:9093,HOST://localhost:19093
+    ports: ["127.0.0.1:19093:9094", "127.0.0.1:19083:9080", "127.0.0.1:18083:8081"]
+    volumes: ["ottla-3:/var/lib/ottla"]
+
+volumes:
+  ottla-1:
+  ottla-2:
+  ottla-3:

@@ -1,0 +1,84 @@
+{{/* The name of the StatefulSet. Kubernetes cannot create its pods if the name has more than 52 characters. */}}
+{{- define "ottla.name" -}}
+{{- $name := ternary .Release.Name (printf "%s-ottla" .Release.Name) (contains "ottla" .Release.Name) -}}
+{{- if gt (len $name) 52 }}{{ fail "the release name is too long" }}{{ end -}}
+{{- $name -}}
+{{- end }}
+
+{{/* The DNS domain of the pods. */}}
+{{- define "ottla.domain" -}}
+{{ include "ottla.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "ottla.selector" -}}
+app.kubernetes.io/name: ottla
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "ottla.labels" -}}
+{{ include "ottla.selector" . }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+{{- end }}
+
+{{/* Rejects values with which the cluster would not work. */}}
+{{- define "ottla.validate" -}}
+{{- $controllers := int .Values.controllers -}}
+{{- if not (has $controllers (list 1 3 5)) }}{{ fail "controllers must be 1, 3 or 5" }}{{ end -}}
+{{- if lt (int .Values.replicas) $controllers }}{{ fail "replicas must not be less than controllers" }}{{ end -}}
+{{- if lt (int .Values.replicas) (int (get .Values.config "default.replication.factor")) -}}
+{{- fail "replicas must not be less than default.replication.factor in config" -}}
+{{- end -}}
+{{- if and (ne .Values.tls.clientAuth "none") (not .Values.tls.secretName) -}}
+{{- fail "tls.clientAuth needs tls.secretName" -}}
+{{- end -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ottla.name" .) -}}
+{{- if ne $controllers (int (dig "metadata" "annotations" "ottla/controllers" $controllers $installed)) -}}
+{{- fail "controllers cannot change after installation, because the quorum is static" -}}
+{{- end -}}
+{{- end }}
+
+{{/* The properties that all nodes share. They do not depend on `replicas`, so adding a node restarts no other. */}}
+{{- define "ottla.properties" -}}
+{{- $properties := include "ottla.defaults" . | fromYaml -}}
+{{- range $key, $value := .Values.config -}}
+{{- if or (kindIs "map" $value) (kindIs "slice" $value) -}}
+{{- fail (printf "config.%s must be a string, number or boolean; with --set, escape the dots in its name" $key) -}}
+{{- end -}}
+{{- $_ := set $properties $key $value -}}
+{{- end -}}
+{{- /* Helm reads numbers as floats, and only toJson prints large ones without an exponent. */ -}}
+{{- range $key, $value := $properties }}
+{{ $key }}={{ kindIs "string" $value | ternary $value (toJson $value) | replace "\\" "\\\\" | replace "\n" "\\n" }}
+{{- end }}
+{{- end }}
+
+{{/* The chart's own properties, as YAML. */}}
+{{- define "ottla.defaults" -}}
+{{- $name := include "ottla.name" . -}}
+{{- $voters := list -}}
+{{- range $id := until (int .Values.controllers) -}}
+{{- $voters = append $voters (printf "%d@%s-%d.%s:9093" $id $name $id (include "ottla.domain" $)) -}}
+{{- end -}}
+{{- $protocol := ternary "SSL" "PLAINTEXT" (not (empty .Values.tls.secretName)) -}}
+{{- /* 21 hexadecimal digits and an A are the base64 form of 16 bytes. */ -}}
+{{- $derivedId := printf "%s/%s" .Release.Namespace $name | sha256sum | trunc 21 | printf "%sA" -}}
+ottla.cluster.id: {{ .Values.clusterId | default $derivedId | quote }}
+controller.quorum.voters: {{ join "," $voters }}
+controller.listener.names: CONTROLLER
+inter.broker.listener.name: INTERNAL
+listener.security.protocol.map: CLIENT:{{ $protocol }},CONTROLLER:{{ $protocol }},INTERNAL:{{ $protocol }}
+ottla.http.listener: ":9080"
+ottla.registry.listener: ":8081"
+log.dirs: /var/lib/ottla/data
+{{- if .Values.tls.secretName }}
+ssl.keystore.type: PEM
+ssl.keystore.location: /etc/ottla/tls/keystore.pem
+ssl.truststore.type: PEM
+ssl.truststore.location: /etc/ottla/tls/truststore.pem
+listener.name.controller.ssl.client.auth: required
+listener.name.internal.ssl.client.auth: required
+listener.name.client.ssl.client.auth: {{ .Values.tls.clientAuth | quote }}
+listener.name.http.ssl.client.auth: {{ .Values.tls.clientAuth | quote }}
+{{- end }}
+{{- end }}

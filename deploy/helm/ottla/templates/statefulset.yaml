@@ -1,0 +1,122 @@
+{{- include "ottla.validate" . -}}
+{{- $scheme := ternary "HTTPS" "HTTP" (not (empty .Values.tls.secretName)) -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "ottla.name" . }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "ottla.labels" . | nindent 4 }}
+  annotations:
+    ottla/controllers: {{ .Values.controllers | quote }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ include "ottla.name" . }}-nodes
+  # No pod becomes ready without a quorum, so all must start together. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  selector:
+    matchLabels: {{- include "ottla.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "ottla.selector" . | nindent 8 }}
+      annotations:
+        checksum/config: {{ include "ottla.properties" . | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      # A graceful shutdown may take 80 s.
+      terminationGracePeriodSeconds: 120
+      automountServiceAccountToken: false
+      # The variables of a Service named ottla would have the prefix of Ottla's settings.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: ottla
+          image: {{ required "image is required; see docs/deploying.md for how to build one" .Values.image | quote }}
+          args: [start, --config, /etc/ottla/config/$(POD_NAME).properties]
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
+          ports:
+            - {name: kafka, containerPort: 9092}
+            - {name: controller, containerPort: 9093}
+            - {name: internal, containerPort: 9094}
+            - {name: http, containerPort: 9080}
+            - {name: registry, containerPort: 8081}
+          # The HTTP port responds once the node has scanned its log directories. This allows 30 minutes for that.
+          startupProbe:
+            httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 900
+          # /healthz does not depend on other nodes, so an outage of the quorum restarts no pod.
+          livenessProbe:
+            httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 6
+          # /readyz waits until the node's replicas are in sync, and so paces a rolling update.
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/ottla}
+            - {name: config, mountPath: /etc/ottla/config, readOnly: true}
+            {{- if .Values.tls.secretName }}
+            # Without subPath, a renewed certificate reaches the running node, which reloads it.
+            - {name: tls, mountPath: /etc/ottla/tls, readOnly: true}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ include "ottla.name" . }}}
+        {{- with .Values.tls }}{{ if .secretName }}
+        - name: tls
+          secret:
+            secretName: {{ .secretName | quote }}
+            defaultMode: 288 # 0440
+            items:
+              - {key: {{ .keystoreKey | quote }}, path: keystore.pem}
+              - {key: {{ .truststoreKey | quote }}, path: truststore.pem}
+        {{- end }}{{ end }}
+      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "affinity" }}
+      {{- with get $.Values $key }}
+      {{ $key }}: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      {{- if not .Values.affinity }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{- include "ottla.selector" . | nindent 20 }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}

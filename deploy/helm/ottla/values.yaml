@@ -1,0 +1,48 @@
+# The image, with its tag or digest. Required: build it with deploy/image/build, and push it to your registry.
+image: ""
+imagePullSecrets: []
+
+# The number of nodes. Every node is a broker, and its id is the ordinal of its pod.
+replicas: 3
+# How many of the first nodes are also voters in the metadata quorum: 1, 3 or 5. It cannot change after installation.
+controllers: 3
+# The cluster id. By default, it is derived from the namespace and the release name.
+clusterId: ""
+# The DNS domain of the Kubernetes cluster.
+clusterDomain: cluster.local
+
+# Properties for all nodes. They override the chart's own. A change restarts the nodes one at a time.
+config:
+  default.replication.factor: 3
+  min.insync.replicas: 2
+# Sources of environment variables, for properties that are secret. Example: [{secretRef: {name: ottla-secrets}}]
+envFrom: []
+
+tls:
+  # The name of a Secret with the keys below. If set, every port uses TLS, and nodes authenticate each other.
+  secretName: ""
+  # The private key and the certificate chain, in one PEM file.
+  keystoreKey: tls-combined.pem
+  # The certificates of the trusted CAs.
+  truststoreKey: ca.crt
+  # Whether clients must present a certificate: none, requested or required.
+  clientAuth: none
+
+# The volume of each node. These values cannot change after installation.
+storage:
+  size: 100Gi
+  # By default, the cluster's default storage class is used.
+  className: ""
+
+# A memory limit also limits the page cache, from which consumers read recent records.
+resources:
+  requests:
+    cpu: 500m
+    memory: 1Gi
+
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+# By default, the pods prefer different machines.
+affinity: {}
+topologySpreadConstraints: []
