@@ -33,6 +33,7 @@ from .history import History
 from .nodes import ClusterFailure
 
 TOPICS = {"plain": 3, "compacted": 3, "flushed": 3}
+COMPACTED_TOPICS = {"compacted"}
 # One group for each group protocol.
 GROUPS = {"classic-group": "classic", "consumer-group": "consumer"}
 CLIENTS = ["java", "confluent-kafka", "franz-go"]
@@ -53,10 +54,13 @@ def command(client, bootstrap, plan):
 
 
 class Load:
-    """Each client runs one producer and one member per group. If there is only one client, it runs two of each."""
+    """Each client runs one producer and one member per group. If there is only one client, it runs two of each.
 
-    def __init__(self, clients, cluster, acks, directory):
-        self.history = History(compacted={"compacted"})
+    `overrides` replaces or adds fields of the clients' JSON argument.
+    """
+
+    def __init__(self, clients, cluster, acks, directory, history=None, overrides=()):
+        self.history, self.overrides = history or History(COMPACTED_TOPICS), dict(overrides)
         self.events = directory / "load.events"
         self.clients, self.cluster, self.acks, self.dir = clients, cluster, acks, directory
         self.start("")
@@ -82,6 +86,7 @@ class Load:
                 "acks": self.acks,
                 "keys": 50,
                 **timing,
+                **self.overrides,
             }
             with open(self.dir / f"load-{client}.log", "ab") as log:
                 self.processes[client] = subprocess.Popen(

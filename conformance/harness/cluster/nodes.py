@@ -68,6 +68,8 @@ class Node:
         self.data = self.dir / "data"
         self.config = self.dir / "server.properties"
         self.port, self.controller_port = free_port(), free_port()
+        self.http_port = 0  # any free port
+        self.binary = None  # replaces the Ottla binary under test
         self.environment = ENVIRONMENT
         self.process = None
         self.is_up = False
@@ -78,7 +80,8 @@ class Node:
 
     def command(self):
         if self.kind == "ottla":
-            return [brokers.ottla_binary(), "start", "--config", self.config, "--http-port", "0"]
+            binary = self.binary or brokers.ottla_binary()
+            return [binary, "start", "--config", self.config, "--http-port", str(self.http_port)]
         return [*brokers.jvm_command("kafka.Kafka", heap="320m", level="INFO"), self.config]
 
     def lose_disk(self):

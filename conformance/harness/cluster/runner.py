@@ -55,7 +55,10 @@ def parse_args():
         "--seed", type=int, default=random.randrange(10_000), metavar="N", help="seed for the random faults"
     )
     parser.add_argument(
-        "--clients", metavar="NAMES", help=f"load clients, from {','.join(CLIENTS)} (default java, or all with --nodes)"
+        "--clients",
+        type=client_list,
+        metavar="NAMES",
+        help=f"load clients, from {','.join(CLIENTS)} (default java, or all with --nodes)",
     )
     parser.add_argument(
         "--acks",
@@ -67,7 +70,7 @@ def parse_args():
         "--keep", action="store_true", help="keep data and logs in target/conformance/run/PID even if the run passes"
     )
     options = parser.parse_args()
-    options.clients = options.clients.split(",") if options.clients else CLIENTS if options.nodes else ["java"]
+    options.clients = options.clients or (CLIENTS if options.nodes else ["java"])
     options.brokers, options.controllers = (
         (options.nodes or options.brokers).split(","),
         [] if options.nodes else options.controllers.split(","),
@@ -76,9 +79,13 @@ def parse_args():
         parser.error("--controllers takes a list of kafka and ottla, for example ottla,kafka,kafka")
     if len(options.brokers) != 3 or set(options.brokers) - {"kafka", "ottla"}:
         parser.error("--brokers and --nodes take three entries, each kafka or ottla, for example kafka,ottla,ottla")
-    if set(options.clients) - set(CLIENTS):
-        parser.error(f"--clients takes one or more of {','.join(CLIENTS)}")
     return options
+
+
+def client_list(text):
+    if set(text.split(",")) - set(CLIENTS):
+        raise argparse.ArgumentTypeError(f"choose one or more of {','.join(CLIENTS)}")
+    return text.split(",")
 
 
 class Runner(Driver):
@@ -112,8 +119,11 @@ class Runner(Driver):
             )
         self.start_load()
 
+    def create_load(self):
+        return Load(self.options.clients, self.cluster, self.options.acks, self.dir)
+
     def start_load(self):
-        self.load = Load(self.options.clients, self.cluster, self.options.acks, self.dir)
+        self.load = self.create_load()
         self.wait_for_records("before the first fault")
         self.wait(self.cluster.check_balanced, "before the first fault")
         self.log(f"{', '.join(map(str, self.cluster.nodes))} are ready")
@@ -162,12 +172,7 @@ class Runner(Driver):
         violations = history.violations() + self.check_with_tools()
         for node in [*self.cluster.brokers, *self.cluster.controllers]:
             node.stop()
-        names = {
-            path.name
-            for node in self.cluster.brokers
-            for path in node.data.glob("*-[0-9]*")
-            if path.name != "__cluster_metadata-0"
-        }
+        names = self.compared_partitions()
         for name in sorted(names):
             compare = replicas.compare_compacted if name.startswith("compacted-") else replicas.compare
             violations += compare(name, self.cluster.brokers)
@@ -184,6 +189,11 @@ class Runner(Driver):
             f"{len(names)} partitions compared"
         )
         return violations
+
+    def compared_partitions(self):
+        """Returns the partitions whose replicas must match."""
+        names = {path.name for node in self.cluster.brokers for path in node.data.glob("*-[0-9]*")}
+        return names - {"__cluster_metadata-0"}
 
     def check_with_tools(self):
         """Uses Kafka's tools to check that all replicas are in sync, every broker is a leader, and no group lags."""
@@ -224,8 +234,8 @@ def main():
     return 0 if runner.run(options.keep) else 1
 
 
-def entry():
+def entry(command=main):
     try:
-        sys.exit(main())
+        sys.exit(command())
     except HarnessError as error:
         sys.exit(f"conformance: {error}")

@@ -15,8 +15,9 @@ class Relay(socketserver.ThreadingTCPServer):
     daemon_threads = True
     block_on_close = False
 
-    def __init__(self, target_port):
-        self.port, self.target_port, self.closed_by = free_port(), target_port, []
+    def __init__(self, target_port, port=None):
+        self.port, self.closed_by = port or free_port(), []
+        self.target_host, self.target_port = "127.0.0.1", target_port
         super().__init__(("127.0.0.1", self.port), Forwarder)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -27,7 +28,8 @@ class Relay(socketserver.ThreadingTCPServer):
 
 class Forwarder(socketserver.BaseRequestHandler):
     def handle(self):
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.server.target_port)) as broker:
+        target = self.server.target_host, self.server.target_port
+        with contextlib.suppress(OSError), socket.create_connection(target) as broker:
             ended = forward(self.request, broker)
             self.server.closed_by.append("broker" if ended is broker else "client")
 

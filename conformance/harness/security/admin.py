@@ -74,7 +74,7 @@ ACL_FILTERS = {
     "operation DESCRIBE": {"operation": grants.OPERATIONS["describe"]},
     "denials": {"permissionType": grants.DENY},
     "wildcard principal": {"principalFilter": "User:*"},
-    "principal without a type": {"principalFilter": "nobody"},
+    "principal without a type": {"principalFilter": "stranger"},
 }
 
 

@@ -44,7 +44,7 @@ def filter_of(entry):
 
 def user_of(grants):
     """Returns the user who has `grants`: words of the form [!]TYPE:OPERATION[,OPERATION...][@SCOPE]. `!` denies."""
-    return grants.translate(str.maketrans({" ": "__", ":": "_", ",": "_", "@": "_", "!": "no_"})) or "nobody"
+    return grants.translate(str.maketrans({" ": "__", ":": "_", ",": "_", "@": "_", "!": "no_"})) or "stranger"
 
 
 def acls_of(grants):

@@ -14,7 +14,7 @@ METADATA_LOG = {"topics": [{"topicName": "__cluster_metadata", "partitions": [{"
 VOTER = {**OTHER_CLUSTER, "voterId": ABSENT_NODE, "voterDirectoryId": ABSENT_ID}
 ENDPOINTS = {"listeners": [{"name": "CONTROLLER", "host": "localhost", "port": 1}]}
 BROKER_ID = {"brokerId": ABSENT_NODE, "brokerEpoch": 1}
-SOME_ACL = grants.acl("somebody", "topic", "matrix", "read")
+SOME_ACL = grants.acl("third-party", "topic", "matrix", "read")
 UNREGISTER_BROKER = 64
 
 

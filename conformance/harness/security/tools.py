@@ -45,8 +45,8 @@ def acls(s):
         "--list --topic tool.a",
     ):
         run(s, f"kafka-acls {arguments}")
-    run(s, "kafka-acls --list", "nobody")
-    run(s, "kafka-acls --add --allow-principal User:nobody --operation All --cluster", "nobody")
+    run(s, "kafka-acls --list", "stranger")
+    run(s, "kafka-acls --add --allow-principal User:stranger --operation All --cluster", "stranger")
 
 
 def scram_users(s):
@@ -78,7 +78,7 @@ def quotas(s):
         run(s, f"kafka-configs {entity} --alter --delete-config {re.sub('=[^,]*', '', values)}")
     run(s, "kafka-configs --entity-type ips --describe")
     run(s, "kafka-configs --user erin --alter --add-config producer_byte_rate=-1")
-    run(s, "kafka-configs --user erin --alter --add-config producer_byte_rate=1", "nobody")
+    run(s, "kafka-configs --user erin --alter --add-config producer_byte_rate=1", "stranger")
 
 
 CASES = {"kafka-acls": acls, "kafka-configs-scram": scram_users, "kafka-configs-quotas": quotas}

@@ -26,6 +26,7 @@ type plan struct {
 	Keys      int
 	PauseMs   int `json:"pause_ms"`
 	TimeoutMs int `json:"timeout_ms"`
+	Churn     *churn
 }
 
 // These channels are closed to stop the producers and the consumers.
@@ -79,6 +80,11 @@ func main() {
 		for group, protocol := range p.Groups {
 			readers.Go(func() { consume(&p, group, protocol, group+"."+name) })
 		}
+	}
+	if p.Churn != nil {
+		producers.Go(func() { transact(&p) })
+		producers.Go(func() { useTemporaryTopics(&p) })
+		readers.Go(func() { readTransactions(&p) })
 	}
 	if p.Watches {
 		for group := range p.Groups {

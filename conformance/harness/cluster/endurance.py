@@ -1,0 +1,203 @@
+"""The `conformance/endurance` command: a long run of mixed load with faults, which looks for leaks.
+
+The franz-go load client prints these events in addition to those in load.py:
+
+    transaction NUMBER OUTCOME    A transaction that wrote its number to every partition has ended. OUTCOME is
+                                  `committed`, `aborted`, or `unknown` if the commit failed.
+    visible NUMBER PARTITION      A read_committed consumer has read that number.
+    temporary                     A topic was created, written, consumed by a new group, and deleted.
+"""
+
+import argparse
+import collections
+import os
+import random
+import socket
+import struct
+import sys
+import threading
+import time
+import urllib.request
+
+from .. import install, topics
+from ..paths import WORK_DIR, free_port
+from . import faults, usage
+from .history import History
+from .load import COMPACTED_TOPICS, TOPICS, Load
+from .network import Network
+from .nodes import Cluster
+from .runner import Runner, client_list
+
+DESCRIPTION = """Runs mixed load with faults on three Ottla nodes, and checks for data loss and for leaks.
+
+The first node is never restarted. Its memory, file descriptors and disk space must not grow after a warm-up."""
+TRANSACTIONS = {"topic": "transactions", "partitions": 3}
+TRANSACTION_TOPIC_CONFIGS = [f"segment.bytes={usage.MIB}", f"retention.bytes={2 * usage.MIB}"]
+PLAN = {"pause_ms": 200, "burst": 1, "churn": TRANSACTIONS}
+# State that is meant to expire does so within the warm-up, so that any growth afterwards is a leak.
+SETTINGS = {
+    "log.retention.check.interval.ms": 2000,
+    "log.segment.delete.delay.ms": 1000,
+    "offsets.retention.check.interval.ms": 5000,
+    "offsets.topic.segment.bytes": usage.MIB,
+    "producer.id.expiration.ms": 60_000,
+    "transaction.state.log.num.partitions": 3,
+    "transaction.state.log.segment.bytes": usage.MIB,
+    "transactional.id.expiration.ms": 60_000,
+}
+WARMUP_FRACTION = 0.25
+# In a shorter run, caches and segments are still filling up after the warm-up.
+MIN_MINUTES_FOR_LEAKS = 30
+FAULT_INTERVAL_SECONDS = 15
+RESTARTS = [faults.stop, faults.kill, faults.kill_and_restart]
+HTTP_PATHS = ["/metrics", "/readyz", "/api/v1/groups"]
+
+
+def parse_args():
+    parser = argparse.ArgumentParser(
+        prog="conformance/endurance", description=DESCRIPTION, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("--minutes", type=float, default=60, metavar="N", help="length of the run (default 60)")
+    parser.add_argument(
+        "--seed", type=int, default=random.randrange(10_000), metavar="N", help="seed for the random faults"
+    )
+    parser.add_argument(
+        "--clients", type=client_list, default=[], metavar="NAMES", help="load clients in addition to franz-go"
+    )
+    parser.add_argument("--keep", action="store_true", help="keep data, logs and samples even if the run passes")
+    parser.set_defaults(acks="all")
+    options = parser.parse_args()
+    if options.minutes <= 0 or sys.platform != "linux":
+        parser.error("this test needs Linux and a positive number of minutes")
+    options.clients = list(dict.fromkeys(["franz-go", *options.clients]))
+    return options
+
+
+class ChurnHistory(History):
+    """Also checks that transactions are atomic, and that the committed ones are read exactly once."""
+
+    def __init__(self):
+        super().__init__(COMPACTED_TOPICS)
+        self.outcomes = {}  # transaction -> outcome
+        self.visible = collections.defaultdict(list)  # transaction -> the partitions in which it was read
+        self.last_committed = None
+
+    def on_transaction(self, number, outcome):
+        self.outcomes[number] = outcome
+        self.counts[f"{outcome} transactions"] += 1
+        if outcome == "committed":
+            self.last_committed = number
+
+    def on_visible(self, number, partition):
+        self.visible[number].append(int(partition))
+
+    def on_temporary(self):
+        """Only the count of these events is used."""
+
+    def lagging_groups(self, groups):
+        is_behind = len(self.visible.get(self.last_committed, [])) < TRANSACTIONS["partitions"]
+        return super().lagging_groups(groups) + ["the transactions' reader"] * is_behind
+
+    def check(self):
+        super().check()
+        everywhere = list(range(TRANSACTIONS["partitions"]))
+        allowed = {"committed": [everywhere], "aborted": [[]], "unknown": [everywhere, []]}
+        for number, outcome in self.outcomes.items():
+            # The reader stops after the last committed transaction, possibly within a later one.
+            is_cut_off = outcome == "unknown" and int(number) > int(self.last_committed)
+            if (partitions := sorted(self.visible[number])) not in allowed[outcome] and not is_cut_off:
+                text = f"transaction {number} ({outcome}) was read in partitions {partitions}"
+                self.add_violation(outcome, TRANSACTIONS["topic"], text)
+
+
+class Endurance(Runner):
+    def __init__(self, options, directory):
+        network = Network()
+        super().__init__(options, directory, Cluster(directory, [], ["ottla"] * 3, network, SETTINGS), network)
+        for node in self.cluster.nodes:
+            node.http_port = free_port()
+        self.survivor = self.cluster.nodes[0]
+        self.visits, self.is_over = 0, threading.Event()
+
+    def test(self):
+        self.start()
+        samples = usage.Usage(self.survivor, ["plain", "flushed"], self.dir / "usage.csv")
+        threading.Thread(target=self.visit_nodes, daemon=True).start()
+        rng, seconds = random.Random(self.options.seed), 60 * self.options.minutes
+        while time.monotonic() - samples.start_time < seconds:
+            node = rng.choice(self.cluster.nodes)
+            fault = faults.pause if node is self.survivor else rng.choice([faults.pause, *RESTARTS])
+            self.inject(fault, node, self.cluster.check_in_sync)
+            for _ in range(FAULT_INTERVAL_SECONDS):
+                self.idle(1)
+                samples.sample()
+        self.is_over.set()
+        self.wait(self.cluster.check_balanced, "after the last fault")
+        leaks = self.check_usage(samples.medians(WARMUP_FRACTION * seconds))
+        return leaks + self.finish() + self.check_coverage()
+
+    def create_load(self):
+        layout = ["--partitions", TRANSACTIONS["partitions"], "--replication-factor", 3]
+        configs = [part for config in TRANSACTION_TOPIC_CONFIGS for part in ("--config", config)]
+        self.tool("kafka-topics", "--create", "--topic", TRANSACTIONS["topic"], *layout, *configs)
+        return Load(self.options.clients, self.cluster, "all", self.dir, ChurnHistory(), PLAN)
+
+    def compared_partitions(self):
+        """Each replica applies retention and compaction to the other topics at its own pace."""
+        return {f"{topic}-{index}" for topic, count in TOPICS.items() for index in range(count)}
+
+    def idle(self, seconds):
+        end = time.monotonic() + seconds
+        self.wait(lambda: time.monotonic() < end, "between faults")
+
+    def visit_nodes(self):
+        while not self.is_over.wait(1):
+            for node in self.cluster.nodes:
+                try:
+                    visit(node)
+                    self.visits += node is self.survivor
+                except (OSError, struct.error):
+                    continue  # the node is down or not ready
+
+    def check_usage(self, medians):
+        leaks = []
+        for name, values in medians.items():
+            text = f"{name} of {self.survivor} after the warm-up: {', '.join(f'{value:.1f}' for value in values)}"
+            self.log(text)
+            if usage.has_grown(name, values):
+                leaks.append(f"growing {text}; see usage.csv")
+        if self.options.minutes < MIN_MINUTES_FOR_LEAKS:
+            self.log(f"growth is not checked in runs of less than {MIN_MINUTES_FOR_LEAKS} minutes")
+            return []
+        return leaks
+
+    def check_coverage(self):
+        """A part of the load that stalls cannot reveal a leak, so each must succeed every ten seconds on average."""
+        events = self.load.history.counts
+        counts = {
+            "committed transactions": events["committed transactions"],
+            "aborted transactions": events["aborted transactions"],
+            "temporary topics": events["temporary"],
+            "scrapes": self.visits,
+        }
+        self.log(", ".join(f"{count} {name}" for name, count in counts.items()))
+        return [f"only {count} {name}" for name, count in counts.items() if count < self.options.minutes * 6]
+
+
+def visit(node):
+    """Opens short-lived connections, of which one ends within a request, and scrapes the HTTP endpoints."""
+    for _ in range(5):
+        topics.metadata(node.host, node.port)
+    with socket.create_connection((node.host, node.port), timeout=5) as connection:
+        connection.sendall(struct.pack(">ihh", 1 << 16, topics.METADATA, 1))
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    for path in HTTP_PATHS:
+        with opener.open(f"http://{node.host}:{node.http_port}{path}", timeout=5) as response:
+            response.read()
+
+
+def main():
+    options = parse_args()
+    install.install([*options.clients, "java"])
+    print(f"repeat these faults with --seed {options.seed}", flush=True)
+    return 0 if Endurance(options, WORK_DIR / "run" / str(os.getpid())).run(options.keep) else 1

@@ -1,0 +1,1 @@
+"""Tests of the container image, the Compose file, the systemd unit and the Helm chart."""

@@ -1,0 +1,116 @@
+"""The cases that need no Kubernetes."""
+
+import json
+import re
+import shlex
+
+from ..brokers import new_cluster_id
+from ..paths import ROOT, run
+from ..secure.relay import Relay
+from ..topics import wait_until
+from .containers import DEPLOY_DIR, TIMEOUT, Container, expect
+from .load import Client
+
+# The command that docs/deploying.md gives for a rolling restart.
+WAIT_FOR_READY = ["curl", "-fsS", "--retry", 600, "--retry-delay", 1, "--retry-all-errors"]
+# systemd's exposure score for the unit, in tenths. An unrestricted service has 96.
+MAX_EXPOSURE = 20
+
+
+def workflows(_runtime):
+    run("actionlint", *(ROOT / ".github" / "workflows").glob("*.yml"))
+
+
+def image(runtime):
+    """Runs the image's default command, with the directory that the image provides for data."""
+    expect(runtime.uid != 0, "the image runs as root")
+    version = run("buildah", "run", runtime.working_container, "--", *runtime.image["Entrypoint"], "--version")
+    expect(version.startswith("ottla "), f"buildah run printed {version}")
+    # Docker initializes a new volume with the image's content and owner.
+    (path,) = runtime.image["Volumes"]
+    run("cp", "-a", f"{runtime.root}{path}", runtime.dir / "volume")
+    node = Container(runtime, "node", runtime.image["Cmd"], mounts={path: runtime.dir / "volume"}).start()
+    wait_until(node.is_ready, lambda: "the node is not ready")
+    with Client(runtime, f"{node.address}:9092").producing():
+        wait_until(lambda: node.get("/subjects", port=8081)[0] == 200, lambda: "the schema registry does not respond")
+    node.stop()
+
+
+def compose(runtime):
+    """Clients use the published ports. A stopped service has no DNS name."""
+    config = run("docker-compose", "--file", DEPLOY_DIR / "compose" / "compose.yaml", "config", "--format", "json")
+    services, nodes = json.loads(config)["services"], {}
+    relays = {name: publish(runtime, service["ports"]) for name, service in services.items()}
+
+    def update_hosts():
+        runtime.set_hosts([(node.address, name) for name, node in nodes.items()])
+
+    def start(name):
+        service = services[name]
+        mounts = {volume["target"]: runtime.volume(volume["source"]) for volume in service["volumes"]}
+        nodes[name] = Container(runtime, name, service["command"], service["environment"], mounts)
+        for relay in relays[name].values():
+            relay.target_host = nodes[name].address
+        update_hosts()
+        nodes[name].start()
+
+    def wait_for_ready(name):
+        run(*WAIT_FOR_READY, "--noproxy", "*", f"localhost:{relays[name][9080].port}/readyz", timeout=TIMEOUT)
+
+    for name in services:
+        start(name)
+    for name in services:
+        wait_for_ready(name)
+    with Client(runtime, ",".join(f"localhost:{ports[9094].port}" for ports in relays.values())).producing():
+        for name in services:
+            nodes.pop(name).stop()
+            update_hosts()
+            for other in nodes.values():
+                other.execute(*services[other.name]["healthcheck"]["test"][2:])
+                expect(other.is_ready(), f"{other.name} is not ready while {name} is down")
+            start(name)
+            wait_for_ready(name)
+    Client(runtime, "ottla-1:9092").run("cluster", "health")
+
+
+def publish(runtime, ports):
+    """Returns a relay for each published port, by its port in the container."""
+    relays = {port["target"]: Relay(port["target"], int(port["published"])) for port in ports}
+    for relay in relays.values():
+        runtime.cleanup.callback(relay.close)
+    return relays
+
+
+def systemd(runtime):
+    """Validates the unit. Then runs its command with the sample configuration, in containers instead of systemd."""
+    text = (DEPLOY_DIR / "systemd" / "ottla.service").read_text()
+    program, *args = shlex.split(re.search("^ExecStart=(.*)", text, re.MULTILINE)[1])
+    unit = runtime.dir / "ottla.service"
+    unit.write_text(text.replace(program, f"{runtime.root}{program}"))
+    # A misspelled directive causes only a warning.
+    warnings = run("systemd-analyze", "verify", unit)
+    expect(not warnings, warnings)
+    run("systemd-analyze", "security", "--offline=true", f"--threshold={MAX_EXPOSURE}", unit)
+
+    sample = (DEPLOY_DIR / "systemd" / "server.properties").read_text()
+    sample = sample.replace("ottla.cluster.id=", f"ottla.cluster.id={new_cluster_id()}")
+    nodes = []
+    for number in (1, 2, 3):
+        name = f"node-{number}"
+        config = runtime.volume(f"{name}-config")
+        own = sample.replace("node.id=1", f"node.id={number}").replace("//node-1", f"//{name}")
+        (config / "server.properties").write_text(own)
+        nodes.append(
+            Container(runtime, name, args, mounts={"/etc/ottla": config, "/var/lib/ottla": runtime.volume(name)})
+        )
+    runtime.set_hosts([(node.address, node.name) for node in nodes])
+    for node in nodes:
+        node.start()
+    wait_until(lambda: all(node.is_ready() for node in nodes), lambda: "a node is not ready")
+    with Client(runtime, "node-1:9092,node-2:9092").producing():
+        for node in nodes:
+            node.stop()
+            wait_until(node.start().is_ready, lambda: "a restarted node is not ready")
+
+
+CASES = {"workflows": workflows, "image": image, "compose": compose, "systemd": systemd}

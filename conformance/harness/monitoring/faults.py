@@ -1,0 +1,103 @@
+"""The faults, and the alerts that each must cause. A fault is a context manager that repairs it on exit."""
+
+import contextlib
+import dataclasses
+import resource
+import signal
+from collections.abc import Callable
+
+from .nodes import TOPIC, scrape, second_log_dir
+
+
+@contextlib.contextmanager
+def killed(*nodes):
+    for node in nodes:
+        node.kill()
+    yield
+    for node in nodes:
+        node.start()
+
+
+def kill_one(cluster):
+    return killed(cluster.nodes[0])
+
+
+def kill_two(cluster):
+    """Leaves only a follower of the quorum, which has to notice by itself that its leader is gone."""
+    survivor = next(node for node in cluster.nodes if "\nottla_controller_active 0" in scrape(node))
+    return killed(*(node for node in cluster.nodes if node is not survivor))
+
+
+@contextlib.contextmanager
+def unavailable_partitions(cluster):
+    """Kills a node that holds the only replica of some partitions, and that others need for their minimum ISR."""
+    cluster.ottla("topic", "create", "unreplicated", "-p", 3, "-r", 1)
+    cluster.ottla("topic", "create", "strict", "-p", 3, "-r", 3, "--set", "min.insync.replicas=3")
+    with killed(cluster.nodes[2]):
+        yield
+    cluster.await_recovery()
+    for topic in ("unreplicated", "strict"):
+        cluster.ottla("topic", "delete", topic, "--yes")
+
+
+@contextlib.contextmanager
+def stalled_consumer(cluster):
+    cluster.clients["consumer"].send_signal(signal.SIGSTOP)
+    yield
+    cluster.clients["consumer"].send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def old_backlog(cluster):
+    """Creates a group whose next record is two hours old."""
+    cluster.ottla("topic", "create", "backlog", "-p", 1, "-r", 3)
+    cluster.ottla("produce", "backlog", "--timestamp=-2h", "old")
+    cluster.ottla("group", "seek", "audit", "--create", "--topic", "backlog", "--to", "@earliest", "--yes")
+    yield
+    cluster.ottla("group", "seek", "audit", "--to", "@latest", "--yes")
+
+
+@contextlib.contextmanager
+def full_disk(cluster):
+    """Sets a node's file size limit to 0. The node treats the resulting EFBIG like ENOSPC."""
+    pid = cluster.nodes[1].process.pid
+    limits = resource.prlimit(pid, resource.RLIMIT_FSIZE)
+    resource.prlimit(pid, resource.RLIMIT_FSIZE, (0, limits[1]))
+    yield
+    resource.prlimit(pid, resource.RLIMIT_FSIZE, limits)
+
+
+@contextlib.contextmanager
+def failed_log_dir(cluster):
+    """Replaces a log directory with a file. The node gets an I/O error when it next creates a log there."""
+    node = cluster.nodes[2]
+    log_dir, moved = second_log_dir(node), node.dir / "moved"
+    log_dir.rename(moved)
+    log_dir.touch()
+    cluster.ottla("topic", "create", f"{TOPIC}-2", "-p", 6, "-r", 3)
+    yield
+    node.stop()
+    log_dir.unlink()
+    moved.rename(log_dir)
+    node.start()
+
+
+@dataclasses.dataclass
+class Case:
+    fault: Callable
+    alerts: set[str]
+    # If false, no critical alert may fire other than those in `alerts`.
+    is_outage: bool = False
+
+
+CASES = {
+    "kill-one": Case(kill_one, {"OttlaNodeDown", "OttlaBrokerFenced", "OttlaUnderReplicated"}),
+    "kill-two": Case(kill_two, {"OttlaNodeDown", "OttlaNoController", "OttlaControllerUnreachable"}, is_outage=True),
+    "unavailable-partitions": Case(unavailable_partitions, {"OttlaLeaderless", "OttlaUnderMinIsr"}, is_outage=True),
+    "stalled-consumer": Case(stalled_consumer, {"OttlaGroupStalled"}),
+    "old-backlog": Case(old_backlog, {"OttlaGroupBehind"}),
+    "full-disk": Case(full_disk, {"OttlaLogDirFull", "OttlaUnderReplicated"}, is_outage=True),
+    "failed-log-dir": Case(failed_log_dir, {"OttlaLogDirFailed", "OttlaUnderReplicated"}, is_outage=True),
+}
+if not hasattr(resource, "prlimit"):  # only Linux can change the limits of another process
+    del CASES["full-disk"]

@@ -1,0 +1,119 @@
+"""The monitored nodes: a cluster with a producer and a consumer, and a separate node that runs with `--secure`."""
+
+import subprocess
+
+from .. import brokers
+from ..cluster import nodes
+from ..paths import free_port, run
+from ..replicated import Loopback
+from ..topics import wait_until
+from .prometheus import HTTP
+
+TOPIC, GROUP = "orders", "billing"
+SETTINGS = {
+    "controller.quorum.election.timeout.ms": 500,
+    "ottla.group.lag.interval.ms": 1000,
+    "ottla.registry.listener": "127.0.0.1:0",
+}
+
+
+class IgnoringFileSizeSignal(Loopback):
+    """Starts nodes with SIGXFSZ ignored, so that a write beyond the file size limit fails instead of killing them."""
+
+    def wrap_command(self, _number, command):
+        return ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh", *command]
+
+
+class MonitoredCluster(nodes.Cluster):
+    """Three combined nodes. Each has a fixed HTTP port, and a second log directory that can fail on its own."""
+
+    def __init__(self, directory):
+        super().__init__(directory, [], ["ottla"] * 3, IgnoringFileSizeSignal(), SETTINGS)
+        self.dir, self.clients = directory, {}
+        # With the short timeouts, a busy machine could fence a healthy node and so cause an alert.
+        self.uses_short_timeouts = False
+        for node in self.nodes:
+            node.http_port = free_port()
+            self.overrides["log.dirs"] = f"{node.data},{second_log_dir(node)}"
+            self.configure(node)
+
+    def start(self):
+        for node in self.nodes:
+            node.start()
+        self.await_recovery()
+        # The flushes give the dashboard's flush latency some data.
+        self.ottla("topic", "create", TOPIC, "-p", 6, "-r", 3, "--set", "flush.messages=100")
+        self.start_load()
+
+    def await_recovery(self):
+        def problem():
+            for node in self.nodes:
+                node.check()
+            return self.check_balanced()
+
+        wait_until(lambda: not problem(), problem)
+
+    def start_load(self):
+        """Starts the clients that are not running. A client may give up during an outage."""
+        commands = {
+            "producer": ["bench", "produce", TOPIC, "--rate", 50, "--size", "1KiB"],
+            # The consumer must commit several times within a shortened range window.
+            "consumer": ["consume", TOPIC, "--group", GROUP, "--format", "", "-X", "auto.commit.interval.ms=500"],
+        }
+        for name, args in commands.items():
+            if name not in self.clients or self.clients[name].poll() is not None:
+                self.clients[name] = spawn(self.command(*args), self.dir / f"{name}.log")
+
+    def command(self, *args):
+        return [str(part) for part in (brokers.ottla_binary(), *args, "--bootstrap", self.bootstrap)]
+
+    def ottla(self, *args):
+        return run(*self.command(*args), env=nodes.ENVIRONMENT, stdin=subprocess.DEVNULL)
+
+    def kill_all(self):
+        for client in self.clients.values():
+            client.kill()
+            client.wait()
+        super().kill_all()
+
+
+class SecureNode:
+    """A node with TLS, logins and ACLs, and a user for Prometheus that is set up as in docs/monitoring.md."""
+
+    def __init__(self, directory):
+        self.dir, self.http_port = directory / "secure", free_port()
+        self.security_dir = self.dir / "data" / "security"
+        self.process = None
+
+    def start(self):
+        self.dir.mkdir()
+        # `--secure` saves the admin's profile and selects it. Keep that apart from the user's own profiles.
+        environment = {**nodes.ENVIRONMENT, "XDG_CONFIG_HOME": str(self.dir)}
+        ottla, ready_file = brokers.ottla_binary(), self.dir / "ready.json"
+        ports = ["--port", str(free_port()), "--http-port", str(self.http_port), "--no-registry"]
+        command = [ottla, "start", "--secure", "--data", self.dir / "data", "--ready-file", ready_file, *ports]
+        self.process = spawn(command, self.dir / "node.log", environment)
+        wait_until(ready_file.exists, lambda: "the secured node is not ready")
+        password = self.security_dir / "password"
+        password.write_text(brokers.new_cluster_id())
+        run(ottla, "user", "create", "prometheus", "--password-stdin", input=password.read_text(), env=environment)
+        run(ottla, "acl", "add", "--principal", "prometheus", "--cluster", "--operation", "describe", env=environment)
+
+    def kill(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+
+def scrape(node):
+    with HTTP.open(f"http://{node.host}:{node.http_port}/metrics", timeout=30) as response:
+        return response.read().decode()
+
+
+def second_log_dir(node):
+    return node.dir / "data-2"
+
+
+def spawn(command, log_path, environment=nodes.ENVIRONMENT):
+    with open(log_path, "ab") as log:
+        return subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=environment)
