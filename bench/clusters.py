@@ -1,6 +1,7 @@
 """Three-node clusters for the throughput and latency benchmarks. CPU and memory are summed over the nodes."""
 
 import base64
+import re
 import struct
 import time
 import uuid
@@ -22,6 +23,8 @@ class Cluster:
     """Every node is both a broker and a controller."""
 
     node_class = None
+    # Patterns for log lines. Only the new controller logs an election, with its epoch. Every node logs a fencing.
+    election_pattern = fencing_pattern = None
 
     def __init__(self, settings=None):
         ports = [brokers.free_port() for _ in range(SIZE)]
@@ -68,6 +71,28 @@ class Cluster:
     def create_topic(self, topic, partitions=6, **configs):
         self.nodes[0].create_topic(topic, partitions, replicas=SIZE, **configs)
 
+    def create_topic_led_by(self, leader, topic, partitions):
+        """Creates a topic with `leader` as the preferred leader of every partition."""
+        ids = [node.settings["node.id"] for node in sorted(self.nodes, key=lambda node: node is not leader)]
+        assigned = b"".join(struct.pack(f">ii{SIZE}i", partition, SIZE, *ids) for partition in range(partitions))
+        body = struct.pack(">i", 1) + brokers.string(topic) + struct.pack(">ihi", -1, -1, partitions) + assigned
+        with brokers.Connection(self.port) as connection:
+            response = connection.call(19, 2, body + struct.pack(">ii?", 0, 30000, False))
+        if code := struct.unpack(">h", response[10 + len(topic) : 12 + len(topic)])[0]:
+            raise SystemExit(f"creating {topic} failed with error {code}")
+
+    def elections(self):
+        """Returns {epoch: node} for every controller election in the nodes' logs."""
+        return {int(epoch): node for node in self.nodes for epoch in search_log(node, self.election_pattern)}
+
+    def controller(self):
+        """Returns the node that won the last election."""
+        return max(self.elections().items())[1]
+
+    def fencings(self, node):
+        """Returns how often a broker was fenced. `node` must not have restarted, which would repeat log lines."""
+        return len(search_log(node, self.fencing_pattern))
+
     def delete_topics(self):
         topics = self.nodes[0].topics
         self.nodes[0].delete_topics()
@@ -88,6 +113,10 @@ class Cluster:
         cls.node_class.prepare()
 
 
+def search_log(node, pattern):
+    return re.findall(pattern, (node.dir / "log.txt").read_text(errors="replace"))
+
+
 def lists_all_nodes(port):
     try:
         with brokers.Connection(port) as connection:
@@ -98,10 +127,14 @@ def lists_all_nodes(port):
 
 class Ottla(Cluster):
     name, node_class = "ottla-3", brokers.Ottla
+    election_pattern = r"ctrl\.elected .* epoch=(\d+)"
+    fencing_pattern = r"broker\.fenced "
 
 
 class Kafka(Cluster):
     name, node_class = "kafka-3", brokers.Kafka
+    election_pattern = r"Becoming the active controller at epoch (\d+)"
+    fencing_pattern = r"Replayed BrokerRegistrationChangeRecord .* fenced=1,"
 
 
 KINDS = {kind.name: kind for kind in (Ottla, Kafka)}

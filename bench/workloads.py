@@ -28,6 +28,10 @@ def build_rdk():
     brokers.run("cc", "-O2", "-Wall", "-o", WORK_DIR / "rdk", CLIENTS_DIR / "c" / "rdk.c", "-lrdkafka")
 
 
+def build_load():
+    brokers.run("go", "build", "-o", WORK_DIR / "load", ".", cwd=CLIENTS_DIR / "go")
+
+
 def client(*command, timeout=240):
     process = subprocess.run([str(c) for c in command], capture_output=True, text=True, timeout=timeout)
     if process.returncode or not process.stdout.strip():

@@ -6,13 +6,14 @@
 //	load transactions -brokers B -topic T -partitions N -clients C -records R -seconds S -size BYTES
 //	load settle|settle-eager|settle-848 -brokers B -topic T -partitions N -clients C -pid BROKER
 //	load rest|commits|reload -brokers B -topic T -partitions N -groups G -inflight I -pid BROKER -seconds S
+//	load follow -brokers B
 //
 // In mode "tiny", each of C clients has I records in flight, without lingering. Latency runs from send to ack.
 //
 // Mode "e2e" is open loop. Latency runs from a record's intended send time to its consumption, so a stall counts
 // against every record that it delays.
 //
-// The other modes are described in transactions.go, rebalance.go and groups.go.
+// The other modes are described in transactions.go, rebalance.go, groups.go and follow.go.
 package main
 
 import (
@@ -39,7 +40,7 @@ type options struct {
 
 func main() {
 	if len(os.Args) < 2 {
-		fail(fmt.Errorf("usage: load tiny|e2e|transactions|settle|settle-eager|settle-848|rest|commits|reload [flags]"))
+		fail(fmt.Errorf("usage: load tiny|e2e|transactions|settle[-eager|-848]|rest|commits|reload|follow [flags]"))
 	}
 	var o options
 	flags := flag.NewFlagSet(os.Args[1], flag.ExitOnError)
@@ -76,6 +77,8 @@ func main() {
 		commits(o)
 	case "reload":
 		reload(o)
+	case "follow":
+		follow(o)
 	default:
 		fail(fmt.Errorf("unknown mode %q", os.Args[1]))
 	}
