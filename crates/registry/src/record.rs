@@ -95,7 +95,7 @@ pub(crate) enum Value {
     Mode(Mode),
     /// The version of a [`Key::DeleteSubject`], or the id of a [`Key::MaxId`].
     Number(i32),
-    /// The key says everything.
+    /// A non-null value whose content is ignored, because the key holds all the data.
     Present,
     /// A value that cannot be decoded, with the id of its schema if it has one.
     Unreadable {

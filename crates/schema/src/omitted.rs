@@ -1,11 +1,11 @@
 //! Stands in for Protobuf and JSON Schema in WebAssembly.
 //!
-//! The explorer uses only Avro, and every visitor of the static site would have to download the other two formats.
-//! Parsing them always fails, so no other method can be called.
+//! The explorer uses only Avro, so the other two formats are omitted to keep its download small. Their `parse` always
+//! fails, so no other method can be called.
 
 use crate::{Budget, Incompatibility, PayloadError, Reference, SchemaError, Strictness, TooComplex};
 
-/// Defines a type without values, which has `parse` and the given methods.
+/// Defines an uninhabited type with `parse` and the given methods.
 macro_rules! omitted_format {
     ($name:ident { $(fn $method:ident($($argument:ty),*) -> $result:ty;)* }) => {
         #[derive(Debug)]

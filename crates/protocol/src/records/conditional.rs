@@ -1,9 +1,9 @@
 //! Conditional appends, with which the schema registries of all nodes write to one partition without electing a writer.
 //!
 //! The leader accepts such a batch only if it would get the expected offset, and otherwise responds with
-//! OFFSET_OUT_OF_RANGE. As proposed in KIP-27, the condition travels in the batch's base offset, which the checksum does
-//! not cover. The field holds the expected offset plus one. Apache Kafka rejects any base offset other than 0, so a
-//! leader without this extension never appends the batch unconditionally.
+//! OFFSET_OUT_OF_RANGE. As proposed in KIP-27, the condition travels in the batch's base offset, which the checksum
+//! does not cover. The field holds the expected offset plus one. Apache Kafka rejects any base offset other than 0, so
+//! a leader without this extension never appends the batch unconditionally.
 
 use bytes::Bytes;
 

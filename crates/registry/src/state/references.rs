@@ -23,7 +23,7 @@ impl State {
     /// Parses a schema of `context` with its references, which may be soft-deleted.
     ///
     /// # Errors
-    /// The reason why the text or one of its references is unusable, or the allowance is exhausted.
+    /// Fails if the schema text or one of its references is unusable, or if `allowance` is exhausted.
     pub(crate) fn parse(
         &self,
         context: &str,

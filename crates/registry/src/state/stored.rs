@@ -51,7 +51,7 @@ impl Version {
     /// Parses the schema.
     ///
     /// # Errors
-    /// The reason why the text or one of its references is unusable, or the allowance is exhausted.
+    /// Fails if the schema text or one of its references is unusable, or if `allowance` is exhausted.
     pub(crate) fn parse(&self, state: &State, allowance: &Allowance) -> Result<Schema, String> {
         state.parse(&self.subject.context, &self.schema.content, Strictness::Stored, allowance)
     }

@@ -19,7 +19,8 @@ pub struct ServerConfig {
     mechanisms: Vec<Mechanism>,
     max_session_ms: BTreeMap<Mechanism, i64>,
     pub(super) passwords: Passwords,
-    /// The error explains why a listener without OAUTHBEARER cannot check HTTP Bearer tokens either.
+    /// The settings for validating OAUTHBEARER and HTTP Bearer tokens. They may be missing or invalid only if
+    /// OAUTHBEARER is disabled. HTTP Bearer tokens are then rejected with this error.
     pub(super) tokens: Result<(JwksSource, TokenRules), SaslConfigError>,
 }
 
@@ -146,8 +147,8 @@ fn token_rules(properties: &Properties) -> Result<TokenRules, SaslConfigError> {
     })
 }
 
-/// Returns the expected issuer or audience. Without them, a token that the provider issued for another tenant or
-/// application would be accepted, so leaving one out must be explicit.
+/// Returns the expected issuer or audience. The property is required unless `allow.unverified.<claim>` is true, because
+/// skipping the check would accept tokens issued for another tenant or application.
 fn expected<'a>(properties: &'a Properties, claim: &str) -> Result<Option<Property<'a>>, SaslConfigError> {
     let expected = oauth_property(properties, &format!("expected.{claim}")).filter(|it| it.list().next().is_some());
     let waiver = oauth_property(properties, &format!("allow.unverified.{claim}"));

@@ -20,7 +20,7 @@ impl Readiness {
     /// Checks that the node serves clients, and that its replicas have rejoined their ISRs.
     ///
     /// # Errors
-    /// The reason. It names no topic, because the probe needs no login.
+    /// Fails if the node is not ready. The message names no topic, because the probe is unauthenticated.
     pub(super) async fn check(&self, driver: &Arc<Driver>) -> Result<(), &'static str> {
         if !driver.is_ready() {
             // Fencing removes the broker from the ISRs, so its replicas have to catch up again.

@@ -86,7 +86,7 @@ fn read(listener_type: ListenerType, frame: &Frame, has_permit: bool) -> Option<
 /// Decodes a frame and adds it to the connection's in-flight requests. `origin` has the client's principal.
 ///
 /// # Errors
-/// The reason why the connection must be closed.
+/// Fails if the request is malformed or unsupported. The caller must then close the connection.
 pub(super) fn decode(
     net: &Net,
     peer: &Arc<Peer>,

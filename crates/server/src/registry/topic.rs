@@ -90,7 +90,7 @@ impl Topic {
     /// Checks that the topic, which another program may have created, would not lose schemas.
     ///
     /// # Errors
-    /// What is wrong, and how to fix it.
+    /// Fails if the topic is misconfigured. The message explains how to fix it.
     pub(super) fn check(&self) -> Result<(), String> {
         let (name, Some((partitions, config))) = (self.name(), self.describe()) else { return Ok(()) };
         let policy = config.log.cleanup_policy;

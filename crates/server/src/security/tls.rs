@@ -42,7 +42,7 @@ impl ListenerTls {
     /// sets the timeout.
     ///
     /// # Errors
-    /// The reason, which has already been audited.
+    /// Fails if the handshake or the principal mapping fails. Audits the failure, unless the client disconnected.
     pub(crate) async fn accept(
         &self,
         socket: TcpStream,

@@ -7,7 +7,7 @@ use super::{BatchCursor, BatchInfo, Segment, SegmentState};
 use crate::error::{IoResultExt, into_fatal};
 
 impl Segment {
-    /// Returns the state that the segment would have without the batch that contains `offset` and all later batches.
+    /// Returns the state that the segment would have after truncation to the start of the batch that contains `offset`.
     ///
     /// # Errors
     /// Fails on an I/O error, or if a batch that may precede `offset` is corrupt.

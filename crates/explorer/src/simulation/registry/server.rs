@@ -1,8 +1,8 @@
 //! Drives the registry's state machine, as `ottla_server::registry` does in a real node (ADR 0014).
 //!
-//! For each call, it reads `_schemas` up to the high watermark, decides, and appends the decision's records on the
-//! condition that the log has not changed. If the outcome of the append is unknown, it starts over. That is safe,
-//! because every call is idempotent.
+//! For each call, the driver reads `_schemas` up to the high watermark and passes the request to the state machine. It
+//! appends any resulting records on the condition that the log has not changed. If the outcome of the append is
+//! unknown, it starts over. That is safe, because every call is idempotent.
 
 use std::collections::VecDeque;
 
@@ -58,7 +58,7 @@ struct PendingCall {
     call: Call,
     request: Request,
     arrives_us: u64,
-    /// The response to send if the append in flight succeeds, or once the state includes the appended records.
+    /// The response, held until the call's records have been appended and read back. Cleared if either step fails.
     response: Option<Response>,
 }
 
