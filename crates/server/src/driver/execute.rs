@@ -64,7 +64,7 @@ impl Driver {
                 reports.extend(self.execute_job(job));
             } else {
                 let driver = Arc::clone(self);
-                self.pools.for_job(&job).run(move || driver.step(driver.execute_job(job)));
+                self.pools.for_jobs([&job]).run(move || driver.step(driver.execute_job(job)));
             }
         }
     }
@@ -78,18 +78,22 @@ impl Driver {
         }
     }
 
-    /// Runs `first` on a pool thread, and then the log queue's further jobs until the queue is empty.
-    fn drain_on_pool(self: &Arc<Self>, log_queue: Arc<LogQueue>, first: VecDeque<DiskJob>) {
-        let pool = self.pools.for_job(first.front().expect("a log queue never returns an empty list of jobs"));
+    /// Runs `jobs` on a pool thread, and then the log queue's further jobs until the queue is empty. The log gives up
+    /// its thread whenever other tasks are waiting, so that a few busy logs cannot occupy the whole pool.
+    fn drain_on_pool(self: &Arc<Self>, log_queue: Arc<LogQueue>, mut jobs: VecDeque<DiskJob>) {
         let driver = Arc::clone(self);
-        pool.run(move || {
-            let mut next = Some(first);
-            while let Some(jobs) = next {
+        self.pools.for_jobs(&jobs).run(move || {
+            let pool = driver.pools.for_jobs(&jobs);
+            loop {
                 let reports: Vec<Input> = jobs.into_iter().filter_map(|job| driver.execute_job(job)).collect();
                 driver.step(reports);
-                next = driver.take_jobs(&log_queue);
+                driver.housekeeper.schedule_if_needed(&driver.storage);
+                let Some(next) = driver.take_jobs(&log_queue) else { return };
+                if pool.queued() > 0 || !std::ptr::eq(pool, driver.pools.for_jobs(&next)) {
+                    return driver.drain_on_pool(log_queue, next);
+                }
+                jobs = next;
             }
-            driver.housekeeper.schedule_if_needed(&driver.storage);
         });
     }
 

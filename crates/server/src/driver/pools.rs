@@ -5,7 +5,7 @@ use tokio::runtime::Handle;
 
 use super::Pool;
 
-/// The minimum size of the pool for slow disk jobs.
+/// The minimum size of the pools for slow disk jobs.
 const MIN_JOB_THREADS: usize = 8;
 /// More parallel flushes barely increase a disk's throughput.
 const FLUSH_THREADS: usize = 16;
@@ -15,7 +15,9 @@ const QUORUM_THREADS: usize = 2;
 /// All pools of a node.
 #[derive(Debug)]
 pub(super) struct Pools {
-    /// Runs disk jobs that are too slow for a network thread.
+    /// Runs the appends and reads that are too slow for a network thread.
+    records: Pool,
+    /// Runs all other disk jobs, such as opening or deleting thousands of logs.
     pub(super) jobs: Pool,
     /// Flushes partition logs.
     pub(super) flush: Pool,
@@ -39,6 +41,7 @@ impl Pools {
     pub(super) fn new(cores: usize, runtime: &Handle) -> Self {
         let pool = |name, limit| Pool::new(name, limit, runtime.clone());
         Self {
+            records: pool("records", MIN_JOB_THREADS.max(cores)),
             jobs: pool("jobs", MIN_JOB_THREADS.max(cores)),
             flush: pool("flush", FLUSH_THREADS),
             quorum: pool("quorum", QUORUM_THREADS),
@@ -50,19 +53,25 @@ impl Pools {
         }
     }
 
-    /// Returns the pool for a disk job that does not run inline.
-    pub(super) fn for_job(&self, job: &DiskJob) -> &Pool {
-        if matches!(job, DiskJob::Clean(_)) {
-            &self.cleaning
-        } else if job.ordering_key() == Some(LogId::METADATA) {
-            &self.quorum
-        } else {
-            &self.jobs
+    /// Returns the pool for consecutive disk jobs of one log that do not run inline.
+    pub(super) fn for_jobs<'a>(&self, jobs: impl IntoIterator<Item = &'a DiskJob>) -> &Pool {
+        let is_metadata = |job: &DiskJob| job.ordering_key() == Some(LogId::METADATA);
+        let is_traffic = |job: &DiskJob| {
+            matches!(
+                job,
+                DiskJob::Append(_) | DiskJob::Read(..) | DiskJob::Flush(..) | DiskJob::UpdateHighWatermark(..)
+            )
+        };
+        match jobs.into_iter().find(|job| is_metadata(job) || !is_traffic(job)) {
+            None => &self.records,
+            Some(job) if is_metadata(job) => &self.quorum,
+            Some(DiskJob::Clean(_)) => &self.cleaning,
+            Some(_) => &self.jobs,
         }
     }
 
-    pub(super) const fn all(&self) -> [&Pool; 8] {
-        let Self { jobs, flush, quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks } = self;
-        [jobs, flush, quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks]
+    pub(super) const fn all(&self) -> [&Pool; 9] {
+        let Self { records, jobs, flush, quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks } = self;
+        [records, jobs, flush, quorum, cleaning, metadata, light_checks, heavy_checks, schema_checks]
     }
 }

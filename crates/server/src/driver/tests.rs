@@ -141,6 +141,32 @@ async fn log_jobs_complete_in_order_and_flush_covers_earlier_appends() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn busy_logs_share_the_pool_with_other_logs() {
+    const LOGS: i32 = 100;
+    const MAX_JOBS: usize = 1_000_000;
+    let job = |log| Effect::Disk(DiskJob::AdvanceLogStart(log, Offset::ZERO));
+    let (done, finished) = channel();
+    let mut waiting: Vec<_> = (0..LOGS).map(|index| LogId { partition: PartitionId::new(index), ..LOG }).collect();
+    let mut jobs = 0;
+    // Each log gets a new job for each completed one, until all logs have had a turn.
+    let (driver, _) = drive(move |input, effects, _| match input {
+        Input::Start(_) => effects.extend(waiting.iter().copied().map(job)),
+        Input::Disk(DiskReport::LogStartAdvanced(log, _)) => {
+            waiting.retain(|it| it != log);
+            jobs += 1;
+            if waiting.is_empty() || jobs >= MAX_JOBS {
+                let _ = done.send(waiting.len());
+            } else {
+                effects.push(job(*log));
+            }
+        }
+        _ => {}
+    });
+    driver.step([Input::Start(StartupScan::default())]);
+    assert_eq!(finished.recv_timeout(TIMEOUT), Ok(0), "the number of starved logs");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn timer_fires_at_the_deadline() {
     let (driver, inputs) = drive(|input, _, deadline| match input {
         Input::Start(_) => *deadline = Some(Mono::from_micros(20_000)),
