@@ -233,7 +233,7 @@ fn fetch_is_fenced_if_leader_epoch_changes_during_its_disk_read() {
         ..Default::default()
     };
     let id = f.cluster.node.send(17, request);
-    let Some(DiskJob::Read(ticket, _)) = f.cluster.node.jobs.pop() else { panic!("the log has records") };
+    let Some(DiskJob::Read(ticket, ..)) = f.cluster.node.jobs.pop() else { panic!("the log has records") };
     assert_eq!(f.cluster.reassign("orders", Some(vec![1, 2])), 0);
     let records = Records::Memory(Bytes::from_static(b"batch"));
     let read = ReadSlice { records, next_offset: Offset::new(1), first_timestamp: None, aborted: vec![] };

@@ -141,7 +141,7 @@ impl Fetches {
             let ticket = cx.tickets.next();
             fetch.stage = Stage::Reading { slots: reads.slots, is_final };
             self.by_ticket.insert(ticket, id);
-            cx.effects.push(Effect::Disk(DiskJob::Read(ticket, reads.jobs)));
+            cx.effects.push(Effect::Disk(DiskJob::Read(ticket, reads.jobs, fetch.max_bytes)));
         } else if is_final || fetch.min_bytes == 0 {
             self.finish(id, replicas, cx);
         } else {

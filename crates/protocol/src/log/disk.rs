@@ -24,8 +24,9 @@ pub enum DiskJob {
     /// Make all records below the offset durable. Reported by [`DiskReport::Flushed`], with the offset actually
     /// flushed.
     Flush(LogId, Offset),
-    /// Read from logs. Reported by [`DiskReport::Read`].
-    Read(Ticket, Vec<LogRead>),
+    /// Read from logs in order, and skip the remaining reads once the results exceed the given number of bytes. Each
+    /// result counts only up to its read's `max_bytes`. Reported by [`DiskReport::Read`].
+    Read(Ticket, Vec<LogRead>, u64),
     /// Read a log's batches into memory, so that the core can replay an internal log. Reported by
     /// [`DiskReport::RecordsLoaded`].
     LoadRecords {
@@ -163,7 +164,7 @@ pub enum DiskReport {
     Appended(LogId, Result<AppendReport, StorageError>),
     /// Completes [`DiskJob::Flush`]. One report may cover several flushes.
     Flushed(LogId, Result<FlushReport, StorageError>),
-    /// Completes [`DiskJob::Read`], with one result per read, in order.
+    /// Completes [`DiskJob::Read`], with one result per read that was not skipped, in order.
     Read(Ticket, Vec<Result<ReadSlice, StorageError>>),
     /// Completes [`DiskJob::LoadRecords`] with whole batches. Empty at the end of the log.
     RecordsLoaded(LogId, Result<Bytes, StorageError>),

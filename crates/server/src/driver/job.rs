@@ -73,7 +73,7 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
             (is_fast && bytes <= MAX_INLINE_APPEND_BYTES).then_some(bytes)
         }
         // A read can wait for an index that a blocked append has locked.
-        DiskJob::Read(_, reads) => (is_fast && reads.len() <= MAX_INLINE_READS).then_some(0),
+        DiskJob::Read(_, reads, _) => (is_fast && reads.len() <= MAX_INLINE_READS).then_some(0),
         DiskJob::Open(_)
         | DiskJob::LoadRecords { .. }
         | DiskJob::FindOffset { .. }

@@ -1,6 +1,6 @@
 //! Dispatches the engine's disk jobs.
 
-use ottla_protocol::log::{DiskJob, DiskReport, StorageError};
+use ottla_protocol::log::{DiskJob, DiskReport, LogRead, ReadSlice, StorageError};
 
 use super::LogManager;
 
@@ -14,9 +14,7 @@ impl LogManager {
             DiskJob::Open(open) => DiskReport::Opened(open.log, self.open(&open)),
             DiskJob::Append(write) => DiskReport::Appended(write.log, self.append(&write)),
             DiskJob::Flush(log, up_to) => DiskReport::Flushed(log, self.flush(log, up_to)),
-            DiskJob::Read(ticket, reads) => {
-                DiskReport::Read(ticket, reads.iter().map(|read| self.read(read)).collect())
-            }
+            DiskJob::Read(ticket, reads, max_bytes) => DiskReport::Read(ticket, self.read_up_to(&reads, max_bytes)),
             DiskJob::LoadRecords { log, from, max_bytes } => {
                 DiskReport::RecordsLoaded(log, self.load_records(log, from, max_bytes))
             }
@@ -51,6 +49,17 @@ impl LogManager {
             DiskJob::MarkStray(log) => return report_failure(self.mark_stray(log)),
             DiskJob::TrimMetadata(below) => return report_failure(self.trim_metadata(below)),
         })
+    }
+
+    fn read_up_to(&self, reads: &[LogRead], max_bytes: u64) -> Vec<Result<ReadSlice, StorageError>> {
+        let mut total_bytes = 0;
+        let results = reads.iter().map_while(|read| {
+            let result = (total_bytes <= max_bytes).then(|| self.read(read))?;
+            let size_bytes = result.as_ref().map_or(0, |slice| slice.records.size_bytes() as u64);
+            total_bytes += size_bytes.min(read.max_bytes.into());
+            Some(result)
+        });
+        results.collect()
     }
 }
 

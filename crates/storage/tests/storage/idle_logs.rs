@@ -1,9 +1,9 @@
-//! Logs that do not change cause no writes.
+//! Logs that do not change cause no writes, and logs that do not fit into a response cause no reads.
 
 use std::path::Path;
 
 use ottla_protocol::ids::{PartitionId, Timestamp};
-use ottla_protocol::log::LogId;
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogRead, Ticket};
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, LogManager, MemDisk, Operation};
 
 use crate::support::*;
@@ -75,4 +75,17 @@ fn clean_restart_does_not_write_to_unmodified_logs() {
     let state = open(&node, config());
     assert_eq!((state.log_end_offset, state.recovery_point), (at(end), at(end)));
     assert!(!node.open(&open_request(log(1), "t", config())).unwrap().created);
+}
+
+#[test]
+fn read_job_stops_once_it_exceeds_its_limit() {
+    let node = start(&MemDisk::new(1), 1);
+    let upper = at(fill(&node, 0, 1));
+    let read = LogRead { log: LOG, from: at(0), upper, max_bytes: u32::MAX, at_least_one: true, with_aborted: false };
+    let size_bytes = node.read(&read).unwrap().records.size_bytes() as u64;
+    for (max_bytes, expected) in [(0, 1), (2 * size_bytes - 1, 2), (2 * size_bytes, 3), (u64::MAX, 10)] {
+        let job = DiskJob::Read(Ticket(1), vec![read; 10], max_bytes);
+        let Some(DiskReport::Read(_, results)) = node.execute(job) else { panic!() };
+        assert_eq!(results.len(), expected, "with a limit of {max_bytes} bytes");
+    }
 }

@@ -38,7 +38,7 @@ impl Fixture {
         let request = follower_request(&self.cluster, broker, self.log.topic_id, 0..0);
         self.cluster.node.jobs.clear();
         self.cluster.node.send(17, request);
-        let Some(DiskJob::Read(ticket, _)) = self.cluster.node.jobs.pop() else { return false };
+        let Some(DiskJob::Read(ticket, ..)) = self.cluster.node.jobs.pop() else { return false };
         let records = Records::Memory(Bytes::from(vec![0; 3000]));
         let read = ReadSlice { records, next_offset: Offset::new(1), first_timestamp: None, aborted: vec![] };
         self.report(DiskReport::Read(ticket, vec![Ok(read)]));

@@ -389,7 +389,7 @@ impl TestNode {
             Effect::Disk(DiskJob::Truncate(..) | DiskJob::TruncateFully(..) | DiskJob::ReadSnapshot { .. }) => {
                 panic!("a single node neither truncates logs nor sends snapshots: {job:?}")
             }
-            Effect::Disk(DiskJob::Read(ticket, reads)) => Input::Disk(DiskReport::Read(
+            Effect::Disk(DiskJob::Read(ticket, reads, _)) => Input::Disk(DiskReport::Read(
                 ticket,
                 reads.iter().map(|read| self.on_log(read.log, |log| log.read(read))).collect(),
             )),

@@ -111,7 +111,7 @@ impl Machine {
                 *done = Ok(FlushReport { up_to: *up_to });
                 self.log_history.flushed(*log, *up_to);
             }
-            (InjectedBug::CorruptReadIsEmpty, DiskJob::Read(_, reads), DiskReport::Read(_, results)) => {
+            (InjectedBug::CorruptReadIsEmpty, DiskJob::Read(_, reads, _), DiskReport::Read(_, results)) => {
                 for (read, result) in reads.iter().zip(results) {
                     if result.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Corrupt) {
                         let (records, next_offset) = (Records::EMPTY, read.from);
