@@ -89,7 +89,7 @@ impl Fetches {
         let requester = Requester::of(request, &mut body, cx);
         let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(u64::from(cx.config.fetch_max_bytes));
         let min_bytes = u64::try_from(body.min_bytes).unwrap_or(0).min(max_bytes);
-        let deadline = (body.max_wait_ms > 0).then(|| cx.now.mono.plus_ms(i64::from(body.max_wait_ms)));
+        let max_wait_ms = i64::from(body.max_wait_ms).max(0);
         let (session, partitions) = match self.sessions.resolve(request.id, body, &requester, cx.now.mono) {
             Ok(resolved) => resolved,
             Err(code) => {
@@ -104,7 +104,8 @@ impl Fetches {
             min_bytes,
             max_bytes,
             arrived: cx.now.mono,
-            deadline,
+            max_wait_ms,
+            deadline: (max_wait_ms > 0).then(|| cx.now.mono.plus_ms(max_wait_ms)),
             session,
             slots: Vec::new(),
             stage: Stage::Ready,

@@ -106,7 +106,8 @@ pub(super) struct Fetch {
     pub(super) min_bytes: u64,
     pub(super) max_bytes: u64,
     pub(super) arrived: Mono,
-    /// When the request stops waiting; `None` if it does not wait.
+    pub(super) max_wait_ms: i64,
+    /// When the request stops waiting, which may be before `max_wait_ms` has elapsed; `None` if it does not wait.
     pub(super) deadline: Option<Mono>,
     pub(super) session: SessionUse,
     pub(super) slots: Vec<Slot>,

@@ -29,9 +29,9 @@ const FIRST_VERSION_WITH_ENDPOINTS: i16 = 16;
 impl Fetch {
     /// Builds the response. An incremental response omits the partitions that have not changed (KIP-227).
     pub(super) fn into_response(self, sessions: &mut SessionCache, view: View<'_>, now: Mono) -> FetchResponse {
-        let Self { requester, session: used, slots, deadline, .. } = self;
+        let Self { requester, session: used, slots, arrived, max_wait_ms, .. } = self;
         let mut response = FetchResponse { session_id: used.id(), ..Default::default() };
-        let is_expired = deadline.is_none_or(|deadline| deadline <= now);
+        let is_expired = arrived.plus_ms(max_wait_ms) <= now;
         let mut session = sessions.session_of(used);
         let mut visited = Vec::with_capacity(session.as_ref().map_or(0, |_| slots.len()));
         for slot in slots {

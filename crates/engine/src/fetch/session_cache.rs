@@ -18,6 +18,7 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::messages::FetchRequest;
 use ottla_protocol::messages::fetch_request::FetchTopic;
 
+use super::followers::Follower;
 use super::requester::Requester;
 use super::session::{CachedPartition, IdleIndex, Session, Visit};
 use super::{PartitionKey, PartitionRequest, TopicKey};
@@ -94,6 +95,11 @@ impl SessionCache {
             return self.continue_session(request, &body, partitions, requester, now);
         }
         self.remove(body.session_id);
+        if body.session_epoch == 0
+            && let Some(follower) = requester.follower
+        {
+            self.remove_earlier_incarnations(follower);
+        }
         let is_cacheable =
             (1..=MAX_PARTITIONS_PER_FETCH).contains(&partitions.len()) && !has_overlong_name(&partitions);
         if body.session_epoch == -1 || !is_cacheable || !self.evict_for(None, partitions.len(), requester, now) {
@@ -178,6 +184,15 @@ impl SessionCache {
             self.remove(id);
         }
         true
+    }
+
+    /// Closes the sessions that a follower left behind when it restarted.
+    fn remove_earlier_incarnations(&mut self, follower: Follower) {
+        let is_earlier = |it: Follower| it.node == follower.node && it.broker_epoch < follower.broker_epoch;
+        let abandoned = self.sessions.iter().filter(|(_, session)| session.requester.follower.is_some_and(is_earlier));
+        for id in abandoned.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.remove(id);
+        }
     }
 
     fn remove(&mut self, id: i32) {

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
+use ottla_protocol::ids::{BrokerEpoch, NodeId, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::FetchRequest;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -83,6 +83,16 @@ fn round_with(
 fn idle_round(cache: &mut SessionCache, request: FetchRequest) -> (i32, Vec<i32>) {
     let (used, visited, _) = round_with(cache, request, |_| data(false), |_| true);
     (used.id(), visited)
+}
+
+#[test]
+fn restarted_follower_closes_only_its_own_earlier_sessions() {
+    let mut cache = SessionCache::new(10, 1);
+    let sessions = [(2, 5), (3, 5), (2, 6), (2, 6)].map(|(node, epoch)| {
+        let follower = Some(Follower { node: NodeId::new(node), broker_epoch: Some(BrokerEpoch::new(epoch)) });
+        cache.resolve(REQUEST, request(0, 0, &[0]), &Requester { follower, ..consumer() }, NOW).unwrap().0
+    });
+    assert_eq!(sessions.map(|it| cache.session_of(it).is_some()), [false, true, true, true]);
 }
 
 #[test]

@@ -126,3 +126,17 @@ fn consumer_with_unknown_epoch_is_rejected_immediately() {
     let rejected = (0, ErrorCode::UnknownLeaderEpoch.code(), -1);
     assert_eq!(take_response(&mut f.cluster, id), Some((0, vec![rejected])));
 }
+
+#[test]
+fn large_fetch_that_completes_early_omits_its_waiting_partitions() {
+    let mut f = Fixture::new(&[1, 2, 3]);
+    let id = fetch(&mut f.cluster, (0, 0), f.log.topic_id, &[(0, 10, 0)]);
+    f.cluster.node.advance_with_ticks(500);
+    let (session, _) = take_response(&mut f.cluster, id).unwrap();
+    let early: Vec<_> = (0..200).map(|partition| (partition, 10, 1)).collect();
+    let id = fetch(&mut f.cluster, (session, 1), f.log.topic_id, &early);
+    assert_eq!(f.cluster.reassign("orders", Some(vec![1, 2])), 0);
+    f.cluster.node.advance_with_ticks(100);
+    let (_, results) = take_response(&mut f.cluster, id).expect("the leader has learned the epoch of partition 0");
+    assert!(results.iter().all(|(_, error_code, _)| *error_code == 0), "{results:?}");
+}
