@@ -35,7 +35,7 @@ use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::input::{Request, RequestId};
-use crate::replica::{Advance, Replica, Replicas, Throttle};
+use crate::replica::{Advance, Replicas, Throttle};
 use crate::time::Mono;
 
 pub(crate) use plan::View;
@@ -304,11 +304,17 @@ impl Fetches {
         }
         for slot in fetch.slots.iter().filter(|slot| slot.read.is_some()) {
             let Ok(found) = &slot.lookup else { continue };
-            if fetch.requester.follower.is_none() {
+            let Some(follower) = fetch.requester.follower else {
                 self.readers.record(found.log, &fetch.reader, cx.now.mono);
-            } else if replicas.get(found.log).is_some_and(Replica::is_leader_throttled) {
+                continue;
+            };
+            match replicas.get(found.log).filter(|it| it.is_leader_throttled()) {
                 // As in Kafka, in-sync followers count against the rate, although they are never held back.
-                self.throttle.record(cx.now.mono, slot.read_bytes());
+                Some(it) if it.isr().contains(&follower.node) => {
+                    self.throttle.record_exempt(cx.now.mono, slot.read_bytes())
+                }
+                Some(_) => self.throttle.record(cx.now.mono, slot.read_bytes()),
+                None => {}
             }
         }
         let response = fetch.into_response(&mut self.sessions, View::of(replicas, cx), cx.now.mono);

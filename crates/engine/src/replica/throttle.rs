@@ -9,6 +9,9 @@ use crate::time::Mono;
 /// The bytes that an idle throttle allows at once, in seconds of its rate.
 const BURST_SECONDS: f64 = 1.0;
 
+/// The debt that exempt transfers can cause, in seconds of the rate. Kafka's rate window has about this length.
+const MAX_EXEMPT_DEBT_SECONDS: f64 = 10.0;
+
 /// The longest wait that [`Throttle::available_at`] returns. A waiter therefore notices a changed configuration without
 /// being notified, however large the debt was.
 const MAX_WAIT_MS: u32 = 100;
@@ -43,6 +46,13 @@ impl Throttle {
     /// Counts transferred bytes against the rate.
     pub(crate) fn record(&mut self, now: Mono, bytes: u64) {
         self.bucket.take(bytes as f64, self.bytes_per_second, BURST_SECONDS, now.as_micros());
+    }
+
+    /// Counts bytes that the throttle could not have delayed, such as those of an in-sync replica. Their debt is
+    /// capped, because a long period above the rate would otherwise block throttled transfers long after it has ended.
+    pub(crate) fn record_exempt(&mut self, now: Mono, bytes: u64) {
+        let allowance = (self.tokens(now) + self.bytes_per_second * MAX_EXEMPT_DEBT_SECONDS).max(0.0);
+        self.bucket.take(allowance.min(bytes as f64), self.bytes_per_second, BURST_SECONDS, now.as_micros());
     }
 
     /// Returns when to check [`Self::is_exceeded`] again: when the debt is repaid, but at most [`MAX_WAIT_MS`] from

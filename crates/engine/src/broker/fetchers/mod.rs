@@ -102,6 +102,8 @@ struct Fetcher {
     changed: BTreeSet<LogId>,
     /// When to evaluate the partitions that are backing off or throttled.
     retries: BTreeSet<(Mono, LogId)>,
+    /// The partitions that must leave the session when the replication throttle is exceeded.
+    throttled: BTreeSet<LogId>,
     /// ListOffsets queries to send before the next fetch.
     queries: Vec<BoundQuery>,
     in_flight: Option<InFlight>,

@@ -29,6 +29,9 @@ impl Fetcher {
             self.retries.pop_first();
             self.changed.insert(log);
         }
+        if throttle.is_exceeded(now) {
+            self.changed.append(&mut self.throttled);
+        }
         while let Some(log) = self.changed.pop_first() {
             let position = self.evaluate(log, replicas, throttle, cx);
             self.session.set(log, position);
@@ -44,6 +47,11 @@ impl Fetcher {
         }
         let mut request = self.session.request(follower, &cx.config.replication)?;
         request.max_wait_ms = self.stalls.on_fetch(now, request.max_wait_ms);
+        if let Some((at, _)) = self.retries.first() {
+            // A partition can rejoin the session only with the next request.
+            let retry_ms = i32::try_from(at.since_us(now).div_ceil(1000)).unwrap_or(i32::MAX);
+            request.max_wait_ms = request.max_wait_ms.min(retry_ms);
+        }
         Some(request.into())
     }
 
@@ -56,15 +64,20 @@ impl Fetcher {
         cx: &mut Context<'_>,
     ) -> Option<FetchPosition> {
         let now = cx.now.mono;
+        self.throttled.remove(&log);
         let Some((backoff, replica)) = self.partitions.get(&log).zip(replicas.get(log)) else {
             self.stalls.remove(log);
             return None;
         };
-        let retry_at = backoff.until.max(if is_throttled(replica, cx) { throttle.available_at(now) } else { now });
+        let is_throttled = is_throttled(replica, cx);
+        let retry_at = backoff.until.max(if is_throttled { throttle.available_at(now) } else { now });
         if retry_at > now {
             self.retries.insert((retry_at, log));
             self.stalls.remove(log);
             return None;
+        }
+        if is_throttled {
+            self.throttled.insert(log);
         }
         let position = replica.fetch_position();
         match position {
@@ -91,7 +104,7 @@ impl Fetcher {
 }
 
 /// Returns whether the replication throttle may hold back a replica. It never holds back a member of the ISR (KIP-73).
-fn is_throttled(replica: &Replica, cx: &Context<'_>) -> bool {
+pub(super) fn is_throttled(replica: &Replica, cx: &Context<'_>) -> bool {
     let partition = || cx.image.topics.by_id(replica.log.topic_id)?.partition(replica.log.partition);
     replica.is_follower_throttled() && partition().is_some_and(|it| !it.isr.contains(&cx.config.node_id))
 }

@@ -7,6 +7,7 @@ use ottla_protocol::log::{LogId, OffsetAndEpoch};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
 
+use super::partitions::is_throttled;
 use super::{BoundQuery, InFlight, LogBound, offset};
 use crate::broker::Broker;
 use crate::context::Context;
@@ -112,8 +113,10 @@ impl Broker {
             return fetcher.session.rejoin(log);
         }
         let bytes: Bytes = data.records.as_ref().and_then(|records| records.in_memory().cloned()).unwrap_or_default();
-        if replica.is_follower_throttled() {
+        if is_throttled(replica, cx) {
             self.fetchers.throttle.record(now.mono, bytes.len() as u64);
+        } else if replica.is_follower_throttled() {
+            self.fetchers.throttle.record_exempt(now.mono, bytes.len() as u64);
         }
         if let Err(reason) = replica.append_fetched(&bytes, now, cx.effects) {
             backoff.record_failure(now.mono, max_backoff_ms);

@@ -33,6 +33,17 @@ impl Fixture {
         self.set_config(BROKER, "1", &alloc::format!("{side}.replication.throttled.rate"), "1000");
     }
 
+    /// Responds to this node's fetch with 3,000 bytes for `orders`.
+    fn receive_records(&mut self) {
+        let mut batch = BatchBuilder::new().base_offset(Offset::new(10)).leader_epoch(LeaderEpoch::new(0));
+        batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: Some(&[0; 3000]), headers: &[] });
+        let call = self.call();
+        self.respond_to_fetch(
+            &call,
+            PartitionData { records: Some(Records::Memory(batch.build())), ..partition_data(20, 0) },
+        );
+    }
+
     /// Fetches as `broker`, and returns whether the leader reads. A read returns 3,000 bytes.
     fn is_served(&mut self, broker: i32) -> bool {
         let request = follower_request(&self.cluster, broker, self.log.topic_id, 0..0);
@@ -69,18 +80,41 @@ fn follower_holds_back_only_replicas_outside_the_isr() {
             f.opened();
         }
         f.throttle("follower");
-        let mut batch = BatchBuilder::new().base_offset(Offset::new(10)).leader_epoch(LeaderEpoch::new(0));
-        batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: Some(&[0; 3000]), headers: &[] });
-        let call = f.call();
-        f.respond_to_fetch(
-            &call,
-            PartitionData { records: Some(Records::Memory(batch.build())), ..partition_data(20, 0) },
-        );
+        f.receive_records();
         f.cluster.node.advance_with_ticks(1900);
         assert_eq!(f.cluster.node.calls.len(), usize::from(is_in_sync));
         f.cluster.node.advance_with_ticks(300);
         assert_eq!(f.cluster.node.calls.len(), 1, "3,000 bytes take 2 s after the burst");
     }
+}
+
+#[test]
+fn in_sync_traffic_delays_a_throttled_follower_only_briefly() {
+    let mut f = Fixture::new(&[1, 2, 3]);
+    f.fence(3);
+    f.throttle("leader");
+    assert!((0..100).all(|_| f.is_served(2)));
+    f.cluster.node.advance_with_ticks(10_100);
+    assert!(f.is_served(3));
+}
+
+#[test]
+fn exceeded_throttle_also_holds_back_replicas_that_received_nothing() {
+    let mut f = Fixture::new(&[2]);
+    assert_eq!(f.cluster.reassign("orders", Some(vec![2, 1])), 0);
+    f.opened();
+    f.cluster.node.holds_logs = false;
+    let moved = f.cluster.create("moved", &[&[2]]);
+    f.cluster.create("idle", &[&[2, 1]]);
+    assert_eq!(f.cluster.reassign("moved", Some(vec![2, 1])), 0);
+    f.set_config(TOPIC, "moved", "follower.replication.throttled.replicas", "*");
+    f.throttle("follower");
+    let call = f.call();
+    f.respond_to_fetch(&call, partition_data(20, 0));
+    f.receive_records();
+    let RequestBody::Fetch(request) = f.call().body else { panic!() };
+    assert!(request.forgotten_topics_data.iter().any(|it| it.topic_id == moved), "{request:?}");
+    assert!(request.max_wait_ms <= 100, "the idle partition must not delay the next check of the throttle");
 }
 
 #[test]
