@@ -158,8 +158,11 @@ impl Broker {
 
     fn configure_topic(&mut self, topic_id: TopicId, config: &TopicConfig, cx: &mut Context<'_>) {
         for log in self.replicas.logs_for_topic(topic_id) {
-            let changed = self.replicas.get_mut(log).and_then(|replica| replica.configure(config.clone()));
-            if let Some(settings) = changed {
+            // A mutable access would make the fetch sessions visit the replica.
+            if self.replicas.get(log).is_some_and(|replica| replica.config == *config) {
+                continue;
+            }
+            if let Some(settings) = self.replicas.get_mut(log).and_then(|replica| replica.configure(config.clone())) {
                 cx.effects.push(Effect::Disk(DiskJob::Configure(log, settings)));
                 self.schedule_cleaning(log, cx);
                 // A lower `min.insync.replicas` may let the high watermark advance.

@@ -71,7 +71,7 @@ impl Controller {
         self.rebalance_at = None;
         let mut changes = Vec::new();
         let mut shared = None;
-        for topic in self.image.topics.iter() {
+        'topics: for topic in self.image.topics.iter() {
             for (id, partition) in topic.iter().filter(|(_, partition)| is_imbalanced(partition)) {
                 self.has_imbalance = true;
                 let config = self.election_config(topic, &mut shared);
@@ -84,16 +84,13 @@ impl Controller {
                     Preference::FirstReplica,
                     Excluded::default(),
                 ));
-            }
-            if changes.len() >= MAX_CHANGES {
-                self.rebalance_at = Some(now.plus_ms(BATCH_INTERVAL_MS));
-                changes.truncate(MAX_CHANGES);
-                break;
+                if changes.len() == MAX_CHANGES {
+                    self.rebalance_at = Some(now.plus_ms(BATCH_INTERVAL_MS));
+                    break 'topics;
+                }
             }
         }
-        for change in changes {
-            self.emit(change);
-        }
+        self.emit_all(changes);
     }
 
     pub(super) fn elect_leaders(&mut self, request: &ElectLeadersRequest, version: i16) -> ElectLeadersResponse {
