@@ -11,11 +11,13 @@ import socket
 import struct
 import subprocess
 import time
+import urllib.request
 import uuid
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TARGET_DIR = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target"))
 WORK_DIR = TARGET_DIR / "bench"
+LONGEST_HOLD = "ottla_core_lock_longest_hold_seconds"
 KAFKA_VERSION = "4.4.0"
 LOG4J = "2.25.4"
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
@@ -204,6 +206,13 @@ class Ottla(Broker):
             ]
         )
         return self
+
+    def metric(self, name):
+        """Returns the value of a metric without labels."""
+        address = json.loads(self.ready_file.read_text())["http"]
+        with urllib.request.urlopen(f"http://{address}/metrics") as page:
+            lines = page.read().decode().splitlines()
+        return next(float(line.split()[1]) for line in lines if line.startswith(f"{name} "))
 
     @staticmethod
     def prepare():

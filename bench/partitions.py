@@ -8,7 +8,7 @@ import time
 
 from brokers import Connection, string
 
-LIST_OFFSETS, METADATA, ELECT_LEADERS = 2, 3, 43
+PRODUCE, LIST_OFFSETS, METADATA, ELECT_LEADERS = 0, 2, 3, 43
 POLL_SECONDS = 0.01
 
 
@@ -34,6 +34,15 @@ def count_served(node, topic, count):
             LIST_OFFSETS, 1, struct.pack(">ii", -1, 1) + string(topic) + struct.pack(">i", count) + rows
         )
     return sum(error == 0 for _, error, _, _ in struct.iter_unpack(">ihqq", response[10 + len(topic) :]))
+
+
+def produce_to_all(node, topic, count, batch):
+    """Writes the batch to each partition that the node leads, with acks=all. Returns the number of acks."""
+    rows = b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition in range(count))
+    with Connection(node.port) as connection:
+        body = struct.pack(">hhii", -1, -1, 30000, 1) + string(topic) + struct.pack(">i", count) + rows
+        response = connection.call(PRODUCE, 3, body)
+    return sum(error == 0 for _, error, _, _ in struct.iter_unpack(">ihqq", response[10 + len(topic) : -4]))
 
 
 def describe(node, topic):
