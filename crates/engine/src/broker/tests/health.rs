@@ -14,14 +14,18 @@ use crate::node::ClusterHealth;
 fn controller_counts_partitions_by_state_until_they_are_deleted() {
     let mut cluster = Cluster::new(&[2, 3]);
     let health = |cluster: &Cluster| cluster.node.node.cluster_health().unwrap();
-    cluster.create("orders", &[&[1], &[2], &[2, 3]]);
+    cluster.create("orders", &[&[1], &[2]]);
+    cluster.create("replicated", &[&[2, 3]]);
     assert_eq!(health(&cluster).partition_counts, PartitionCounts::default());
     assert_eq!(cluster.reassign("orders", Some(vec![1, 3])), 0);
     cluster.heartbeat(2, |request| request.want_fence = true);
     let partition_counts = PartitionCounts { leaderless: 1, leader_not_preferred: 1, reassigning: 1 };
-    let expected = ClusterHealth { topics: 1, partitions: 3, partition_counts, active_brokers: 2, fenced_brokers: 1 };
+    let expected = ClusterHealth { topics: 2, partitions: 3, partition_counts, active_brokers: 2, fenced_brokers: 1 };
     assert_eq!(health(&cluster), expected);
-    cluster.node.request(5, DeleteTopicsRequest { topic_names: vec!["orders".into()], ..Default::default() });
+    cluster.node.request(
+        5,
+        DeleteTopicsRequest { topic_names: vec!["orders".into(), "replicated".into()], ..Default::default() },
+    );
     assert_eq!(health(&cluster).partition_counts, PartitionCounts::default());
 }
 
@@ -29,10 +33,11 @@ fn controller_counts_partitions_by_state_until_they_are_deleted() {
 fn every_node_counts_elections_but_only_the_leader_counts_isr_changes() {
     let mut cluster = Cluster::new(&[2, 3]);
     let changes = |cluster: &Cluster| cluster.node.node.metadata_status().partition_changes;
-    cluster.create("orders", &[&[1, 2], &[2, 3], &[2]]);
+    cluster.create("orders", &[&[1, 2], &[2, 3]]);
+    cluster.create("single", &[&[2]]);
     cluster.heartbeat(2, |request| request.want_fence = true);
     assert_eq!(changes(&cluster), PartitionChanges { elections: 1, isr_shrinks: 1, ..Default::default() });
-    // The only replica of the last partition may have lost records in a crash.
+    // The only replica of `single` may have lost records in a crash.
     cluster.node.advance_with_ticks(9000);
     cluster.send_heartbeat(3);
     cluster.start(2);
@@ -41,8 +46,8 @@ fn every_node_counts_elections_but_only_the_leader_counts_isr_changes() {
 
 #[test]
 fn replicas_can_be_read_in_slices() {
-    let mut cluster = Cluster::new(&[2]);
-    cluster.create("orders", &[&[1], &[2], &[2, 1], &[1, 2]]);
+    let mut cluster = Cluster::new(&[2, 3]);
+    cluster.create("orders", &[&[1, 3], &[2, 3], &[2, 1], &[1, 2]]);
     let node = &cluster.node.node;
     let all: Vec<_> = node.replicas(None).collect();
     assert_eq!(all.iter().map(|it| it.log.partition.get()).collect::<Vec<_>>(), [0, 2, 3]);
