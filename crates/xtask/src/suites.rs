@@ -44,9 +44,9 @@ pub(crate) const CHECK: Suite = Suite {
             .needs(&[CC, PYTHON]),
         Step::new("security", "TLS, SASL and ACLs, with Java, librdkafka and the commands", security)
             .needs(&[CC, JAVA, MAVEN, NODE, OPENSSL, PYTHON]),
-        Step::new("fuzz", "the fuzz corpus, and 5 s of fuzzing per target", |workspace| fuzz(workspace, "5"))
-            .needs(&[CXX])
-            .prebuild(|workspace| Some(workspace.command("fuzz/run", &["--build"]))),
+        Step::new("fuzz", "the fuzz targets, on their corpus and on mutated seeds", |it| replay_corpus(it).run())
+            .needs(&[CC])
+            .prebuild(|workspace| Some(replay_corpus(workspace))),
         Step::new("licenses", "licenses, bans and sources of dependencies", licenses)
             .prebuild(tools::install_cargo_deny),
     ],
@@ -75,7 +75,7 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(&[CC, PROMETHEUS, PYTHON]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
         Step::new("site", "the static site in Chromium", web::check_site).needs(&[CC, CHROMIUM, CLANG, NODE, XZ]),
-        Step::new("fuzz", "5 minutes of fuzzing per target", |workspace| fuzz(workspace, "300")).needs(&[CXX]),
+        Step::new("fuzz", "5 minutes of fuzzing per target", fuzz).needs(&[CXX]),
     ],
 };
 
@@ -238,9 +238,12 @@ fn run_conformance(workspace: &Workspace, runs: &[(&str, &[&str])]) -> Result<()
     Ok(())
 }
 
-fn fuzz(workspace: &Workspace, seconds: &str) -> Result<()> {
-    workspace.command("fuzz/run", &["--test"]).run()?;
-    workspace.command("fuzz/run", &["--seconds", seconds]).run()
+fn replay_corpus(workspace: &Workspace) -> Command {
+    workspace.command("fuzz/run", &["--test"])
+}
+
+fn fuzz(workspace: &Workspace) -> Result<()> {
+    workspace.command("fuzz/run", &["--seconds", "300"]).run()
 }
 
 fn licenses(workspace: &Workspace) -> Result<()> {
