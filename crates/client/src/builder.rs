@@ -46,6 +46,7 @@ pub struct Builder<C> {
     config: C,
     /// The properties of the [`Connector`]. They contain secrets, so they are not part of `config`.
     security: BTreeMap<String, String>,
+    connector: Option<Connector>,
     error: Option<ConfigError>,
 }
 
@@ -57,7 +58,7 @@ impl<C: Settings> Builder<C> {
 
     /// Starts from a complete configuration.
     pub const fn from_config(config: C) -> Self {
-        Self { config, security: BTreeMap::new(), error: None }
+        Self { config, security: BTreeMap::new(), connector: None, error: None }
     }
 
     /// Sets a value by its Kafka property name. An unknown name is an error. This includes `security.protocol`, `ssl.*`
@@ -77,6 +78,12 @@ impl<C: Settings> Builder<C> {
     /// Calls [`Self::set`] for each name and value.
     pub fn set_all(self, properties: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>) -> Self {
         properties.into_iter().fold(self, |builder, (key, value)| builder.set(key, value))
+    }
+
+    /// Opens connections with `connector`, which replaces `security.protocol`, `ssl.*` and `sasl.*`. Clients that share
+    /// a connector share its certificates and its OAuth token.
+    pub fn connector(self, connector: Connector) -> Self {
+        Self { connector: Some(connector), ..self }
     }
 
     /// Sets `client.id`, which names the application in the brokers' logs, metrics and quotas.
@@ -100,13 +107,13 @@ impl<C: Settings> Builder<C> {
 
     pub(crate) fn finish(self) -> Result<(C, Connector)> {
         self.error.map_or(Ok(()), Err)?;
-        Ok((self.config, Connector::from_properties(&self.security)?))
+        Ok((self.config, self.connector.map_or_else(|| Connector::from_properties(&self.security), Ok)?))
     }
 }
 
 impl<C: fmt::Debug> fmt::Debug for Builder<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { config, security, error } = self;
+        let Self { config, security, error, connector: _ } = self;
         let keys = security.keys();
         f.debug_struct("Builder").field("config", config).field("security", &keys).field("error", error).finish()
     }

@@ -1,6 +1,7 @@
 //! Opens connections with the configured security protocol.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use tokio::time::timeout;
 
 use super::login::Login;
 use super::sasl::{self, Session};
-use super::{ConnectionError, ConnectionFailure, SecurityConfigError, Stream, open};
+use super::{ConnectionError, ConnectionFailure, SecurityConfigError, Stream, open, open_resolved};
 
 const PROTOCOL_KEY: &str = "security.protocol";
 /// How long [`Connector::explain_early_close`] may delay the report of a lost connection.
@@ -25,6 +26,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct Connector {
     tls: Option<Arc<ClientTls>>,
     login: Option<Arc<Login>>,
+    /// An address that is not looked up, and where it leads.
+    resolved: Option<Arc<(Address, SocketAddr)>>,
     /// If set, every connection fails with this error.
     defect: Option<Arc<SecurityConfigError>>,
 }
@@ -65,7 +68,20 @@ impl Connector {
         })?;
         let tls = protocol.uses_tls().then(|| ClientTls::from_properties(properties)).transpose()?;
         let sasl = protocol.uses_sasl().then(|| ClientConfig::from_properties(properties)).transpose()?;
-        Ok(Self { tls: tls.map(Arc::new), login: sasl.map(|config| Arc::new(Login::new(config))), defect: None })
+        Ok(Self { tls: tls.map(Arc::new), login: sasl.map(|config| Arc::new(Login::new(config))), ..Self::default() })
+    }
+
+    /// Returns a connector with the same TLS settings that authenticates with `login`.
+    #[must_use]
+    pub fn with_login(self, login: ClientConfig) -> Self {
+        Self { login: Some(Arc::new(Login::new(login))), ..self }
+    }
+
+    /// Returns a connector that reaches the broker which advertises `address` at `socket` instead. The broker's
+    /// certificate must still name the advertised host. A later call replaces an earlier one.
+    #[must_use]
+    pub fn with_resolved(self, address: Address, socket: SocketAddr) -> Self {
+        Self { resolved: Some(Arc::new((address, socket))), ..self }
     }
 
     /// Returns a connector whose connections all fail with `error`, for settings that may never be needed.
@@ -152,7 +168,7 @@ impl Connector {
     pub(crate) async fn explain_early_close(&self, error: ConnectionError) -> ConnectionError {
         let address = &error.address;
         let probe = async {
-            let mut stream = open(address, self.tls.as_deref()).await?;
+            let mut stream = self.open(address).await?;
             let frame = stream.round_trip(address, &sasl::handshake_request(address, "")?).await?;
             sasl::handshake_response(address, frame)
         };
@@ -168,11 +184,18 @@ impl Connector {
         ConnectionError::authentication(error.address, reason)
     }
 
+    async fn open(&self, address: &Address) -> Result<Stream, ConnectionError> {
+        match self.resolved.as_deref().filter(|(advertised, _)| advertised == address) {
+            Some((_, socket)) => open_resolved(address, &[*socket], self.tls.as_deref()).await,
+            None => open(address, self.tls.as_deref()).await,
+        }
+    }
+
     async fn establish(&self, address: &Address) -> Result<Stream, ConnectionError> {
         if let Some(defect) = &self.defect {
             return Err(ConnectionError::authentication(address.clone(), defect.to_string()));
         }
-        let mut stream = open(address, self.tls.as_deref()).await?;
+        let mut stream = self.open(address).await?;
         if let Some(login) = &self.login {
             stream.authenticate(&Session::new(address.clone(), Arc::clone(login))).await?;
         }

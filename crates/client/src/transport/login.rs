@@ -70,6 +70,7 @@ impl Login {
         let token = match source {
             // Another process replaces the file at any time, so it is not cached.
             TokenSource::File(path) => read_token(path).await.map_err(Failure::permanent),
+            TokenSource::Fixed(token) => Ok(AccessToken::from_text(token)),
             TokenSource::ClientCredentials { url, client_id, client_secret, scope } => {
                 let request = request_token(url, basic(client_id, client_secret), scope.as_deref());
                 self.cached_or(Box::pin(request), newer_than, now_ms).await

@@ -30,10 +30,18 @@ const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
 /// Resolves the host name, connects to the first of its IP addresses that accepts, and performs the TLS handshake.
 async fn open(address: &Address, tls: Option<&ClientTls>) -> Result<Stream, ConnectionError> {
+    let failed = |cause| ConnectionError::with_cause(address.clone(), ConnectionFailure::Resolve, cause);
+    let candidates: Vec<_> = lookup_host((address.host.as_str(), address.port)).await.map_err(failed)?.collect();
+    open_resolved(address, &candidates, tls).await
+}
+
+async fn open_resolved(
+    address: &Address,
+    candidates: &[SocketAddr],
+    tls: Option<&ClientTls>,
+) -> Result<Stream, ConnectionError> {
     let failed = |failure| move |cause| ConnectionError::with_cause(address.clone(), failure, cause);
-    let resolved = lookup_host((address.host.as_str(), address.port)).await;
-    let candidates: Vec<_> = resolved.map_err(failed(ConnectionFailure::Resolve))?.collect();
-    let socket = connect_to_any(&candidates).await.map_err(failed(ConnectionFailure::Connect))?;
+    let socket = connect_to_any(candidates).await.map_err(failed(ConnectionFailure::Connect))?;
     let Some(tls) = tls else { return Ok(Stream::plaintext(socket)) };
     let name =
         ottla_tls::server_name(&address.host).map_err(io::Error::other).map_err(failed(ConnectionFailure::Tls))?;

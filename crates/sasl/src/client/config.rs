@@ -74,6 +74,8 @@ pub enum Login {
 pub enum TokenSource {
     /// A file that contains the token.
     File(PathBuf),
+    /// The token itself, which cannot be renewed.
+    Fixed(String),
     /// The client credentials grant (RFC 6749, section 4.4).
     ClientCredentials {
         /// The `http:` or `https:` URL of the token endpoint.
@@ -88,6 +90,12 @@ pub enum TokenSource {
 }
 
 impl ClientConfig {
+    /// Creates a configuration without extensions. `login` must be a token for OAUTHBEARER, and a password otherwise.
+    #[must_use]
+    pub fn new(mechanism: Mechanism, login: Login) -> Self {
+        Self { mechanism, login, extensions: BTreeMap::new(), salted_password: SaltedPasswordCache::default() }
+    }
+
     /// Reads the properties in [`KEYS`] and ignores all others. A property overrides the JAAS option that has the same
     /// meaning.
     ///
@@ -205,6 +213,7 @@ impl fmt::Debug for TokenSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::File(path) => f.debug_tuple("File").field(path).finish(),
+            Self::Fixed(_) => f.debug_tuple("Fixed").finish_non_exhaustive(),
             Self::ClientCredentials { client_id, .. } => {
                 f.debug_struct("ClientCredentials").field("client_id", client_id).finish_non_exhaustive()
             }
