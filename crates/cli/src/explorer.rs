@@ -11,7 +11,7 @@ use crate::urls;
 
 #[derive(Debug, Args)]
 pub(crate) struct ExplorerArgs {
-    /// Disable the explorer (web UI, simulations and api/v1/state). Metrics and health endpoints stay enabled.
+    /// Disable the web console, the explorer and their APIs. Metrics and health endpoints stay enabled.
     #[arg(long, env = "OTTLA_NO_EXPLORER", value_parser = BoolishValueParser::new())]
     no_explorer: bool,
     /// Serve the explorer's web UI from this directory instead of the embedded copy.
@@ -39,7 +39,7 @@ pub(crate) fn announce(console: &Console, addresses: &Addresses) {
     }
 }
 
-fn parse_web_dir(text: &str) -> Result<PathBuf, &'static str> {
+pub(crate) fn parse_web_dir(text: &str) -> Result<PathBuf, &'static str> {
     let has_page = Bundle::Dir(text.into()).has_page();
     has_page
         .then(|| text.into())

@@ -1,6 +1,7 @@
 //! The `ottla` command-line tool.
 
 mod banner;
+mod console;
 mod demo;
 mod explorer;
 mod exposure;
@@ -40,6 +41,8 @@ enum Command {
     Start(start::StartArgs),
     #[command(flatten)]
     Client(ottla_commands::Command),
+    /// Serve the web console for any Kafka cluster.
+    Console(console::ConsoleArgs),
     /// Run simulated clusters (explorer scenarios or random faults) and check the results.
     Sim(sim::SimArgs),
 }
@@ -53,6 +56,7 @@ fn main() -> ExitCode {
             }
             command.run(Cli::command)
         }
+        Command::Console(args) => console::run(args),
         Command::Sim(args) => sim::run(&args),
     }
 }

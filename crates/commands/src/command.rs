@@ -26,6 +26,9 @@ enum Kind {
     /// Register, inspect and check the schemas in a schema registry.
     #[command(alias = "schemas")]
     Schema(crate::schema::SchemaArgs),
+    /// List, pause, resume and restart the connectors of Kafka Connect.
+    #[command(alias = "connectors")]
+    Connector(crate::connector::ConnectorArgs),
     /// Inspect and abort transactions.
     #[command(alias = "tx")]
     Txn(crate::txn::TxnArgs),
@@ -65,6 +68,7 @@ impl Kind {
             Self::Group(args) => Box::pin(crate::group::run(args, cx)).await,
             Self::Config(args) => Box::pin(crate::config::run(args, cx)).await,
             Self::Schema(args) => Box::pin(crate::schema::run(args, cx)).await,
+            Self::Connector(args) => Box::pin(crate::connector::run(args, cx)).await,
             Self::Txn(args) => Box::pin(crate::txn::run(args, cx)).await,
             Self::User(args) => Box::pin(crate::user::run(args, cx)).await,
             Self::Acl(args) => Box::pin(crate::acl::run(args, cx)).await,

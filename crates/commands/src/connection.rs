@@ -9,10 +9,11 @@ use std::time::Duration;
 use clap::Args;
 use ottla_client::transport::Connector;
 use ottla_client::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig};
+use ottla_operations::registry::{self, Url};
 
 use crate::error::{Error, Result};
+use crate::output::{shell_flag, shell_word};
 use crate::profile::Profiles;
-use crate::registry::{self, Url};
 use crate::units::{parse_key_value, parse_positive_duration};
 
 pub(crate) const BOOTSTRAP_SERVERS: &str = "bootstrap.servers";
@@ -84,6 +85,16 @@ pub(crate) struct Connection {
 }
 
 impl ConnectionArgs {
+    /// Returns the flags that select the same cluster in another command. They omit `-X`, which may contain secrets.
+    pub(crate) fn flags(&self, connection: &Connection) -> String {
+        let profile = self.profile.as_ref().map(|name| shell_flag("profile", name));
+        let file = self.config_file.as_ref().map(|path| shell_flag("config", &path.display().to_string()));
+        // An address would disable the current profile, and with it the credentials.
+        let is_from_profile = connection.origin.as_ref().is_some_and(|origin| origin.starts_with("profile "));
+        let bootstrap = (!is_from_profile).then(|| format!("-b {}", shell_word(connection.bootstrap())));
+        Vec::from_iter([profile, file, bootstrap].into_iter().flatten()).join(" ")
+    }
+
     /// Returns what `--profile`, `--config`, `-X` and the address flags set, in ascending order of precedence.
     pub(crate) fn explicit(&self) -> Result<Connection> {
         let mut connection = Connection { properties: Properties::new(), origin: None };

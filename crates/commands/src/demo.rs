@@ -9,13 +9,12 @@ use futures_util::future::join_all;
 use ottla_client::admin::NewTopic;
 use ottla_client::transport::Connector;
 use ottla_client::{AdminConfig, Builder, ConsumerConfig, ProducerConfig, Record, Result, Settings};
+use ottla_operations::registry::{Definition, Location, Normalize, Registry};
 use ottla_protocol::random::split_mix;
 use ottla_schema::{Format, Schema, wire};
 use serde_json::json;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::MissedTickBehavior;
-
-use crate::registry::{Definition, Location, Normalize, Registry};
 
 const TOPIC: &str = "orders";
 const PARTITIONS: i32 = 3;

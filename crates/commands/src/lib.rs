@@ -4,6 +4,7 @@
 //! `context::Context`, which holds the flags that all commands share. On failure it returns an `error::Error`, which
 //! determines the exit code. Standard output carries only data. Progress, notes and errors go to standard error.
 
+mod client_args;
 mod command;
 mod confirm;
 mod connection;
@@ -16,7 +17,6 @@ mod output;
 mod pace;
 mod producer_args;
 mod progress;
-mod record_json;
 mod registry;
 mod units;
 mod watch;
@@ -27,6 +27,7 @@ mod broker;
 mod cluster;
 mod completion;
 mod config;
+mod connector;
 mod consume;
 mod demo;
 mod doctor;
@@ -40,6 +41,7 @@ mod topic;
 mod txn;
 mod user;
 
+pub use client_args::{ClientArgs, Clients};
 pub use command::Command;
 pub use demo::run as run_demo;
 pub use profile::{format_properties, read as read_profile, save as save_profile};

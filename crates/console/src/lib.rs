@@ -1,21 +1,24 @@
-//! Serves the explorer on a node's HTTP port.
+//! Serves the web console and the explorer, on a node's HTTP port or as `ottla console`.
 //!
 //! | route | content |
 //! |---|---|
-//! | `/`, `/explore/...`, `/learn/...`, the bundle's files | the web page |
+//! | `/`, `/topics/...` and the like, `/explore/...`, `/learn/...`, the bundle's files | the web page |
+//! | `/api/v1/console/...` | the console's JSON API, which [`openapi`] describes |
 //! | `/api/v1/sim` | one simulation per WebSocket |
 //! | `/api/v1/state` | the live cluster, in the same format as a simulation's state |
 //!
 //! The node decides who may use each route; one that it does not know needs DESCRIBE on the cluster.
 //!
-//! All work is done on demand, and nothing in this crate modifies the real cluster.
+//! The console reads and changes the cluster as a Kafka client with the identity of its user (ADR 0018).
 #![forbid(unsafe_code)]
 
+mod api;
 mod live;
 mod page;
 mod platform;
 mod security;
 mod simulations;
+mod standalone;
 
 use std::sync::Arc;
 
@@ -24,16 +27,20 @@ use axum::middleware::map_response;
 use axum::routing::get;
 use ottla_server::http::NodeView;
 
+use api::{Api, Backend, LocalNodes};
 use live::Live;
 use simulations::SimulationPool;
 
+pub use api::{AnonymousAccess, Clients, Remote, Settings, openapi};
 pub use page::Bundle;
+pub use standalone::serve;
 
-/// The explorer for one process. Clones share one simulation pool, so its limits apply to all nodes together.
+/// The web pages of one process. Clones share one simulation pool, so its limits apply to all nodes together.
 #[derive(Debug, Clone)]
 pub struct Console {
     bundle: Option<Bundle>,
     pool: Arc<SimulationPool>,
+    nodes: Arc<LocalNodes>,
 }
 
 impl Console {
@@ -46,7 +53,7 @@ impl Console {
     /// Creates a disabled explorer, which serves only a notice at `/` that lists the port's other endpoints.
     #[must_use]
     pub fn off() -> Self {
-        Self { bundle: None, pool: Arc::default() }
+        Self { bundle: None, pool: Arc::default(), nodes: Arc::default() }
     }
 
     /// Returns the source of the page's files, or `None` if the explorer is disabled.
@@ -57,16 +64,25 @@ impl Console {
 
     /// Returns a function that builds one node's routes, to be passed to [`ottla_server::PreparedNode::start`].
     pub fn routes(&self) -> impl FnOnce(NodeView) -> Router + use<> {
-        let Self { bundle, pool } = self.clone();
+        let Self { bundle, pool, nodes } = self.clone();
         move |node| {
             let routes = match bundle {
-                Some(bundle) => Router::new()
-                    .route("/api/v1/sim", get(simulations::upgrade).with_state(pool))
-                    .route("/api/v1/state", get(live::serve).with_state(Live::new(node)))
-                    .fallback_service(get(page::serve).with_state(bundle)),
+                Some(bundle) => {
+                    let node = Arc::new(node);
+                    nodes.add(&node);
+                    let api = Api::new(Backend::Node(Arc::clone(&node), nodes), Settings::of_node(&node.config));
+                    pages(bundle, pool, api).route("/api/v1/state", get(live::serve).with_state(Live::new(node)))
+                }
                 None => Router::new().route("/", get(async || page::disabled())),
             };
             routes.layer(map_response(async |response| security::with_headers(response)))
         }
     }
+}
+
+/// Returns the routes that need no node.
+fn pages(bundle: Bundle, pool: Arc<SimulationPool>, api: Arc<Api>) -> Router {
+    api.router()
+        .route("/api/v1/sim", get(simulations::upgrade).with_state(pool))
+        .fallback_service(get(page::serve).with_state(bundle))
 }

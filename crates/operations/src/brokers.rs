@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join;
 use ottla_client::admin::{BrokerDescription, LogDir, Metadata, Results};
-use ottla_client::{Admin, NodeId, TopicPartition};
+use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{DETAIL_TIMEOUT, Listing, total};
 
 /// A broker that is registered or has replicas.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct BrokerSummary {
     /// The node id.
     pub id: i32,
@@ -33,7 +34,7 @@ pub struct BrokerSummary {
 }
 
 /// Whether a broker is up.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BrokerState {
     /// It is live, and responds.
@@ -48,6 +49,13 @@ pub enum BrokerState {
 /// Lists the brokers, sorted by id.
 pub async fn list(admin: &Admin, metadata: &Metadata) -> Listing<BrokerSummary> {
     survey(admin, metadata, None).await
+}
+
+/// Like [`list`], for a client without DESCRIBE on the cluster. Sizes are unknown, and every live broker counts as up.
+#[must_use]
+pub fn from_metadata(metadata: &Metadata) -> Vec<BrokerSummary> {
+    let denied = metadata.brokers.iter().map(|it| (it.id, Err(ErrorCode::ClusterAuthorizationFailed.into())));
+    summarize(metadata, &[], &denied.collect())
 }
 
 /// Like [`list`], but measures the sizes of only the given partitions. Measuring every partition is slow on a large

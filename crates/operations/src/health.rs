@@ -6,6 +6,7 @@ use std::fmt::Display;
 use futures_util::future::join;
 use ottla_client::admin::{ConfigResource, Metadata, PartitionDescription, Reassignment};
 use ottla_client::{Admin, ErrorCode, Result, TopicPartition};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::brokers::{self, BrokerState, BrokerSummary};
@@ -26,7 +27,7 @@ pub struct Check {
 }
 
 /// The result of a check, from the best to the worst.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
     /// Nothing was found.
@@ -57,14 +58,27 @@ struct Snapshot {
 /// Fails if no broker returns the metadata.
 pub async fn check(admin: &Admin) -> Result<Listing<Check>> {
     let metadata = admin.metadata().await?;
-    let admin = admin.limited_to(DETAIL_TIMEOUT);
+    let brokers = brokers::survey(admin, &metadata, Some(&[])).await;
+    Ok(check_with(admin, admin, metadata, brokers).await)
+}
+
+/// Like [`check`], for a caller that has just read the metadata of all topics and listed the brokers.
+///
+/// Requests for the controller go through `forwarder`. A caller that polls should pass a separate client,
+/// because a request that still hangs from the last check would make a healthy broker look unreachable.
+pub async fn check_with(
+    admin: &Admin,
+    forwarder: &Admin,
+    metadata: Metadata,
+    brokers: Listing<BrokerSummary>,
+) -> Listing<Check> {
+    let [admin, forwarder] = [admin, forwarder].map(|it| it.limited_to(DETAIL_TIMEOUT));
     let lagging =
         metadata.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.isr.len() < it.replicas.len()));
     let lagging: Vec<_> = lagging.map(|topic| ConfigResource::Topic(topic.name.to_string())).collect();
-    let (Listing { items: brokers, mut warnings }, configs) =
-        join(brokers::survey(&admin, &metadata, Some(&[])), admin.describe_configs(lagging)).await;
+    let (Listing { items: brokers, mut warnings }, configs) = (brokers, admin.describe_configs(lagging).await);
     // Send these last. Without a controller they hang, and would block any later request on their connection.
-    let (quorum, reassignments) = join(admin.describe_quorum(), admin.list_partition_reassignments()).await;
+    let (quorum, reassignments) = join(forwarder.describe_quorum(), forwarder.list_partition_reassignments()).await;
     let errors = [
         ("the quorum", quorum.as_ref().err().filter(|error| !error.is_retriable())),
         ("the reassignments", reassignments.as_ref().err().filter(|_| quorum.is_ok())),
@@ -80,7 +94,17 @@ pub async fn check(admin: &Admin) -> Result<Listing<Check>> {
     let quorum = quorum.map(|quorum| QuorumStatus::from(&quorum));
     let reassignments = reassignments.unwrap_or_default();
     let snapshot = Snapshot { metadata, brokers, quorum, reassignments, min_isr: min_isr.collect() };
-    Ok(Listing { items: snapshot.evaluate(), warnings })
+    Listing { items: snapshot.evaluate(), warnings }
+}
+
+/// Runs only the checks that need no permission on the cluster. A replica that is being added counts as out of sync.
+#[must_use]
+pub fn check_metadata(metadata: Metadata) -> Vec<Check> {
+    let (brokers, quorum) = (brokers::from_metadata(&metadata), Err(ErrorCode::ClusterAuthorizationFailed.into()));
+    let snapshot = Snapshot { metadata, brokers, quorum, reassignments: BTreeMap::new(), min_isr: BTreeMap::new() };
+    let mut checks = snapshot.evaluate();
+    checks.retain(|it| !matches!(it.check, "connections" | "log_dirs" | "reassignments"));
+    checks
 }
 
 impl Snapshot {

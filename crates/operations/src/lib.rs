@@ -1,12 +1,16 @@
 //! Operations on any Kafka cluster that take more than one admin call: measuring and explaining consumer lag, resetting
 //! offsets, planning reassignments and checking health.
 //!
-//! The command line uses this crate, but the crate itself has no terminal code. Results implement `Serialize`, and a
+//! The command line and the web console use this crate. It has no terminal code. Results implement `Serialize`, and a
 //! value that could not be measured is `None`, never 0. An operation that changes the cluster has two steps: a plan,
 //! which a pure function computes and the user can review, and its execution.
 #![warn(missing_docs)]
 
+pub mod acls;
 pub mod brokers;
+pub mod configs;
+pub mod connect;
+pub mod failure;
 pub mod groups;
 pub mod health;
 pub mod lag;
@@ -14,9 +18,14 @@ pub mod offsets;
 pub mod partitioning;
 pub mod quorum;
 pub mod reassign;
+pub mod records;
+pub mod registry;
 pub mod seek;
+pub mod shell;
+pub mod throughput;
 pub mod topics;
 pub mod transactions;
+pub mod units;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +35,7 @@ use ottla_client::admin::{Metadata, Results};
 use ottla_client::{Error, ErrorCode, NodeId, Result, Timestamp, TopicPartition};
 
 /// How long a report waits for optional details, so that one failed broker does not stall the report.
-const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);
+pub const DETAIL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Items that were collected from several brokers.
 #[derive(Debug, Clone)]
@@ -62,11 +71,15 @@ impl<T> Listing<(NodeId, T)> {
     }
 }
 
+/// Returns the current time in milliseconds since the Unix epoch.
+#[must_use]
+pub fn now_ms() -> i64 {
+    SystemTime::UNIX_EPOCH.elapsed().map_or(0, |elapsed| elapsed.as_millis().try_into().unwrap_or(i64::MAX))
+}
+
 /// Returns the time since `timestamp`, or 0 if it comes from a clock that is ahead.
 fn age_ms(timestamp: Timestamp) -> u64 {
-    let now_ms =
-        SystemTime::UNIX_EPOCH.elapsed().map_or(0, |elapsed| elapsed.as_millis().try_into().unwrap_or(i64::MAX));
-    now_ms.saturating_sub(timestamp.get()).try_into().unwrap_or(0)
+    now_ms().saturating_sub(timestamp.get()).try_into().unwrap_or(0)
 }
 
 fn ids(nodes: &[NodeId]) -> Vec<i32> {

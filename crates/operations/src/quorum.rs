@@ -2,10 +2,11 @@
 
 use ottla_client::admin::{Quorum, QuorumReplica};
 use ottla_client::{Offset, Timestamp};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The metadata quorum, as its leader sees it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct QuorumStatus {
     /// The active controller.
     pub leader: i32,
@@ -19,7 +20,7 @@ pub struct QuorumStatus {
 
 /// A replica of the metadata log. The optional fields are `None` if the replica has not fetched from the current
 /// leader.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ReplicaStatus {
     /// The node id.
     pub node: i32,
@@ -38,7 +39,7 @@ pub struct ReplicaStatus {
 }
 
 /// The role of a replica of the metadata log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
     /// The voter that is the active controller.

@@ -30,6 +30,26 @@ pub struct Seek {
     pub is_clamped: bool,
 }
 
+impl Seek {
+    /// Returns the offset to commit, or `None` if the group is already there.
+    #[must_use]
+    pub fn change(&self) -> Option<(TopicPartition, Offset)> {
+        let partition = TopicPartition::new(Arc::clone(&self.topic), self.partition);
+        (self.committed_offset != Some(self.new_offset)).then_some((partition, Offset::new(self.new_offset)))
+    }
+
+    /// Returns the offset that reverts [`Self::change`], or `None` if there is no change or no earlier offset.
+    #[must_use]
+    pub fn undo(&self) -> Option<(TopicPartition, Offset)> {
+        Some((self.change()?.0, Offset::new(self.committed_offset?)))
+    }
+}
+
+/// Formats offsets as the argument of `ottla group seek --offsets`: `orders-0=42,orders-1=17`.
+pub fn format_offsets(offsets: impl IntoIterator<Item = (TopicPartition, Offset)>) -> String {
+    Vec::from_iter(offsets.into_iter().map(|(partition, offset)| format!("{partition}={offset}"))).join(",")
+}
+
 /// The deletion of one partition's oldest records. Execute it with [`ottla_client::Admin::delete_records`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Trim {

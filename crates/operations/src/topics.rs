@@ -6,13 +6,14 @@ use std::sync::Arc;
 use futures_util::future::join3;
 use ottla_client::admin::{ConfigResource, ConfigSource, LogDir, Metadata, Results, TopicDescription};
 use ottla_client::{Admin, NodeId, Result, TopicPartition};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::offsets::online_bounds;
-use crate::{DETAIL_TIMEOUT, ids};
+use crate::{DETAIL_TIMEOUT, Listing, ids};
 
 /// A summary of a topic, computed from its metadata alone.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct TopicSummary {
     /// The topic name.
     pub name: Arc<str>,
@@ -131,6 +132,19 @@ pub async fn describe(admin: &Admin, topic: TopicDescription) -> TopicDetails {
     let records = crate::total(partitions.iter().map(|it| it.records));
     let size_bytes = crate::total(partitions.iter().map(|it| it.size_bytes));
     TopicDetails { summary, records, size_bytes, configs, partitions, warnings }
+}
+
+/// Returns the size in bytes of the largest replica of every partition that has one on a responding broker.
+pub async fn sizes(admin: &Admin) -> Listing<(TopicPartition, u64)> {
+    let log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(None).await;
+    let warning = |(broker, dirs): (&NodeId, &Result<_>)| {
+        Some(format!("cannot read the sizes on broker {broker}: {}", dirs.as_ref().err()?))
+    };
+    let warnings = match &log_dirs {
+        Ok(brokers) => brokers.iter().filter_map(warning).collect(),
+        Err(error) => vec![format!("cannot read the sizes: {error}")],
+    };
+    Listing { items: partition_sizes(&log_dirs).into_iter().collect(), warnings }
 }
 
 /// Returns the size of each partition's largest replica, among the brokers that responded.

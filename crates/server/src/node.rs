@@ -194,7 +194,15 @@ impl PreparedNode {
         if let Some((bound, port)) = http.zip(security.http.clone()) {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
             let lag = LagMonitor::start(Arc::clone(&driver), endpoints.clone(), config.groups.lag_interval_ms);
-            let view = NodeView { config, addresses: addresses.clone(), endpoints, lag, driver: Arc::clone(&driver) };
+            let view = NodeView {
+                config,
+                addresses: addresses.clone(),
+                endpoints,
+                lag,
+                driver: Arc::clone(&driver),
+                registry: Arc::clone(&registry),
+                security: Arc::clone(&security),
+            };
             let pages = HttpState::new(&view, Arc::clone(&net), counters, descriptors, registry, security);
             http::serve(bound.sockets, port, pages, routes(view), allowed_hosts);
         }

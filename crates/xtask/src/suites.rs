@@ -74,6 +74,8 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults", monitoring)
             .needs(&[CC, PROMETHEUS, PYTHON]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
+        Step::new("console", "the web console with 5,000 topics and 1,000 groups", web::test_at_scale)
+            .needs(&[CC, CHROMIUM, NODE]),
         Step::new("site", "the static site in Chromium", web::check_site).needs(&[CC, CHROMIUM, CLANG, NODE, XZ]),
         Step::new("fuzz", "5 minutes of fuzzing per target", fuzz).needs(&[CXX]),
     ],

@@ -52,6 +52,12 @@ pub(crate) fn test(workspace: &Workspace) -> Result<()> {
     npm(workspace, &["test"]).env("OTTLA_BINARY", workspace.test_binary()?).run()
 }
 
+/// Tests the console on a large cluster.
+pub(crate) fn test_at_scale(workspace: &Workspace) -> Result<()> {
+    build(workspace)?;
+    npm(workspace, &["run", "scale"]).env("OTTLA_BINARY", workspace.test_binary()?).run()
+}
+
 /// Builds the static site into `site` in the target directory.
 pub(crate) fn build_site(workspace: &Workspace) -> Result<()> {
     install_packages(workspace)?;

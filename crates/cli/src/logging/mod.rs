@@ -77,7 +77,7 @@ pub(crate) fn init(format: LogFormat, filter: &str) -> io::Result<()> {
 /// order with the command's notes and errors, and are not lost when a signal ends the process.
 pub(crate) fn init_for_client() {
     tracing_subscriber::fmt()
-        .with_env_filter(EnvFilter::new("ottla_client=debug,ottla_commands=debug"))
+        .with_env_filter(EnvFilter::new("ottla_client=debug,ottla_commands=debug,ottla_operations=debug"))
         .with_writer(io::stderr)
         .with_ansi(false)
         .log_internal_errors(false)

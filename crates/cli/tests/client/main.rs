@@ -26,6 +26,7 @@ mod proxy;
 
 mod admin;
 mod bench;
+mod console;
 mod consume;
 mod consumer;
 mod conventions;
@@ -36,6 +37,7 @@ mod failures;
 mod produce;
 mod producer;
 mod profile;
+mod scan;
 mod schema;
 mod security;
 mod terminal;

@@ -4,6 +4,7 @@
 mod api_versions;
 mod client;
 mod cluster;
+mod console;
 mod crash;
 mod explorer;
 mod groups;

@@ -11,12 +11,18 @@ use ottla_server::http::Metric;
 
 use super::help::HelpPage;
 
-/// Compares a page with the generated text, or overwrites it when run by `cargo xtask docs`.
 fn assert_current(name: &str, text: &str) {
+    assert_file_current(
+        name,
+        &format!("<!-- Generated from the code by `cargo xtask docs`. Do not edit. -->\n\n{text}"),
+    );
+}
+
+/// Compares a file with the generated text, or overwrites it when run by `cargo xtask docs`.
+fn assert_file_current(name: &str, text: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference").join(name);
-    let text = format!("<!-- Generated from the code by `cargo xtask docs`. Do not edit. -->\n\n{text}");
     if std::env::var_os("OTTLA_UPDATE_REFERENCE").is_some() {
-        std::fs::write(&path, &text).unwrap();
+        std::fs::write(&path, text).unwrap();
     }
     let is_current = std::fs::read_to_string(&path).is_ok_and(|committed| committed == text);
     assert!(is_current, "docs/reference/{name} is out of date: run `cargo xtask docs`");
@@ -169,4 +175,9 @@ fn metrics_reference_is_current() {
         }
     }
     assert_current("metrics.md", &text);
+}
+
+#[test]
+fn openapi_description_is_current() {
+    assert_file_current("openapi.json", &format!("{:#}\n", ottla_console::openapi()));
 }

@@ -11,9 +11,10 @@ use ottla_access::acl::{
 };
 use ottla_client::ErrorCode;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_operations::acls::{command, parse_principal, spelling};
 use serde::Serialize;
 
-use super::selection::{Operations, Resources, command, parse_principal, spelling};
+use super::selection::{Operations, Resources};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;

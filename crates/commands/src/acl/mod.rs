@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
 use ottla_access::Principal;
-use ottla_access::acl::{Acl, AclFilter, HostPattern, PatternFilter, PatternType, Permission, ResourceType, WILDCARD};
+use ottla_access::acl::{Acl, AclFilter, PatternType, Permission, ResourceType, WILDCARD};
+use ottla_operations::acls::{self, command, exactly, parse_host, parse_principal, pattern_filter, spelling};
 use serde::Serialize;
 
-use self::selection::{Operations, Resources, command, parse_principal, spelling};
+use self::selection::{Operations, Resources};
 use crate::confirm::{Confirm, DryRun};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -130,13 +131,8 @@ pub(crate) async fn run(args: AclArgs, cx: &Context) -> Result<()> {
 
 /// Returns the ACLs that name `principal`, or all ACLs, in order.
 pub(crate) async fn load(cx: &Context, principal: Option<&Principal>) -> Result<Vec<Acl>> {
-    let filter = AclFilter { principal: principal.map(Principal::to_string), ..AclFilter::ALL };
-    let acls = cx.admin().await?.describe_acls(&filter).await;
-    let mut acls = acls.map_err(|error| Error::from(error).context("cannot list the ACLs"))?;
-    acls.sort();
-    // Apache Kafka may store the same ACL twice.
-    acls.dedup();
-    Ok(acls)
+    let acls = acls::list(&cx.admin().await?, principal).await;
+    acls.map_err(|error| Error::from(error).context("cannot list the ACLs"))
 }
 
 async fn list(args: &ListArgs, cx: &Context) -> Result<Report> {
@@ -240,25 +236,6 @@ fn pattern_type(resource_type: ResourceType, is_prefix: bool) -> PatternType {
     if is_prefix && resource_type != ResourceType::Cluster { PatternType::Prefixed } else { PatternType::Literal }
 }
 
-const fn pattern_filter(pattern_type: PatternType) -> PatternFilter {
-    match pattern_type {
-        PatternType::Literal => PatternFilter::Literal,
-        PatternType::Prefixed => PatternFilter::Prefixed,
-    }
-}
-
-fn exactly(acl: &Acl) -> AclFilter {
-    AclFilter {
-        resource_type: Some(acl.resource_type),
-        resource_name: Some(acl.resource_name.clone()),
-        pattern: pattern_filter(acl.pattern_type),
-        principal: Some(acl.principal.clone()),
-        host: Some(acl.host.clone()),
-        operation: Some(acl.operation),
-        permission: Some(acl.permission),
-    }
-}
-
 fn report(acls: &[Acl]) -> Report {
     let items = acls.iter().map(|acl| Item {
         principal: &acl.principal,
@@ -277,13 +254,6 @@ fn report(acls: &[Acl]) -> Report {
     };
     let header = ["PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "NAME", "PATTERN", "HOST"];
     Report::new("Acl", items).table(Table::new(header, acls.iter().map(row)))
-}
-
-fn parse_host(text: &str) -> Result<String, String> {
-    if HostPattern::parse(text) == HostPattern::Unmatchable {
-        return Err("expected an IP address, a CIDR range or '*'; brokers do not resolve host names".to_owned());
-    }
-    Ok(text.to_owned())
 }
 
 #[cfg(test)]

@@ -1,14 +1,13 @@
-//! The flags that name principals, resources and operations, and the commands that are written with them.
+//! The flags that name resources and operations.
 
 use std::collections::BTreeSet;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use ottla_access::Principal;
-use ottla_access::acl::{Acl, CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, WILDCARD};
+use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
+use ottla_operations::acls::spelling;
 
 use crate::error::{Error, Result};
-use crate::output::shell_flag;
 
 /// The flags that name resources.
 #[derive(Debug, Args)]
@@ -101,38 +100,6 @@ impl Operations {
         };
         Err(Error::usage(message).hint(format!("--{flag} takes --operation with {}", spellings(valid))))
     }
-}
-
-/// Returns the `ottla acl` command with `verb` for exactly this ACL, or `None` if no flag names its type of resource.
-pub(super) fn command(verb: &str, acl: &Acl) -> Option<String> {
-    let resource = match acl.resource_type {
-        ResourceType::Cluster => "--cluster".to_owned(),
-        ResourceType::Topic | ResourceType::Group | ResourceType::TransactionalId => {
-            shell_flag(&spelling(acl.resource_type.name()), &acl.resource_name)
-        }
-        ResourceType::DelegationToken | ResourceType::User => return None,
-    };
-    let short = acl.principal.strip_prefix("User:").filter(|name| !name.is_empty() && !name.contains(':'));
-    let mut words = vec![shell_flag("principal", short.unwrap_or(&acl.principal)), resource];
-    words.extend((acl.pattern_type == PatternType::Prefixed).then(|| "--prefix".to_owned()));
-    words.push(shell_flag("operation", &spelling(acl.operation.name())));
-    words.extend((acl.permission == Permission::Deny).then(|| "--deny".to_owned()));
-    // Without a host, `remove` would select every host.
-    words.extend((acl.host != WILDCARD || verb == "remove").then(|| shell_flag("host", &acl.host)));
-    Some(format!("ottla acl {verb} {}", words.join(" ")))
-}
-
-/// Converts a name in Kafka's spelling, such as `DESCRIBE_CONFIGS`, to that of the command line.
-pub(super) fn spelling(name: &str) -> String {
-    name.to_ascii_lowercase().replace('_', "-")
-}
-
-pub(super) fn parse_principal(text: &str) -> Result<Principal, String> {
-    let principal = Principal::parse(text).unwrap_or_else(|| Principal::user(text));
-    if principal.name().is_empty() || principal.principal_type().is_empty() {
-        return Err("expected NAME or TYPE:NAME, such as alice or User:alice".to_owned());
-    }
-    Ok(principal)
 }
 
 fn parse_operation(text: &str) -> Result<Operation, String> {

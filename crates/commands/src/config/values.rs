@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use ottla_operations::configs::{parse_value, without_tags};
+
 use crate::output::Cell;
-use crate::units::{format_bytes, format_duration, parse_bytes, parse_duration, parse_key_value};
+use crate::units::{format_bytes, format_duration, parse_key_value};
 
 const LINE_WIDTH: usize = 100;
 
@@ -11,12 +13,7 @@ const LINE_WIDTH: usize = 100;
 /// unchanged, for the broker to validate.
 pub(crate) fn parse_setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = parse_key_value(text)?;
-    let converted = match key.rsplit('.').next().filter(|_| value.ends_with(char::is_alphabetic)) {
-        Some("ms") => parse_duration(&value)?.as_millis().to_string(),
-        Some("bytes") => parse_bytes(&value)?.to_string(),
-        _ => value,
-    };
-    Ok((key, converted))
+    parse_value(&key, &value).map(|value| (key, value))
 }
 
 /// Shows a value, followed by its equivalent in a larger unit if it is a time or a size.
@@ -32,19 +29,8 @@ pub(crate) fn readable(key: &str, value: Option<&str>) -> Cell {
 
 /// Wraps a config's documentation, and removes the HTML tags that Apache Kafka puts in it.
 pub(super) fn plain_text(documentation: &str) -> String {
-    let mut parts = documentation.split('<');
-    let mut text = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let tag =
-            part.split_once('>').map(|(tag, rest)| (tag.trim_matches('/').split(' ').next().unwrap_or(tag), rest));
-        match tag {
-            Some(("a" | "b" | "code" | "em" | "i" | "strong", rest)) => text.push_str(rest),
-            Some(("br" | "li" | "ol" | "p" | "pre" | "ul", rest)) => text.extend([" ", rest]),
-            _ => text.extend(["<", part]),
-        }
-    }
     let mut lines = Vec::<String>::new();
-    for word in text.split_whitespace() {
+    for word in without_tags(documentation).split_whitespace() {
         match lines.last_mut() {
             Some(line) if line.len() + word.len() < LINE_WIDTH => line.extend([" ", word]),
             _ => lines.push(word.to_owned()),

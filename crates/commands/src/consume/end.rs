@@ -130,7 +130,7 @@ impl Ends {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record_json::tests::record;
+    use crate::consume::fixture::record;
 
     fn ends(bounds: Bounds) -> Ends {
         let mut ends = Ends::new(bounds);

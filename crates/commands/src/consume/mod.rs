@@ -217,3 +217,23 @@ async fn check_pattern(cx: &Context, pattern: &TopicPattern, bounds: Bounds) -> 
     cx.note("No topic matches the pattern yet.");
     Ok(false)
 }
+
+#[cfg(test)]
+mod fixture {
+    use bytes::Bytes;
+    use ottla_client::{ConsumerRecord, Header, NodeId, Offset, Timestamp, TopicPartition};
+
+    /// A record with a text key, a binary value and two headers.
+    pub(super) fn record() -> ConsumerRecord {
+        ConsumerRecord {
+            partition: TopicPartition::new("orders", 2),
+            offset: Offset::new(5),
+            key: Some("k\n".into()),
+            value: Some(Bytes::from_static(b"\xff\0")),
+            headers: vec![Header { key: "a".into(), value: Some("".into()) }, Header { key: "a".into(), value: None }],
+            timestamp: Timestamp::new(1_700_000_000_123),
+            leader_epoch: None,
+            broker: NodeId::new(1),
+        }
+    }
+}

@@ -3,13 +3,13 @@
 use std::io::{self, ErrorKind};
 
 use ottla_client::ConsumerRecord;
+use ottla_operations::records::json::{self, Decoded};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::decoder::Field;
 use super::template::Template;
 use crate::error::{Error, Result};
-use crate::record_json::Decoded;
-use crate::{output, record_json};
+use crate::output;
 
 /// The buffer is flushed when it reaches this size, even if more records are available.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -45,7 +45,7 @@ impl Printer {
     pub(super) fn push(&mut self, record: &ConsumerRecord, decoded: &Decoded) -> Result<()> {
         match &self.format {
             RecordFormat::Template(template) => template.write(record, decoded, &mut self.buffer),
-            RecordFormat::Json => record_json::write(record, decoded, &mut self.buffer),
+            RecordFormat::Json => json::write(record, decoded, &mut self.buffer),
         }
         if self.buffer.len() >= BUFFER_BYTES { self.flush() } else { Ok(()) }
     }

@@ -7,10 +7,10 @@ use std::str::{Chars, FromStr};
 use base64::display::Base64Display;
 use base64::prelude::BASE64_STANDARD;
 use ottla_client::ConsumerRecord;
+use ottla_operations::records::json::Decoded;
 
 use super::decoder::Field;
 use crate::output::printable_lines;
-use crate::record_json::Decoded;
 
 /// A parsed format string.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -217,7 +217,7 @@ fn parse_modifier<T: Clone>(rest: &mut Chars<'_>, choices: &[(&str, T)]) -> Resu
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record_json::tests::record;
+    use crate::consume::fixture::record;
 
     fn render(template: &Template, record: &ConsumerRecord) -> Vec<u8> {
         let mut out = Vec::new();

@@ -1,6 +1,7 @@
 //! Translates the client library's errors.
 
 use ottla_client::{ConnectionError, ConnectionFailure, Error as ClientError, ProduceError};
+use ottla_operations::failure::Failure;
 use ottla_protocol::ErrorCode;
 
 use super::{Error, Exit};
@@ -68,57 +69,23 @@ fn as_message(sentence: &str) -> String {
     message
 }
 
-#[allow(clippy::wildcard_enum_match_arm, reason = "most error codes are internal to brokers or to the clients")]
-const fn exit_for(code: ErrorCode) -> Exit {
-    use ErrorCode as E;
-    match code {
-        E::InvalidTopicException
-        | E::InvalidGroupId
-        | E::InvalidPartitions
-        | E::InvalidReplicationFactor
-        | E::InvalidReplicaAssignment
-        | E::InvalidConfig
-        | E::InvalidRegularExpression
-        | E::InvalidSessionTimeout
-        | E::InvalidTransactionTimeout
-        | E::UnacceptableCredential
-        | E::OffsetOutOfRange => Exit::Usage,
-        E::UnknownTopicOrPartition
-        | E::UnknownTopicId
-        | E::GroupIdNotFound
-        | E::TransactionalIdNotFound
-        | E::ResourceNotFound
-        | E::BrokerIdNotRegistered
-        | E::LogDirNotFound
-        | E::VoterNotFound => Exit::NotFound,
-        E::RequestTimedOut => Exit::TimedOut,
-        E::NetworkException | E::BrokerNotAvailable => Exit::CannotConnect,
-        E::SaslAuthenticationFailed | E::UnsupportedSaslMechanism | E::IllegalSaslState => Exit::Authentication,
-        E::TopicAuthorizationFailed
-        | E::GroupAuthorizationFailed
-        | E::ClusterAuthorizationFailed
-        | E::TransactionalIdAuthorizationFailed
-        | E::PolicyViolation => Exit::NotAuthorized,
-        E::TopicAlreadyExists
-        | E::NonEmptyGroup
-        | E::GroupSubscribedToTopic
-        | E::InconsistentGroupProtocol
-        | E::UnknownMemberId
-        | E::RebalanceInProgress
-        | E::FencedInstanceId
-        | E::UnreleasedInstanceId
-        | E::ReassignmentInProgress
-        | E::NoReassignmentInProgress
-        | E::ConcurrentTransactions
-        | E::InvalidTxnState
-        | E::InvalidProducerEpoch
-        | E::ProducerFenced => Exit::Conflict,
-        E::UnsupportedVersion
-        | E::UnsupportedCompressionType
-        | E::UnsupportedAssignor
-        | E::TopicDeletionDisabled
-        | E::SecurityDisabled => Exit::Unsupported,
-        _ => Exit::Failure,
+fn exit_for(code: ErrorCode) -> Exit {
+    Failure::from(code).into()
+}
+
+impl From<Failure> for Exit {
+    fn from(failure: Failure) -> Self {
+        match failure {
+            Failure::Invalid => Self::Usage,
+            Failure::NotFound => Self::NotFound,
+            Failure::TimedOut => Self::TimedOut,
+            Failure::Unreachable => Self::CannotConnect,
+            Failure::Authentication => Self::Authentication,
+            Failure::NotAuthorized => Self::NotAuthorized,
+            Failure::Conflict => Self::Conflict,
+            Failure::Unsupported => Self::Unsupported,
+            Failure::Other => Self::Failure,
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use clap::{ArgGroup, Args};
 use ottla_client::admin::GroupDescription;
 use ottla_client::{Admin, ErrorCode, Offset, TopicPartition};
 use ottla_operations::offsets::Located;
-use ottla_operations::seek::{Seek, plan_seek};
+use ottla_operations::seek::{Seek, format_offsets, plan_seek};
 
 use super::{explain_error, require_empty};
 use crate::confirm::Confirm;
@@ -68,7 +68,7 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
         &preview(&plan)
             .with_warnings(active.map(|_| format!("group {id} is active; stop its consumers before you seek"))),
     )?;
-    let changes: Vec<_> = plan.iter().filter(|it| it.committed_offset != Some(it.new_offset)).collect();
+    let changes: Vec<_> = plan.iter().filter_map(Seek::change).collect();
     if changes.is_empty() {
         cx.note("The group is already there.");
         return Ok(());
@@ -76,13 +76,10 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
     if !args.confirm.ask(cx, format!("Move {} of group {id}?", plural(changes.len(), "offset")))? {
         return Ok(());
     }
-    let offsets =
-        changes.iter().map(|it| (TopicPartition::new(it.topic.clone(), it.partition), Offset::new(it.new_offset)));
-    let results = admin.alter_group_offsets(id, offsets).await.into_iter();
+    let results = admin.alter_group_offsets(id, changes.clone()).await.into_iter();
     all_succeeded("move", "offset", results.map(|(partition, result)| (partition, result.map_err(explain))))?;
     cx.note(format!("Moved {}.", plural(changes.len(), "offset")));
-    let undo = changes.iter().filter_map(|it| Some(format!("{}-{}={}", it.topic, it.partition, it.committed_offset?)));
-    let undo = undo.collect::<Vec<_>>().join(",");
+    let undo = format_offsets(plan.iter().filter_map(Seek::undo));
     if !undo.is_empty() {
         cx.note(format!("To undo: ottla group seek {} --offsets {undo}", crate::output::shell_word(id)));
     }

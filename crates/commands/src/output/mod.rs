@@ -8,6 +8,7 @@ use std::io::{Write as _, stdout};
 
 use anstyle::{AnsiColor, Style};
 use clap::ValueEnum;
+pub(crate) use ottla_operations::shell::{shell_flag, shell_word};
 
 pub(crate) use self::cell::Cell;
 pub(crate) use self::report::Report;
@@ -74,18 +75,6 @@ pub(crate) fn printable(text: &str) -> String {
         if c.is_control() { escaped.extend(c.escape_default()) } else { escaped.push(c) }
     }
     escaped
-}
-
-/// Quotes a word of a suggested command, if a shell would otherwise split or expand it.
-pub(crate) fn shell_word(word: &str) -> String {
-    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_.,:=/@".contains(c));
-    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
-}
-
-/// Writes an option of a suggested command. A value that starts with a hyphen is attached, so that it is not mistaken
-/// for another option.
-pub(crate) fn shell_flag(name: &str, value: &str) -> String {
-    format!("--{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, shell_word(value))
 }
 
 /// Like [`printable`], but keeps line breaks.

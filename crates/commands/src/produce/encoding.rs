@@ -1,12 +1,11 @@
 //! `produce --schema`: converts JSON input to a schema's format, as Confluent's serializers write it.
 
 use clap::Args;
-use ottla_schema::wire::{self, SchemaKey};
-use ottla_schema::{Format, Schema};
+use ottla_operations::registry::{self, Definition, Normalize, Registry, SubjectVersion, unexpected_response};
+use ottla_schema::wire::SchemaKey;
 
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
-use crate::registry::{Definition, Normalize, Registry, SubjectVersion, unexpected_response};
+use crate::error::{Error, Result};
 use crate::schema::{Source, read_file, register_or_explain};
 
 #[derive(Debug, Args)]
@@ -44,9 +43,8 @@ pub(super) struct Encoded {
 
 #[derive(Debug)]
 struct Encoder {
-    schema: Schema,
     id: i32,
-    indexes: Vec<u32>,
+    schema: registry::Encoder,
 }
 
 impl EncodingArgs {
@@ -79,7 +77,7 @@ impl Encoders {
 impl Encoder {
     /// `subject` is the topic's own subject.
     async fn load(source: &Source, message: Option<&str>, subject: String, cx: &Context) -> Result<Self> {
-        let registry = &mut Registry::locate(cx, cx.timeout())?;
+        let registry = &mut crate::registry::locate(cx.connection()?, cx.timeout())?;
         let entry = match source {
             Source::File(path) if path.as_os_str() == "-" => {
                 return Err(Error::usage("the schema cannot be read from standard input"));
@@ -94,7 +92,7 @@ impl Encoder {
             Source::Subject(name) => registry.version(name).await?,
         };
         let schema = registry.parse(&entry.definition, entry.subject.as_deref()).await?;
-        Ok(Self { id: entry.id.ok_or_else(unexpected_response)?, indexes: select_message(&schema, message)?, schema })
+        Ok(Self { id: entry.id.ok_or_else(unexpected_response)?, schema: registry::Encoder::new(schema, message)? })
     }
 
     /// Registers last, so that a mistyped message name changes nothing.
@@ -105,28 +103,13 @@ impl Encoder {
         registry: &mut Registry,
         cx: &Context,
     ) -> Result<Self> {
-        let schema = registry.parse(definition, Some(subject)).await?;
-        let indexes = select_message(&schema, message)?;
+        let schema = registry::Encoder::new(registry.parse(definition, Some(subject)).await?, message)?;
         let id = register_or_explain(subject, definition, Normalize::AsConfigured, registry, cx).await?;
-        Ok(Self { schema, id, indexes })
+        Ok(Self { id, schema })
     }
 
     fn encode(&self, part: &str, json: &[u8]) -> Result<Vec<u8>> {
         let mismatch = || Error::usage(format!("its {part} does not match the schema with id {}", self.id));
-        let json = str::from_utf8(json).map_err(|error| mismatch().why(error))?;
-        let payload = self.schema.encode(&self.indexes, json).map_err(|error| mismatch().why(error))?;
-        Ok([wire::prefix(self.id, self.schema.format(), &self.indexes), payload].concat())
-    }
-}
-
-/// Returns the message indexes for `--message`.
-fn select_message(schema: &Schema, message: Option<&str>) -> Result<Vec<u32>> {
-    match (schema.format(), message) {
-        (Format::Protobuf, None) => Ok(vec![0]),
-        (Format::Protobuf, Some(name)) => schema
-            .message_indexes(name)
-            .ok_or_else(|| Error::new(Exit::NotFound, format!("the schema has no message \"{name}\""))),
-        (Format::Avro | Format::Json, None) => Ok(Vec::new()),
-        (Format::Avro | Format::Json, Some(_)) => Err(Error::usage("only a Protobuf schema has messages to choose")),
+        self.schema.encode(self.id, json).map_err(|why| mismatch().why(why))
     }
 }

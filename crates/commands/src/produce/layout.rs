@@ -6,9 +6,9 @@ use std::os::unix::ffi::OsStrExt as _;
 use clap::Args;
 use clap::builder::{NonEmptyStringValueParser, TypedValueParser as _};
 use ottla_client::{ErrorCode, Record, RecordHeader};
+use ottla_operations::records::json::{self, JsonRecord};
 
 use crate::error::{Error, Exit, Result};
-use crate::record_json::{self, JsonRecord};
 use crate::units::{parse_key_value, parse_time, plural};
 
 #[derive(Debug, Args)]
@@ -50,7 +50,7 @@ impl Layout {
     /// Returns `None` for a blank line between JSON records. In text input, a blank line counts as a record.
     pub(super) fn parse<'a>(&'a self, entry: &'a [u8]) -> Result<Option<Parsed<'a>>> {
         if self.json {
-            let record = (!entry.trim_ascii().is_empty()).then(|| record_json::parse(entry)).transpose();
+            let record = (!entry.trim_ascii().is_empty()).then(|| json::parse(entry)).transpose();
             return record.map(|record| record.map(Parsed::Json)).map_err(|error| Error::usage(error.to_string()));
         }
         let Some(separator) = &self.key_separator else {

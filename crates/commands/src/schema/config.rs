@@ -2,6 +2,7 @@
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
+use ottla_operations::registry::{Registry, escape, if_found, unexpected_response};
 use serde::Serialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -10,7 +11,6 @@ use crate::context::Context;
 use crate::error::Result;
 use crate::help::examples;
 use crate::output::{Cell, Report, Table};
-use crate::registry::{Registry, escape, if_found, unexpected_response};
 
 const LEVELS: [&str; 7] =
     ["backward", "backward_transitive", "forward", "forward_transitive", "full", "full_transitive", "none"];

@@ -1,6 +1,7 @@
 //! `ottla schema delete`.
 
 use clap::Args;
+use ottla_operations::registry::{Registry, SubjectVersion, Version, escape, if_found};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -10,7 +11,6 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output::{Cell, Report, Table};
-use crate::registry::{Registry, SubjectVersion, Version, escape, if_found};
 use crate::units::plural;
 
 #[derive(Debug, Args)]

@@ -1,20 +1,19 @@
 //! `ottla schema diff`.
 
 use clap::Args;
+use ottla_operations::registry::{Incompatibility, Registry, SubjectVersion, Version, pretty};
 use ottla_schema::wire::SchemaKey;
 use ottla_schema::{Budget, Comparison, Direction, Policy, Schema};
 use serde_json::json;
 use similar::TextDiff;
 
 use super::file::FileOptions;
-use super::inspect::pretty;
 use super::register::explain;
 use super::{EXAMPLE_FILE, EXAMPLE_SUBJECT, Source};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output::Report;
-use crate::registry::{Incompatibility, Registry, SubjectVersion, Version};
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[

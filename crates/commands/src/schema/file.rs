@@ -5,11 +5,11 @@ use std::io::{self, Read, stdin};
 use std::path::Path;
 
 use clap::Args;
+use ottla_operations::registry::{Definition, Reference, Registry, SubjectVersion, unexpected_response};
 use ottla_schema::Format;
 use ottla_schema::limits::MAX_SCHEMA_BYTES;
 
 use crate::error::{Error, Result};
-use crate::registry::{Definition, Reference, Registry, SubjectVersion, unexpected_response};
 
 #[derive(Debug, Args)]
 pub(super) struct FileOptions {

@@ -1,8 +1,7 @@
 //! `ottla schema list` and `get`.
 
 use clap::Args;
-use ottla_schema::Format;
-use ottla_schema::json::Json;
+use ottla_operations::registry::{Entry, Reference, Registry, SubjectVersion, Version, if_found, pretty};
 use ottla_schema::wire::SchemaKey;
 use serde::Serialize;
 
@@ -11,7 +10,6 @@ use crate::context::Context;
 use crate::error::Result;
 use crate::help::examples;
 use crate::output::{self, Cell, Report, Table};
-use crate::registry::{Entry, Reference, Registry, SubjectVersion, Version, if_found};
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
@@ -94,16 +92,6 @@ pub(super) async fn get(args: GetArgs, registry: &mut Registry, cx: &Context) ->
         cx.note(format!("References {name}={subject}:{version}"));
     }
     Ok(())
-}
-
-/// Returns a schema's text with one item per line and a final line break. Malformed JSON is returned as it is, so that
-/// a broken schema can still be inspected.
-pub(super) fn pretty(format: Format, text: &str) -> String {
-    let indented = match format {
-        Format::Avro | Format::Json => Json::parse(text).ok().map(|json| json.pretty()),
-        Format::Protobuf => None,
-    };
-    format!("{}\n", indented.as_deref().unwrap_or(text).trim_end())
 }
 
 /// Returns a report of `entries` that has no sections yet.

@@ -15,7 +15,6 @@ pub(crate) use self::register::register_or_explain;
 pub(crate) use self::source::Source;
 use crate::context::Context;
 use crate::error::Result;
-use crate::registry::Registry;
 
 /// The first examples of a help page, which give the other examples a file and a subject to work with.
 pub(crate) const EXAMPLE_FILE: &str =
@@ -48,7 +47,7 @@ enum Command {
 }
 
 pub(crate) async fn run(args: SchemaArgs, cx: &Context) -> Result<()> {
-    let registry = &mut Registry::locate(cx, cx.timeout())?;
+    let registry = &mut crate::registry::locate(cx.connection()?, cx.timeout())?;
     match args.command {
         Command::List(args) => inspect::list(args, registry, cx).await,
         Command::Get(args) => inspect::get(args, registry, cx).await,

@@ -4,6 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
+use ottla_operations::registry::{
+    Definition, ErrorKind, Incompatibility, Normalize, Registry, SubjectVersion, Verdict, if_found,
+};
 use serde::Serialize;
 
 use super::file::FileOptions;
@@ -12,7 +15,6 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output::{Cell, Format, Report, Table, shell_word};
-use crate::registry::{Definition, Incompatibility, Normalize, Registry, SubjectVersion, Verdict, if_found};
 
 const INCOMPATIBLE: &str = "INCOMPATIBLE_SCHEMA";
 
@@ -104,8 +106,8 @@ pub(crate) async fn register_or_explain(
     cx: &Context,
 ) -> Result<i32> {
     let rejection = match registry.register(subject, schema, normalize).await {
-        Err(error) if error.exit() == Exit::CheckFailed => error,
-        result => return result,
+        Err(error) if error.kind == ErrorKind::Incompatible => Error::from(error),
+        result => return Ok(result?),
     };
     match registry.check(&SubjectVersion { subject: subject.to_owned(), version: None }, schema, normalize).await {
         Ok(verdict) if !verdict.is_compatible => {

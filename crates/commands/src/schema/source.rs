@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use ottla_operations::registry::SubjectVersion;
+
 use super::file::format_of;
-use crate::registry::SubjectVersion;
 
 /// `FILE`, `id:N` or `SUBJECT[:VERSION]`.
 ///

@@ -30,7 +30,7 @@ const MAX_AGE: Duration = Duration::from_millis(900);
 /// Serves the live state for one node.
 #[derive(Debug)]
 pub(crate) struct Live {
-    node: NodeView,
+    node: Arc<NodeView>,
     started_at: Instant,
     cache: Mutex<Cache>,
 }
@@ -58,7 +58,7 @@ pub(crate) async fn serve(State(live): State<Arc<Live>>) -> Response {
 }
 
 impl Live {
-    pub(crate) fn new(node: NodeView) -> Arc<Self> {
+    pub(crate) fn new(node: Arc<NodeView>) -> Arc<Self> {
         Arc::new(Self { node, started_at: Instant::now(), cache: Mutex::default() })
     }
 

@@ -10,6 +10,7 @@
 
 mod commits;
 mod explain;
+mod history;
 mod monitor;
 mod report;
 mod scans;
@@ -18,5 +19,6 @@ pub use ottla_lag::{STALL_THRESHOLD_MS, Trend, Verdict};
 
 pub use self::commits::Rates;
 pub use self::explain::{Explanation, Finding, explain};
-pub use self::monitor::LagMonitor;
+pub use self::history::{GroupHistory, History, LagSample, MembershipChange};
+pub use self::monitor::{LagMonitor, identify_transactions};
 pub use self::report::{GroupLag, Member, Owner, PartitionLag};

@@ -13,7 +13,7 @@ use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::LogId;
 
 use super::commits::Commits;
-use super::report::{GroupLag, Member, Owner, PartitionLag};
+use super::report::{GroupLag, Member, PartitionLag};
 use super::scans::Scans;
 use crate::offsets::online_bounds;
 use crate::{DETAIL_TIMEOUT, age_ms, transactions};
@@ -76,7 +76,7 @@ impl LagMonitor {
             });
             results.insert(id, lag);
         }
-        self.identify_transactions(&mut results).await;
+        identify_transactions(&self.admin, results.values_mut().flatten().collect()).await;
         Ok(results)
     }
 
@@ -129,23 +129,24 @@ impl LagMonitor {
         };
         report.summarized()
     }
+}
 
-    async fn identify_transactions(&self, groups: &mut Results<String, GroupLag>) {
-        let mut blocked = Vec::new();
-        for group in groups.values_mut().flatten() {
-            blocked.extend(group.partitions.iter_mut().filter(|it| it.verdict == Some(Verdict::OpenTransaction)));
-        }
-        let partitions = blocked.iter().map(|it| TopicPartition::new(Arc::clone(&it.topic), it.partition)).collect();
-        // Ignore a failed lookup. The verdict is valid even if the transaction is not identified.
-        let Ok(open) = transactions::find_open(&self.admin.limited_to(DETAIL_TIMEOUT), partitions).await else {
-            return;
-        };
-        for lag in blocked {
-            let first = open.items.iter().find(|it| it.topic == lag.topic && it.partition == lag.partition);
-            // If `first` starts after the measured last stable offset, it is not the transaction that blocked the
-            // partition. The blocking transaction has ended in the meantime.
-            lag.blocked_by = first.filter(|it| Some(it.first_offset) <= lag.last_stable_offset).cloned();
-        }
+/// Sets [`PartitionLag::blocked_by`] for the partitions with the verdict `open_transaction`, where possible.
+pub async fn identify_transactions(admin: &Admin, groups: Vec<&mut GroupLag>) {
+    let mut blocked = Vec::new();
+    for group in groups {
+        blocked.extend(group.partitions.iter_mut().filter(|it| it.verdict == Some(Verdict::OpenTransaction)));
+    }
+    let partitions = blocked.iter().map(|it| TopicPartition::new(Arc::clone(&it.topic), it.partition)).collect();
+    // Ignore a failed lookup. The verdict is valid even if the transaction is not identified.
+    let Ok(open) = transactions::find_open(&admin.limited_to(DETAIL_TIMEOUT), partitions).await else {
+        return;
+    };
+    for lag in blocked {
+        let first = open.items.iter().find(|it| it.topic == lag.topic && it.partition == lag.partition);
+        // If `first` starts after the measured last stable offset, it is not the transaction that blocked the
+        // partition. The blocking transaction has ended in the meantime.
+        lag.blocked_by = first.filter(|it| Some(it.first_offset) <= lag.last_stable_offset).cloned();
     }
 }
 
@@ -190,24 +191,12 @@ fn partition_report(lag: &lag::PartitionLag, commits: &Commits, scans: &Scans, m
     let position = lag.committed.zip(lag.bounds).map(|(committed, bounds)| committed.max(bounds.log_start_offset));
     let timestamp = position.and_then(|offset| scans.get((lag.partition.log, offset))?.timestamp);
     PartitionLag {
-        topic: Arc::clone(&lag.partition.topic),
-        partition: lag.partition.log.partition.get(),
         leader: metadata.partition(&client_partition(&lag.partition)).and_then(|it| it.leader).map(NodeId::get),
-        committed_offset: lag.committed.map(Offset::get),
-        log_start_offset: lag.bounds.map(|it| it.log_start_offset.get()),
-        last_stable_offset: lag.bounds.map(|it| it.last_stable_offset.get()),
-        high_watermark: lag.bounds.map(|it| it.high_watermark.get()),
-        lag_records: lag.records,
         lag_ms: lag.records.and_then(|records| if records == 0 { Some(0) } else { timestamp.map(age_ms) }),
         trend,
         verdict,
         rates: rates.filter(|_| trend != Some(Trend::Stuck)),
-        owner: lag.owner.as_ref().map(|it| Owner {
-            member_id: it.id.clone(),
-            client_id: it.client_id.clone(),
-            client_host: it.client_host.clone(),
-        }),
-        blocked_by: None,
+        ..lag.into()
     }
 }
 

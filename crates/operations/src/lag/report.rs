@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_client::Offset;
 use ottla_client::admin::MemberDescription;
 use ottla_lag::{Trend, Verdict};
 use serde::{Serialize, Serializer};
@@ -117,7 +118,8 @@ impl GroupLag {
     }
 
     /// Computes the fields that summarize the partitions.
-    pub(super) fn summarized(self) -> Self {
+    #[must_use]
+    pub fn summarized(self) -> Self {
         let lags = || self.partitions.iter().map(|it| it.lag_records);
         Self {
             lag_records: crate::total(lags()).filter(|_| !self.partitions.is_empty()),
@@ -146,6 +148,36 @@ impl From<MemberDescription> for Member {
         let identity = Owner { member_id: member.id, client_id: member.client_id, client_host: member.host };
         let assignment = crate::by_topic(member.assignment.unwrap_or_default());
         Self { identity, instance_id: member.instance_id, assignment }
+    }
+}
+
+impl From<&ottla_lag::Member> for Owner {
+    fn from(member: &ottla_lag::Member) -> Self {
+        Self {
+            member_id: member.id.clone(),
+            client_id: member.client_id.clone(),
+            client_host: member.client_host.clone(),
+        }
+    }
+}
+
+/// Leaves out the leader, the rates and the blocking transaction.
+impl From<&ottla_lag::PartitionLag> for PartitionLag {
+    fn from(lag: &ottla_lag::PartitionLag) -> Self {
+        Self {
+            topic: Arc::clone(&lag.partition.topic),
+            partition: lag.partition.log.partition.get(),
+            committed_offset: lag.committed.map(Offset::get),
+            log_start_offset: lag.bounds.map(|it| it.log_start_offset.get()),
+            last_stable_offset: lag.bounds.map(|it| it.last_stable_offset.get()),
+            high_watermark: lag.bounds.map(|it| it.high_watermark.get()),
+            lag_records: lag.records,
+            lag_ms: lag.age_ms.map(i64::unsigned_abs),
+            trend: lag.trend,
+            verdict: Some(lag.verdict),
+            owner: lag.owner.as_deref().map(Owner::from),
+            ..Self::default()
+        }
     }
 }
 

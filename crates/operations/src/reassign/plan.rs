@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client::TopicPartition;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The brokers of a cluster, and where its replicas are.
@@ -36,7 +37,7 @@ pub struct Plan {
 }
 
 /// The reassignment of one partition.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Move {
     /// The topic name.
     pub topic: Arc<str>,

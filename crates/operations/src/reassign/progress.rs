@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join;
 use ottla_client::admin::{LogDir, Metadata, Reassignment, Results};
 use ottla_client::{Admin, NodeId, Result, TopicPartition};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Move, throttle};
 use crate::{DETAIL_TIMEOUT, ids};
 
 /// How far some moves have come.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Progress {
     /// The number of partitions that have their new replicas.
     pub completed: usize,

@@ -11,6 +11,9 @@ use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use crate::security::http::Peer;
 
+/// The prefix of the web console's routes. Their handlers act as the request's sender, so that ACLs apply to them.
+pub const CONSOLE_API: &str = "/api/v1/console/";
+
 /// What a route requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Rule {
@@ -34,6 +37,7 @@ impl Rule {
             Some("/healthz" | "/readyz") => Self::Probe,
             Some("/metrics") => Self::Metrics,
             Some("/api/v1/groups" | "/api/v1/groups/{id}") => Self::Filtered,
+            Some(route) if route.starts_with(CONSOLE_API) => Self::Filtered,
             Some("/" | "/api/v1/sim") => Self::Explorer,
             None if !path.starts_with("/api/") => Self::Explorer,
             Some(_) | None => Self::Cluster,

@@ -7,10 +7,11 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Once};
 
+use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::middleware::Next;
+use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use ottla_engine::config::NodeConfig;
 
@@ -29,6 +30,8 @@ pub struct AllowedHosts {
     /// loopback addresses, or if `ottla.http.allowed.hosts` is set. Otherwise they are exempt, because remote scrapers
     /// and serializers use host names that the node cannot predict.
     checks_services: bool,
+    /// The response to a rejected request.
+    advice: &'static str,
     first_rejection: Once,
 }
 
@@ -38,13 +41,24 @@ impl AllowedHosts {
     pub fn new(config: &NodeConfig, addresses: &[SocketAddr]) -> Self {
         let listeners = config.listeners.iter().flat_map(|listener| [listener.host.clone(), listener.endpoint().0]);
         let own = listeners.chain(config.http_listener.clone().map(|(host, _)| host)).chain(host_name().ok());
-        let patterns = own.chain(PRIVATE_DOMAINS.map(str::to_owned)).chain(config.http_allowed_hosts.iter().cloned());
         let is_local = addresses.iter().all(|address| address.ip().is_loopback());
         Self {
-            patterns: patterns.map(|pattern| normalize(&pattern)).collect(),
             checks_services: is_local || !config.http_allowed_hosts.is_empty(),
-            first_rejection: Once::new(),
+            ..Self::from_patterns(own.chain(config.http_allowed_hosts.iter().cloned()), ADVICE)
         }
+    }
+
+    /// Allows IP addresses, private names and `patterns`, which have the syntax of `ottla.http.allowed.hosts`. `advice`
+    /// is the response to any other host.
+    #[must_use]
+    pub fn from_patterns(patterns: impl IntoIterator<Item = String>, advice: &'static str) -> Self {
+        let patterns = patterns.into_iter().chain(PRIVATE_DOMAINS.map(str::to_owned)).map(|it| normalize(&it));
+        Self { patterns: patterns.collect(), checks_services: true, advice, first_rejection: Once::new() }
+    }
+
+    /// Applies the allowlist to all routes of `router`.
+    pub fn protect(self, router: Router) -> Router {
+        router.layer(from_fn_with_state(Arc::new(self), check))
     }
 
     /// Checks a request to a port that only programs use.
@@ -60,9 +74,9 @@ impl AllowedHosts {
         let mut hosts = headers.get_all(header::HOST).iter();
         let Some(host) = hosts.find(|host| !self.allows(path, host.as_bytes())) else { return Ok(()) };
         self.first_rejection.call_once(|| {
-            tracing::warn!(?host, "Rejected an HTTP request; further rejections are not logged. {ADVICE}");
+            tracing::warn!(?host, "Rejected an HTTP request; further rejections are not logged. {}", self.advice);
         });
-        Err(ADVICE)
+        Err(self.advice)
     }
 
     fn allows(&self, path: &str, host: &[u8]) -> bool {
@@ -85,7 +99,7 @@ impl AllowedHosts {
 }
 
 /// Middleware that responds with 403 to a host that is not allowed.
-pub(super) async fn check(State(allowed): State<Arc<AllowedHosts>>, request: Request, next: Next) -> Response {
+async fn check(State(allowed): State<Arc<AllowedHosts>>, request: Request, next: Next) -> Response {
     match allowed.check(request.uri().path(), request.headers()) {
         Ok(()) => next.run(request).await,
         Err(advice) => (StatusCode::FORBIDDEN, format!("{advice}\n")).into_response(),

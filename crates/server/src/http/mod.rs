@@ -16,7 +16,7 @@ use std::time::{Duration, SystemTime};
 use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::middleware::{from_fn, from_fn_with_state};
+use axum::middleware::from_fn;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use tokio::net::TcpListener;
@@ -30,6 +30,9 @@ use crate::registry::Registry;
 use crate::security::Security;
 use crate::security::http::HttpPort;
 
+pub use crate::security::denials::RecentDenial;
+pub use crate::security::http::Client;
+pub use access::CONSOLE_API;
 pub use allowed_hosts::AllowedHosts;
 pub use exposition::Format;
 pub(crate) use listener::{ConnectionLimits, serve_router};
@@ -102,9 +105,8 @@ pub(crate) fn serve(
         .route("/readyz", get(readyz))
         .with_state(http_state)
         .merge(extra_routes)
-        .layer(from_fn(access::check))
-        .layer(from_fn_with_state(Arc::new(allowed_hosts), allowed_hosts::check));
-    serve_router(sockets, &security, &router, limits);
+        .layer(from_fn(access::check));
+    serve_router(sockets, &security, &allowed_hosts.protect(router), limits);
 }
 
 async fn get_metrics(State(http_state): State<HttpState>, headers: HeaderMap) -> Response {

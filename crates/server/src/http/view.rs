@@ -2,15 +2,21 @@
 
 use std::sync::Arc;
 
-use ottla_engine::config::NodeConfig;
+use axum::http::Request;
+use bytes::Bytes;
+use ottla_engine::config::{Listener, NodeConfig};
+use ottla_engine::group::GroupReport;
 use ottla_engine::metadata::Image;
+use ottla_sasl::Mechanism;
 
-use crate::Addresses;
+use super::{Client, RecentDenial};
 use crate::driver::Driver;
 use crate::lag::LagMonitor;
 use crate::peers::Endpoints;
+use crate::registry::Registry;
+use crate::{Addresses, Security};
 
-/// A read-only handle to a node. The handle keeps the log directories locked, so it must not outlive the node's
+/// A handle to a node. The handle keeps the log directories locked, so it must not outlive the node's
 /// runtime.
 #[derive(Debug)]
 pub struct NodeView {
@@ -23,11 +29,40 @@ pub struct NodeView {
     /// The consumer lag monitor.
     pub lag: Arc<LagMonitor>,
     pub(crate) driver: Arc<Driver>,
+    pub(crate) registry: Arc<Registry>,
+    pub(crate) security: Arc<Security>,
 }
 
 impl NodeView {
     /// Calls `read` with the metadata image. This holds the core lock and blocks all requests, so `read` must be fast.
     pub fn with_image<T>(&self, read: impl FnOnce(&Image) -> T) -> T {
         self.driver.with_image(read)
+    }
+
+    /// Returns the details of a group, or `None` unless this node is its coordinator.
+    #[must_use]
+    pub fn group(&self, id: &str) -> Option<GroupReport> {
+        self.driver.group(id)
+    }
+
+    /// Returns the actions that this node has most recently denied, newest first.
+    #[must_use]
+    pub fn recent_denials(&self) -> Vec<RecentDenial> {
+        self.security.audit().recent_denials.lock().to_vec()
+    }
+
+    /// Returns the SASL mechanisms of `listener`, which must be one of this node's.
+    #[must_use]
+    pub fn sasl_mechanisms(&self, listener: &Listener) -> Vec<Mechanism> {
+        self.security.listener(&listener.name).sasl().map(|sasl| sasl.mechanisms().to_vec()).unwrap_or_default()
+    }
+
+    /// Sends a request to this node's schema registry, which checks the ACLs of `client`.
+    pub async fn call_registry(&self, client: Client, request: Request<Bytes>) -> ottla_registry::Response {
+        if client.is_anonymous() && self.security.registry.as_ref().is_some_and(|port| port.requires_authentication()) {
+            return ottla_registry::Response::error(403, "The schema registry requires authentication");
+        }
+        let (Ok(response) | Err(response)) = Box::pin(self.registry.call(client, request)).await;
+        response
     }
 }

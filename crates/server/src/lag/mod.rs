@@ -32,6 +32,7 @@ use std::time::{Duration, Instant};
 use ottla_engine::group::lag::{Cluster, Fetching, GroupLag, Member, PartitionLag, PartitionStatus, Tracker};
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::log::LogId;
+use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 use tracing::Instrument as _;
 
@@ -60,6 +61,7 @@ pub struct LagMonitor {
     state: tokio::sync::Mutex<State>,
     /// The groups that this node coordinated at the last periodic measurement.
     coordinated: parking_lot::Mutex<Arc<Vec<GroupLag>>>,
+    measured: watch::Sender<()>,
 }
 
 #[derive(Debug)]
@@ -91,7 +93,8 @@ impl LagMonitor {
             timestamps: Timestamps::default(),
             last: None,
         };
-        let monitor = Arc::new(Self { driver, endpoints, state: state.into(), coordinated: Default::default() });
+        let (coordinated, measured) = Default::default();
+        let monitor = Arc::new(Self { driver, endpoints, state: state.into(), coordinated, measured });
         let interval = Duration::from_millis(interval_ms.unsigned_abs());
         tokio::spawn(Arc::clone(&monitor).run(interval).in_current_span());
         monitor
@@ -114,7 +117,7 @@ impl LagMonitor {
     }
 
     /// Measures the groups whose id passes `filter`, including their time lag.
-    pub(crate) async fn measure_with_time_lag(&self, filter: impl Fn(&str) -> bool) -> Measurement {
+    pub async fn measure_with_time_lag(&self, filter: impl Fn(&str) -> bool) -> Measurement {
         let all = self.measure().await;
         let mut groups: Vec<_> = all.groups.iter().filter(|lag| filter(&lag.group.id)).cloned().collect();
         let mut brokers = Brokers::new(&all.metadata, &self.endpoints);
@@ -127,6 +130,11 @@ impl LagMonitor {
     /// The groups that this node coordinated at the last periodic measurement, sorted by id.
     pub(crate) fn coordinated(&self) -> Arc<Vec<GroupLag>> {
         Arc::clone(&self.coordinated.lock())
+    }
+
+    /// Notifies the receiver after each periodic measurement, which a prompt call to [`Self::measure`] reuses.
+    pub fn subscribe(&self) -> watch::Receiver<()> {
+        self.measured.subscribe()
     }
 
     async fn run(self: Arc<Self>, interval: Duration) {
@@ -143,6 +151,7 @@ impl LagMonitor {
             let own: BTreeSet<_> = self.driver.groups().into_iter().map(|group| group.id).collect();
             let groups = self.measure_with_time_lag(|id| own.contains(id)).await.groups;
             *self.coordinated.lock() = Arc::new(groups);
+            self.measured.send_replace(());
         }
     }
 
@@ -178,12 +187,14 @@ impl Measurement {
     }
 
     /// Whether this measurement would include the group if it existed.
-    pub(crate) fn covers(&self, group_id: &str) -> bool {
+    #[must_use]
+    pub fn covers(&self, group_id: &str) -> bool {
         !self.metadata.has_offsets_topic() || self.coordinator(group_id).is_some_and(|it| self.listed.contains(&it))
     }
 
     /// Returns a group's coordinator, or `None` if its `__consumer_offsets` partition has no leader.
-    pub(crate) fn coordinator(&self, group_id: &str) -> Option<NodeId> {
+    #[must_use]
+    pub fn coordinator(&self, group_id: &str) -> Option<NodeId> {
         self.metadata.coordinator(group_id)
     }
 

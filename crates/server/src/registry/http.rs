@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use axum::Router;
-use axum::body::{Body, HttpBody as _};
+use axum::body::{Body, Bytes, HttpBody as _};
 use axum::extract::{Request as AxumRequest, State};
 use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
@@ -104,7 +104,7 @@ impl Port {
                 chunk.map_err(|error| Response::error(400, &format!("Cannot read the request body: {error}")))?;
             let size_bytes = bytes.len() + chunk.len();
             if size_bytes > MAX_BODY_BYTES {
-                return Err(Response::error(413, &format!("The request body is larger than {MAX_BODY_BYTES} bytes")));
+                return Err(too_large());
             }
             if size_bytes > SMALL_BODY_BYTES && permit.is_none() {
                 permit = timeout_at(deadline, self.large_bodies.acquire()).await.map_err(|_| overloaded())?.ok();
@@ -113,6 +113,29 @@ impl Port {
         }
         Ok((bytes, permit))
     }
+}
+
+impl Registry {
+    /// Handles a request from within this process, whose sender another port has authenticated.
+    pub(crate) async fn call(
+        self: &Arc<Self>,
+        client: Client,
+        request: AxumRequest<Bytes>,
+    ) -> Result<Response, Response> {
+        let ((parts, body), deadline) = (request.into_parts(), Instant::now() + REQUEST_TIMEOUT);
+        if body.len() > MAX_BODY_BYTES {
+            return Err(too_large());
+        }
+        let request = self.on_thread(deadline, move || parse(&parts, &body)).await??;
+        match self.respond_immediately(&request, &client) {
+            Some(response) => Ok(response),
+            None => self.handle(request, client, deadline).await,
+        }
+    }
+}
+
+fn too_large() -> Response {
+    Response::error(413, &format!("The request body is larger than {MAX_BODY_BYTES} bytes"))
 }
 
 /// Rejects a write from a web page of another origin. A browser sends a POST without a content type to any address,

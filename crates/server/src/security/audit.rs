@@ -11,7 +11,8 @@ use ottla_access::acl::Action;
 use ottla_engine::effect::Denial;
 use parking_lot::Mutex;
 
-use crate::driver::Clock;
+use super::denials::RecentDenials;
+use crate::driver::{Clock, wall};
 use crate::line_limit::LineLimit;
 
 const TARGET: &str = "ottla::audit";
@@ -29,6 +30,7 @@ pub(crate) struct Audit {
     denial_lines: Mutex<LineLimit>,
     failure_lines: Mutex<LineLimit>,
     denials: AtomicU64,
+    pub(crate) recent_denials: Mutex<RecentDenials>,
     authentications: Mutex<BTreeMap<String, Authentications>>,
 }
 
@@ -46,6 +48,7 @@ impl Audit {
             denial_lines: Mutex::new(LineLimit::new(LINES_PER_SECOND, BURST_SECONDS)),
             failure_lines: Mutex::new(LineLimit::new(LINES_PER_SECOND, BURST_SECONDS)),
             denials: AtomicU64::new(0),
+            recent_denials: Mutex::default(),
             authentications: Mutex::default(),
         }
     }
@@ -69,6 +72,7 @@ impl Audit {
 
     pub(super) fn action_denied(&self, api: &str, action: &Action<'_>, rule: &str) {
         self.denials.fetch_add(1, Ordering::Relaxed);
+        self.recent_denials.lock().record(api, action, rule, wall().get());
         let Action { host, operation, resource_type, .. } = *action;
         let (principal, resource) = (truncated(action.principal.as_str()), truncated(action.resource_name));
         let line = (principal, host, api, operation, resource_type, resource);
@@ -106,7 +110,7 @@ impl Audit {
     }
 }
 
-fn truncated(text: &str) -> &str {
+pub(super) fn truncated(text: &str) -> &str {
     text.char_indices().nth(MAX_TEXT_CHARS).map_or(text, |(end, _)| &text[..end])
 }
 

@@ -11,13 +11,13 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ottla_access::acl::{Action, Operation, ResourceType};
+use ottla_access::acl::{Acls, Action, Operation, ResourceType};
 use ottla_access::scram::ScramMechanism;
 use ottla_access::{Principal, SecurityProtocol};
 use ottla_engine::config::Properties;
 use ottla_engine::metadata::image::SecurityMetadata;
-use ottla_sasl::Mechanism;
 use ottla_sasl::server::{self, Environment, Inspection, Step};
+use ottla_sasl::{Mechanism, client};
 use parking_lot::Mutex;
 
 use super::listener::{CLIENT_AUTH, requires_certificate};
@@ -61,7 +61,7 @@ struct Login {
 
 /// The sender of an admitted request.
 #[derive(Debug, Clone)]
-pub(crate) struct Client {
+pub struct Client {
     principal: Principal,
     peer: Arc<Peer>,
     /// The ACLs when the request was admitted. `None` without an authorizer, or if the node had stopped.
@@ -198,7 +198,38 @@ impl Peer {
 }
 
 impl Client {
-    pub(crate) fn is_anonymous(&self) -> bool {
+    /// Returns the authenticated principal, or the anonymous one.
+    #[must_use]
+    pub const fn principal(&self) -> &Principal {
+        &self.principal
+    }
+
+    /// Returns the address that the request came from.
+    #[must_use]
+    pub fn address(&self) -> IpAddr {
+        self.peer.address
+    }
+
+    /// Returns the ACLs at the time of the request. `None` without an authorizer, or if the node had stopped.
+    #[must_use]
+    pub fn acls(&self) -> Option<&Acls> {
+        self.metadata.as_ref().map(SecurityMetadata::acls)
+    }
+
+    /// Returns the login with which a Kafka client can act as this sender. `headers` must be those of its request.
+    /// `None` if the port has no SASL, because the `Authorization` header has then not been checked.
+    #[must_use]
+    pub fn login(&self, headers: &HeaderMap) -> Option<client::Login> {
+        self.peer.port.listener.logins.as_ref()?;
+        Some(match Credentials::parse(headers.get(header::AUTHORIZATION)?.as_bytes())? {
+            Credentials::Basic { user, password } => client::Login::Password { username: user, password },
+            Credentials::Bearer(token) => client::Login::Token(client::TokenSource::Fixed(token)),
+        })
+    }
+
+    /// Returns whether the sender has not authenticated.
+    #[must_use]
+    pub fn is_anonymous(&self) -> bool {
         self.principal == Principal::anonymous()
     }
 
@@ -208,13 +239,14 @@ impl Client {
     }
 
     /// Returns whether the ACLs allow an operation. A denial is not audited, so this suits the filtering of lists.
-    pub(crate) fn may(&self, operation: Operation, resource_type: ResourceType, resource_name: &str) -> bool {
+    #[must_use]
+    pub fn may(&self, operation: Operation, resource_type: ResourceType, resource_name: &str) -> bool {
         self.denying_rule(&self.action(operation, resource_type, resource_name)).is_none()
     }
 
     /// Like [`Self::may`], but audits a denial.
     #[must_use]
-    pub(crate) fn authorize(&self, operation: Operation, resource_type: ResourceType, resource_name: &str) -> bool {
+    pub fn authorize(&self, operation: Operation, resource_type: ResourceType, resource_name: &str) -> bool {
         let (action, port) = (self.action(operation, resource_type, resource_name), &self.peer.port);
         let Some(rule) = self.denying_rule(&action) else { return true };
         port.shared.audit.action_denied(&port.listener.name, &action, &rule);

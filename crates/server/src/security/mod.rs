@@ -9,8 +9,10 @@
 //! | [`reload`] | applies replaced certificates |
 //! | [`http`] | authenticates and authorizes HTTP requests; the engine authorizes Kafka requests |
 //! | [`audit`] | logs and counts denials and authentications |
+//! | [`denials`] | remembers the latest denials for the web console |
 
 mod audit;
+pub(crate) mod denials;
 mod failures;
 mod hasher;
 pub(crate) mod http;

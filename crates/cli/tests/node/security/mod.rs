@@ -14,6 +14,7 @@ macro_rules! call {
 mod acls;
 mod admin;
 mod cluster;
+mod console;
 mod credentials;
 mod handshakes;
 mod http;

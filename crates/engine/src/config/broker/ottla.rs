@@ -20,6 +20,27 @@ pub(super) const KEYS: &[Row] = &[
          obtains it from the controllers.",
     ),
     key(
+        "ottla.console.anonymous.access",
+        String,
+        Some("local"),
+        OneOf(&["local", "read", "write"]),
+        ReadOnly,
+        Supported,
+        "What the web console offers to visitors who are not authenticated. With local, only visitors on the loopback \
+         interface can read records and make changes. With read, all visitors can read records. With write, all \
+         visitors can also make changes. ACLs apply in every case.",
+    ),
+    key(
+        "ottla.console.connect.url",
+        Password,
+        None,
+        Any,
+        ReadOnly,
+        Supported,
+        "URL of the Kafka Connect worker whose connectors the web console shows, such as http://localhost:8083. It \
+         may contain a user name and a password.",
+    ),
+    key(
         "ottla.group.lag.interval.ms",
         Long,
         Some("10000"),

@@ -14,17 +14,17 @@ const HTTPS_PORT: u16 = 443;
 
 /// The base URL of one registry server. `Display` omits the credentials.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Url {
-    pub(super) is_https: bool,
+pub struct Url {
+    pub(crate) is_https: bool,
     pub(super) credentials: Option<Basic>,
-    pub(super) address: Address,
+    pub(crate) address: Address,
     /// The path that precedes every request's path. It has no final slash.
-    pub(super) prefix: String,
+    pub(crate) prefix: String,
 }
 
 impl Url {
     /// Parses comma-separated URLs. The result is never empty.
-    pub(crate) fn parse_list(text: &str) -> Result<Vec<Self>, String> {
+    pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
         text.split(',').map(|url| Self::parse(url.trim())).collect()
     }
 
@@ -41,7 +41,12 @@ impl Url {
         urls.join(",")
     }
 
-    fn parse(text: &str) -> Result<Self, String> {
+    /// Returns the value of the `Authorization` header for the credentials in the URL.
+    pub(crate) fn authorization(&self) -> Option<&str> {
+        self.credentials.as_ref().map(|basic| basic.0.as_str())
+    }
+
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let invalid = || format!("expected a URL such as http://localhost:{DEFAULT_PORT}");
         let uri: Uri = text.parse().map_err(|_| invalid())?;
         let (is_https, default_port) = match uri.scheme_str() {

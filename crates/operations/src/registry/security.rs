@@ -7,20 +7,20 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ottla_client::transport::Connector;
 
-use super::Url;
-use crate::connection::{connector, tls_connector};
-use crate::error::{Error, Exit, Result};
+use super::{Error, ErrorKind, Result, Url};
 
-pub(crate) const USER_INFO: &str = "basic.auth.user.info";
-pub(crate) const CREDENTIALS_SOURCE: &str = "basic.auth.credentials.source";
+/// The property that holds `USER:PASSWORD` for the registry.
+pub const USER_INFO: &str = "basic.auth.user.info";
+/// The property that selects the credentials: `URL`, `USER_INFO` or [`SASL_INHERIT`].
+pub const CREDENTIALS_SOURCE: &str = "basic.auth.credentials.source";
 /// The value of [`CREDENTIALS_SOURCE`] that reuses the credentials of the Kafka connection.
-pub(super) const SASL_INHERIT: &str = "SASL_INHERIT";
+pub const SASL_INHERIT: &str = "SASL_INHERIT";
 /// Precedes the `ssl.*` properties that apply only to the registry.
-pub(crate) const PREFIX: &str = "schema.registry.";
+pub const PREFIX: &str = "schema.registry.";
 
 /// Where the URLs of a registry come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Location {
+pub enum Location {
     /// The registry runs on the brokers' hosts, so by default it receives the credentials of the Kafka connection.
     Brokers,
     /// The registry may belong to someone else, so it receives those credentials only on request.
@@ -29,7 +29,7 @@ pub(crate) enum Location {
 
 /// The value of an `Authorization` header for HTTP Basic. `Debug` omits it.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct Basic(String);
+pub(super) struct Basic(pub(super) String);
 
 #[derive(Debug)]
 pub(super) struct Security {
@@ -65,7 +65,9 @@ impl Security {
         let source = source(urls, location, properties)?;
         let kafka = if source == Source::Kafka { connector(properties)? } else { Connector::default() };
         let transport = if urls.iter().any(|url| url.is_https) {
-            tls_connector(tls_properties(properties, location, &source))?
+            let mut tls = tls_properties(properties, location, &source);
+            tls.insert("security.protocol".to_owned(), "SSL".to_owned());
+            connector(&tls)?
         } else {
             Connector::default()
         };
@@ -78,17 +80,22 @@ impl Security {
             Source::Url => Ok(url.credentials.clone().map(|basic| basic.0)),
             Source::UserInfo(basic) => Ok(Some(basic.0.clone())),
             Source::Kafka => self.kafka.http_authorization().await.map_err(|why| {
-                Error::new(Exit::Authentication, "cannot obtain a token for the schema registry").why(why)
+                Error::new(ErrorKind::Authentication, "cannot obtain a token for the schema registry").why(why)
             }),
         }
     }
+}
+
+pub(super) fn connector(properties: &BTreeMap<String, String>) -> Result<Connector> {
+    Connector::from_properties(properties)
+        .map_err(|why| Error::new(ErrorKind::Invalid, "invalid security settings").why(why))
 }
 
 fn source(urls: &[Url], location: Location, properties: &BTreeMap<String, String>) -> Result<Source> {
     let value = |key: &str| properties.get(key).filter(|value| !value.is_empty());
     let user_info = || match value(USER_INFO) {
         Some(user_info) if user_info.contains(':') => Ok(Source::UserInfo(Basic::new(user_info))),
-        Some(_) | None => Err(Error::usage(format!("{USER_INFO} must be USER:PASSWORD"))),
+        Some(_) | None => Err(Error::new(ErrorKind::Invalid, format!("{USER_INFO} must be USER:PASSWORD"))),
     };
     let mechanism = value("sasl.mechanism").or_else(|| value("sasl.mechanisms"));
     let uses_scram = mechanism.is_some_and(|name| name.trim().to_ascii_uppercase().starts_with("SCRAM"));
@@ -96,7 +103,10 @@ fn source(urls: &[Url], location: Location, properties: &BTreeMap<String, String
         Some("URL") => Ok(Source::Url),
         Some("USER_INFO") => user_info(),
         Some(SASL_INHERIT) => Ok(Source::Kafka),
-        Some(_) => Err(Error::usage(format!("{CREDENTIALS_SOURCE} must be URL, USER_INFO or {SASL_INHERIT}"))),
+        Some(_) => Err(Error::new(
+            ErrorKind::Invalid,
+            format!("{CREDENTIALS_SOURCE} must be URL, USER_INFO or {SASL_INHERIT}"),
+        )),
         None if urls.iter().any(|url| url.credentials.is_some()) => Ok(Source::Url),
         None if value(USER_INFO).is_some() => user_info(),
         // SCRAM never sends the password, so it must not travel unencrypted unless the user asks for that.

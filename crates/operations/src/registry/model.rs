@@ -4,75 +4,101 @@ use std::fmt;
 use std::str::FromStr;
 
 use ottla_schema::Format;
+use ottla_schema::json::Json;
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 /// A schema as it is registered: its text, and the versions that it depends on.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Definition {
+pub struct Definition {
+    /// Avro, Protobuf or JSON Schema.
     #[serde(rename = "schemaType", default, serialize_with = "write_format", deserialize_with = "read_format")]
-    pub(crate) format: Format,
+    pub format: Format,
+    /// The source text.
     #[serde(rename = "schema")]
-    pub(crate) text: String,
+    pub text: String,
+    /// The direct dependencies.
     #[serde(default, deserialize_with = "null_as_empty", skip_serializing_if = "Vec::is_empty")]
-    pub(crate) references: Vec<Reference>,
+    pub references: Vec<Reference>,
 }
 
 /// A dependency of a schema.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Reference {
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+pub struct Reference {
     /// An Avro full name, a Protobuf import path or a `$ref` target.
-    pub(crate) name: String,
-    pub(crate) subject: String,
-    pub(crate) version: i32,
+    pub name: String,
+    /// The subject of the referenced schema.
+    pub subject: String,
+    /// Its version in that subject.
+    pub version: i32,
 }
 
 /// A stored schema. Which of the optional fields a response has depends on the request and on the registry.
 #[derive(Debug, Clone, Deserialize)]
-pub(crate) struct Entry {
-    pub(crate) subject: Option<String>,
-    pub(crate) version: Option<i32>,
-    pub(crate) id: Option<i32>,
-    pub(crate) guid: Option<String>,
+pub struct Entry {
+    /// A subject that has the schema.
+    pub subject: Option<String>,
+    /// Its version in that subject.
+    pub version: Option<i32>,
+    /// The id that records carry in their prefix.
+    pub id: Option<i32>,
+    /// The id that records carry in a header.
+    pub guid: Option<String>,
+    /// The schema itself.
     #[serde(flatten)]
-    pub(crate) definition: Definition,
+    pub definition: Definition,
 }
 
 /// The result of a compatibility check.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Verdict {
-    pub(crate) is_compatible: bool,
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Compatibility")]
+pub struct Verdict {
+    /// Whether the schema meets the subject's compatibility level.
+    pub is_compatible: bool,
     /// Only Ottla's registry reports these.
     #[serde(default, deserialize_with = "null_as_empty")]
-    pub(crate) incompatibilities: Vec<Incompatibility>,
+    pub incompatibilities: Vec<Incompatibility>,
+    /// The reasons, as Confluent's registry words them.
     #[serde(default, deserialize_with = "null_as_empty")]
-    pub(crate) messages: Vec<String>,
+    pub messages: Vec<String>,
 }
 
 /// The JSON form of an [`ottla_schema::Incompatibility`].
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Incompatibility {
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Incompatibility {
     /// The version of the old schema, if it is registered.
-    pub(crate) version: Option<i32>,
+    pub version: Option<i32>,
     /// `BACKWARD` or `FORWARD`.
-    pub(crate) direction: String,
-    pub(crate) rule: String,
-    pub(crate) path: String,
-    pub(crate) description: String,
-    pub(crate) old: Option<String>,
-    pub(crate) new: Option<String>,
-    pub(crate) fix: String,
+    pub direction: String,
+    /// The name of the violated rule.
+    pub rule: String,
+    /// The location in the schema.
+    pub path: String,
+    /// What is incompatible.
+    pub description: String,
+    /// The old schema at that location; `None` if absent.
+    pub old: Option<String>,
+    /// The new schema at that location; `None` if absent.
+    pub new: Option<String>,
+    /// How to make the change compatible.
+    pub fix: String,
 }
 
 /// `SUBJECT[:VERSION]`, where the version is a number or `latest`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct SubjectVersion {
-    pub(crate) subject: String,
-    pub(crate) version: Option<Version>,
+pub struct SubjectVersion {
+    /// The subject.
+    pub subject: String,
+    /// The version, if one is named.
+    pub version: Option<Version>,
 }
 
+/// A version of a subject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Version {
+pub enum Version {
+    /// The highest live version.
     Latest,
+    /// A version number, counted from 1.
     Number(i32),
 }
 
@@ -103,6 +129,16 @@ impl fmt::Display for Version {
             Self::Number(number) => write!(f, "{number}"),
         }
     }
+}
+
+/// Returns a schema's text with one item per line and a final line break. Malformed JSON is returned as it is, so that
+/// a broken schema can still be inspected.
+pub fn pretty(format: Format, text: &str) -> String {
+    let indented = match format {
+        Format::Avro | Format::Json => Json::parse(text).ok().map(|json| json.pretty()),
+        Format::Protobuf => None,
+    };
+    format!("{}\n", indented.as_deref().unwrap_or(text).trim_end())
 }
 
 fn write_format<S: Serializer>(format: &Format, serializer: S) -> Result<S::Ok, S::Error> {

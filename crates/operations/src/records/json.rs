@@ -1,4 +1,4 @@
-//! The JSON form of a record, which `consume` writes and `produce` reads, one object per line:
+//! The JSON form of a record, which `ottla consume` and the console write and `ottla produce` reads, one per line:
 //!
 //! ```json
 //! {"topic":"t","partition":0,"offset":5,"timestamp":1700000000000,"key":"k","value":{"base64":"/wA="},"headers":[]}
@@ -26,32 +26,39 @@ const BASE64_FIELD: &str = "base64";
 
 /// A record as input. Every field is optional.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct JsonRecord {
-    pub(crate) topic: Option<String>,
-    pub(crate) partition: Option<i32>,
+pub struct JsonRecord {
+    /// The topic name.
+    pub topic: Option<String>,
+    /// The partition index.
+    pub partition: Option<i32>,
     /// Milliseconds since the Unix epoch.
-    pub(crate) timestamp: Option<i64>,
-    pub(crate) key: Option<Bytes>,
-    pub(crate) value: Option<Bytes>,
-    pub(crate) headers: Vec<Header>,
+    pub timestamp: Option<i64>,
+    /// The key.
+    pub key: Option<Bytes>,
+    /// The value; `None` for a tombstone.
+    pub value: Option<Bytes>,
+    /// The headers, in order.
+    pub headers: Vec<Header>,
 }
 
 /// The key and value of a record as one line of JSON each, if they were decoded with a schema.
 #[derive(Debug, Default)]
-pub(crate) struct Decoded {
-    pub(crate) key: Option<String>,
-    pub(crate) value: Option<String>,
+pub struct Decoded {
+    /// The decoded key.
+    pub key: Option<String>,
+    /// The decoded value.
+    pub value: Option<String>,
 }
 
 /// Parses one line. Unknown fields are rejected, because a misspelled `value` would otherwise become a tombstone.
-pub(crate) fn parse(line: &[u8]) -> Result<JsonRecord, serde_json::Error> {
+pub fn parse(line: &[u8]) -> Result<JsonRecord, serde_json::Error> {
     let Line::<String> { topic, partition, timestamp, key, value, headers, .. } = serde_json::from_slice(line)?;
     let headers = headers.into_iter().map(|it| Header { key: it.key.0, value: it.value.map(|it| it.0) }).collect();
     Ok(JsonRecord { topic, partition, timestamp, key: key.map(|it| it.0), value: value.map(|it| it.0), headers })
 }
 
 /// Appends the record as one line.
-pub(crate) fn write(record: &ConsumerRecord, decoded: &Decoded, out: &mut Vec<u8>) {
+pub fn write(record: &ConsumerRecord, decoded: &Decoded, out: &mut Vec<u8>) {
     let header = |it: &Header| LineHeader { key: Data(it.key.clone()), value: it.value.clone().map(Data) };
     let line = Line {
         topic: Some(&*record.partition.topic),
@@ -148,13 +155,13 @@ impl<'de> Visitor<'de> for DataVisitor {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use ottla_client::{NodeId, Offset, Timestamp, TopicPartition};
 
     use super::*;
 
     /// A record with a text key, a binary value and two headers.
-    pub(crate) fn record() -> ConsumerRecord {
+    fn record() -> ConsumerRecord {
         ConsumerRecord {
             partition: TopicPartition::new("orders", 2),
             offset: Offset::new(5),

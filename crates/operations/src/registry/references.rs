@@ -5,8 +5,7 @@ use std::collections::HashSet;
 use ottla_schema::limits::{MAX_REFERENCED_BYTES, MAX_REFERENCES};
 use ottla_schema::{Schema, Strictness};
 
-use super::{Definition, Entry, Reference, Registry, escape};
-use crate::error::{Error, Exit, Result};
+use super::{Definition, Entry, Error, ErrorKind, Reference, Registry, Result, escape};
 
 /// A step of the depth-first traversal of the references.
 enum Step {
@@ -21,11 +20,11 @@ enum Step {
 impl Registry {
     /// Parses a schema with its direct and indirect references. `subject` is the schema's subject, if it is known. It
     /// determines the context in which the references are resolved.
-    pub(crate) async fn parse(&mut self, definition: &Definition, subject: Option<&str>) -> Result<Schema> {
+    pub async fn parse(&mut self, definition: &Definition, subject: Option<&str>) -> Result<Schema> {
         let texts = self.fetch_references(definition, subject).await?;
         let references: Vec<_> = texts.iter().map(|(name, text)| ottla_schema::Reference { name, text }).collect();
         Schema::parse(definition.format, &definition.text, &references, Strictness::Stored)
-            .map_err(|error| Error::usage(format!("invalid {} schema", definition.format)).why(error))
+            .map_err(|error| Error::new(ErrorKind::Invalid, format!("invalid {} schema", definition.format)).why(error))
     }
 
     /// Returns the name and text of each reference, before those of the schemas that depend on it.
@@ -48,7 +47,7 @@ impl Registry {
             size_bytes += entry.definition.text.len();
             names.insert(name.clone());
             if names.len() > MAX_REFERENCES || size_bytes > MAX_REFERENCED_BYTES {
-                return Err(Error::new(Exit::Failure, "the schema's references are too many or too large"));
+                return Err(Error::new(ErrorKind::Other, "the schema's references are too many or too large"));
             }
             let dependencies = fetch_steps(&entry.definition, &subject);
             steps.push(Step::Finish { name, text: entry.definition.text });

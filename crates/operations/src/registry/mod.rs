@@ -1,6 +1,9 @@
 //! A client for Confluent's schema registry API, which Ottla's registry implements too.
 
-mod http;
+mod decoder;
+mod encoder;
+mod error;
+pub(crate) mod http;
 mod model;
 mod references;
 mod security;
@@ -10,7 +13,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hyper::{Method, StatusCode};
+use futures_util::future::BoxFuture;
+use hyper::{Method, Request, StatusCode, header};
 use ottla_schema::limits::excerpt;
 use ottla_schema::wire::SchemaKey;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -18,66 +22,91 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
+pub use self::decoder::{Decoder, Field};
+pub use self::encoder::Encoder;
+pub use self::error::{Error, ErrorKind, Result};
 use self::http::{HttpClient, Response};
-pub(crate) use self::model::{Definition, Entry, Incompatibility, Reference, SubjectVersion, Verdict, Version};
-pub(crate) use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, USER_INFO};
-use self::security::{SASL_INHERIT, Security};
-pub(crate) use self::url::Url;
-use crate::connection::connector;
-use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+pub use self::model::{Definition, Entry, Incompatibility, Reference, SubjectVersion, Verdict, Version, pretty};
+pub use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, SASL_INHERIT, USER_INFO};
+use self::security::{Security, connector};
+pub use self::url::Url;
 
-/// A client that connects on its first request.
+/// A client that connects on its first request. Every call fails if no server responds, or if the registry rejects it;
+/// [`ErrorKind`] lists the reasons.
 #[derive(Debug)]
-pub(crate) struct Registry(HttpClient);
+pub struct Registry(Transport);
+
+#[derive(Debug)]
+enum Transport {
+    Http(HttpClient),
+    InProcess(Box<dyn InProcess>),
+}
+
+/// A registry that runs in this process, and so needs no connection.
+pub trait InProcess: std::fmt::Debug + Send + Sync {
+    /// Handles a request of the REST API, and returns the status and the body of the response.
+    fn call(&self, request: Request<Bytes>) -> BoxFuture<'_, (StatusCode, Bytes)>;
+}
 
 /// Whether the registry sorts the parts of a schema whose order has no meaning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Normalize {
+pub enum Normalize {
+    /// Always sorts them.
     Yes,
     /// Leaves the decision to the subject's configuration.
     AsConfigured,
 }
 
 impl Registry {
-    /// Returns a client for the registry that the user chose. `timeout` limits each request.
-    pub(crate) fn locate(cx: &Context, timeout: Duration) -> Result<Self> {
-        let connection = cx.connection()?;
-        let properties = connection.effective();
-        if let Some(urls) = connection.registry() {
-            return Self::new(urls, Location::Explicit, &properties, timeout);
+    /// Returns a client for `urls` or, without them, for the default port on the hosts of `bootstrap_servers`.
+    /// `timeout` limits each request.
+    pub fn locate(
+        urls: Option<&str>,
+        bootstrap_servers: &str,
+        properties: &BTreeMap<String, String>,
+        timeout: Duration,
+    ) -> Result<Self> {
+        if let Some(urls) = urls {
+            return Self::new(urls, Location::Explicit, properties, timeout);
         }
-        let scheme = if connector(&properties)?.protocol().uses_tls() { "https" } else { "http" };
-        Self::new(&Url::defaults(scheme, connection.bootstrap()), Location::Brokers, &properties, timeout)
+        let scheme = if connector(properties)?.protocol().uses_tls() { "https" } else { "http" };
+        Self::new(&Url::defaults(scheme, bootstrap_servers), Location::Brokers, properties, timeout)
     }
 
     /// `urls` is comma-separated. `properties` are those of the Kafka client, together with those of the registry.
-    pub(crate) fn new(
+    pub fn new(
         urls: &str,
         location: Location,
         properties: &BTreeMap<String, String>,
         timeout: Duration,
     ) -> Result<Self> {
-        let urls = Url::parse_list(urls).map_err(|why| Error::usage("invalid schema registry URL").why(why))?;
+        let urls = Url::parse_list(urls)
+            .map_err(|why| Error::new(ErrorKind::Invalid, "invalid schema registry URL").why(why))?;
         let security = Security::new(&urls, location, properties)?;
-        Ok(Self(HttpClient::new(urls, security, timeout)))
+        Ok(Self(Transport::Http(HttpClient::new(urls, security, timeout))))
+    }
+
+    /// Returns a client for a registry in this process, which applies its own timeout.
+    #[must_use]
+    pub const fn in_process(registry: Box<dyn InProcess>) -> Self {
+        Self(Transport::InProcess(registry))
     }
 
     /// Returns a live version, by default the latest.
-    pub(crate) async fn version(&mut self, name: &SubjectVersion) -> Result<Entry> {
+    pub async fn version(&mut self, name: &SubjectVersion) -> Result<Entry> {
         let (subject, version) = (&name.subject, name.version.unwrap_or(Version::Latest));
         let entry = self.get(&format!("/subjects/{}/versions/{version}", escape(subject))).await;
         entry.map_err(|error| error.context(format!("cannot get version {version} of subject \"{subject}\"")))
     }
 
     /// Returns the numbers of a subject's live versions, in ascending order.
-    pub(crate) async fn versions(&mut self, subject: &str) -> Result<Vec<i32>> {
+    pub async fn versions(&mut self, subject: &str) -> Result<Vec<i32>> {
         let versions = self.get(&format!("/subjects/{}/versions", escape(subject))).await;
         versions.map_err(|error| error.context(format!("cannot list the versions of subject \"{subject}\"")))
     }
 
     /// Returns the schema with an id or a GUID.
-    pub(crate) async fn schema(&mut self, key: SchemaKey) -> Result<Entry> {
+    pub async fn schema(&mut self, key: SchemaKey) -> Result<Entry> {
         let (path, id) = match key {
             SchemaKey::Id(id) => (format!("/schemas/ids/{id}"), Some(id)),
             SchemaKey::Guid(guid) => (format!("/schemas/guids/{guid}"), None),
@@ -88,7 +117,7 @@ impl Registry {
     }
 
     /// Registers a schema, unless the subject already has it, and returns its id.
-    pub(crate) async fn register(&mut self, subject: &str, schema: &Definition, normalize: Normalize) -> Result<i32> {
+    pub async fn register(&mut self, subject: &str, schema: &Definition, normalize: Normalize) -> Result<i32> {
         #[derive(Deserialize)]
         struct Registered {
             id: i32,
@@ -99,15 +128,15 @@ impl Registry {
     }
 
     /// Returns the version of `subject` that is identical to `schema`.
-    pub(crate) async fn look_up(&mut self, subject: &str, schema: &Definition, normalize: Normalize) -> Result<Entry> {
+    pub async fn look_up(&mut self, subject: &str, schema: &Definition, normalize: Normalize) -> Result<Entry> {
         self.post(&format!("/subjects/{}{}", escape(subject), query(&[], normalize)), schema).await
     }
 
     /// Compares a schema with one version or, without a version, with those that the subject's level demands.
     ///
     /// # Errors
-    /// [`Exit::Usage`] if the schema is invalid.
-    pub(crate) async fn check(
+    /// [`ErrorKind::Invalid`] if the schema is invalid.
+    pub async fn check(
         &mut self,
         against: &SubjectVersion,
         schema: &Definition,
@@ -124,15 +153,18 @@ impl Registry {
         Ok(verdict)
     }
 
-    pub(crate) async fn get<T: DeserializeOwned>(&mut self, path: &str) -> Result<T> {
+    /// Sends a GET request. Subjects in `path` must be escaped with [`escape`].
+    pub async fn get<T: DeserializeOwned>(&mut self, path: &str) -> Result<T> {
         self.call(Method::GET, path, Bytes::new()).await
     }
 
-    pub(crate) async fn put<T: DeserializeOwned>(&mut self, path: &str, body: &serde_json::Value) -> Result<T> {
+    /// Sends a PUT request.
+    pub async fn put<T: DeserializeOwned>(&mut self, path: &str, body: &serde_json::Value) -> Result<T> {
         self.call(Method::PUT, path, body.to_string().into()).await
     }
 
-    pub(crate) async fn delete<T: DeserializeOwned>(&mut self, path: &str) -> Result<T> {
+    /// Sends a DELETE request, which is never repeated once it may have been executed.
+    pub async fn delete<T: DeserializeOwned>(&mut self, path: &str) -> Result<T> {
         self.call(Method::DELETE, path, Bytes::new()).await
     }
 
@@ -142,7 +174,15 @@ impl Registry {
     }
 
     async fn call<T: DeserializeOwned>(&mut self, method: Method, path: &str, body: Bytes) -> Result<T> {
-        let response = Box::pin(self.0.send(&method, path, &body)).await?;
+        let response = match &mut self.0 {
+            Transport::Http(client) => Box::pin(client.send(&method, path, &body)).await?,
+            Transport::InProcess(registry) => {
+                let request =
+                    Request::builder().method(method).uri(path).header(header::CONTENT_TYPE, http::MEDIA_TYPE);
+                let (status, body) = registry.call(request.body(body).map_err(http::invalid_request)?).await;
+                Response { status, body }
+            }
+        };
         if !response.status.is_success() {
             return Err(rejection(&response));
         }
@@ -151,19 +191,19 @@ impl Registry {
 }
 
 /// Escapes a subject for use in a path or a query.
-pub(crate) fn escape(subject: &str) -> String {
+pub fn escape(subject: &str) -> String {
     const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
     utf8_percent_encode(subject, ESCAPED).to_string()
 }
 
-/// Turns [`Exit::NotFound`] into `None`.
-pub(crate) fn if_found<T>(result: Result<T>) -> Result<Option<T>> {
-    result.map(Some).or_else(|error| if error.exit() == Exit::NotFound { Ok(None) } else { Err(error) })
+/// Turns [`ErrorKind::NotFound`] into `None`.
+pub fn if_found<T>(result: Result<T>) -> Result<Option<T>> {
+    result.map(Some).or_else(|error| if error.kind == ErrorKind::NotFound { Ok(None) } else { Err(error) })
 }
 
 /// The error for a response that does not follow the API.
-pub(crate) fn unexpected_response() -> Error {
-    Error::new(Exit::Failure, "the response is not that of a schema registry").hint("check the URL of --registry")
+pub fn unexpected_response() -> Error {
+    Error::new(ErrorKind::UnexpectedResponse, "the response is not that of a schema registry")
 }
 
 fn query(parameters: &[&str], normalize: Normalize) -> String {
@@ -188,31 +228,28 @@ fn rejection(response: &Response) -> Error {
         let why = format!("HTTP {status}: {}", excerpt(&String::from_utf8_lossy(&response.body)));
         return unexpected_response().why(why);
     };
-    let exit = match (status.as_u16(), error_code) {
+    let kind = match (status.as_u16(), error_code) {
         // A plain 404 means an unknown route, as with a wrong path in the URL.
         (404, 404) => return unexpected_response().why(message),
-        (404, _) => Exit::NotFound,
-        (409, _) => Exit::CheckFailed,
+        (404, _) => ErrorKind::NotFound,
+        (409, _) => ErrorKind::Incompatible,
         // The mode forbids the operation, or the version is still referenced.
-        (_, 42205 | 42206) => Exit::Conflict,
-        (400 | 413 | 422, _) => Exit::Usage,
-        (_, 50002) => Exit::TimedOut,
-        _ => Exit::Failure,
+        (_, 42205 | 42206) => ErrorKind::Conflict,
+        (400 | 413 | 422, _) => ErrorKind::Invalid,
+        (_, 50002) => ErrorKind::TimedOut,
+        _ => ErrorKind::Other,
     };
-    Error::new(exit, format!("{} (registry error {error_code})", message.trim_end_matches('.')))
+    Error::new(kind, format!("{} (registry error {error_code})", message.trim_end_matches('.')))
 }
 
 fn access_error(status: StatusCode) -> Option<Error> {
     match status {
-        StatusCode::UNAUTHORIZED => Some(
-            Error::new(Exit::Authentication, "the schema registry requires valid credentials")
-                .hint(format!("set {USER_INFO}=USER:PASSWORD"))
-                .hint(format!("set {CREDENTIALS_SOURCE}={SASL_INHERIT} to use the login of the Kafka connection")),
-        ),
-        StatusCode::FORBIDDEN => Some(
-            Error::new(Exit::NotAuthorized, "the schema registry denies this operation to this user")
-                .hint("Ottla's registry uses the cluster's ACLs, which `ottla acl check` explains"),
-        ),
+        StatusCode::UNAUTHORIZED => {
+            Some(Error::new(ErrorKind::Authentication, "the schema registry requires valid credentials"))
+        }
+        StatusCode::FORBIDDEN => {
+            Some(Error::new(ErrorKind::NotAuthorized, "the schema registry denies this operation to this user"))
+        }
         _ => None,
     }
 }

@@ -5,22 +5,21 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::{Method, Request, StatusCode, header};
+use ottla_client::ConnectionFailure;
 use ottla_client::transport::http::{self, Sender};
 use tokio::time::{Instant, timeout};
 
-use super::Url;
 use super::security::Security;
-use crate::error::{Error, Exit, Result, is_security_failure};
-use crate::units::format_duration;
+use super::{Error, ErrorKind, Result, Url};
 
-const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
+pub(super) const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 /// Enough for the list of a million subjects.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Debug)]
-pub(super) struct Response {
-    pub(super) status: StatusCode,
-    pub(super) body: Bytes,
+pub(crate) struct Response {
+    pub(crate) status: StatusCode,
+    pub(crate) body: Bytes,
 }
 
 #[derive(Debug)]
@@ -54,7 +53,7 @@ impl HttpClient {
     ///
     /// A DELETE that may have been executed is never repeated. The registry's other requests are idempotent.
     pub(super) async fn send(&mut self, method: &Method, path: &str, body: &Bytes) -> Result<Response> {
-        let (started_at, mut reasons, mut exit) = (Instant::now(), Vec::new(), Exit::CannotConnect);
+        let (started_at, mut reasons, mut kind) = (Instant::now(), Vec::new(), ErrorKind::Unreachable);
         for untried in (1..=self.urls.len()).rev() {
             // Each server gets a share of the time, so that one that hangs does not keep the others from being tried.
             let share = self.timeout.saturating_sub(started_at.elapsed()) / u32::try_from(untried).unwrap_or(u32::MAX);
@@ -67,29 +66,25 @@ impl HttpClient {
             let reason = match failure {
                 Failure::Connect(reason) | Failure::Exchange(reason) => reason,
                 Failure::Tls(reason) => {
-                    exit = Exit::Authentication;
+                    kind = ErrorKind::Tls;
                     reason
                 }
                 Failure::TimedOut(limit) => {
-                    exit = Exit::TimedOut;
-                    format!("no response within {}", format_duration(limit))
+                    kind = ErrorKind::TimedOut;
+                    format!("no response within {limit:.1?}")
                 }
             };
             reasons.push(format!("{}: {reason}", self.urls[0]));
             if may_be_executed && *method == Method::DELETE {
-                return Err(Error::new(exit, "the deletion may or may not have happened").why(reasons.join("; ")));
+                return Err(Error::new(kind, "the deletion may or may not have happened").why(reasons.join("; ")));
             }
             self.urls.rotate_left(1);
         }
-        if exit == Exit::Authentication {
-            let error = Error::new(exit, "cannot establish TLS with the schema registry");
-            return Err(error
-                .why(reasons.join("; "))
-                .hint("check the URL's scheme, and schema.registry.ssl.* or ssl.*"));
+        if kind == ErrorKind::Tls {
+            let error = Error::new(kind, "cannot establish TLS with the schema registry");
+            return Err(error.why(reasons.join("; ")));
         }
-        Err(Error::new(exit, "no schema registry is reachable")
-            .why(reasons.join("; "))
-            .hint("check that the registry is running, or name it with --registry URL"))
+        Err(Error::new(kind, "no schema registry is reachable").why(reasons.join("; ")))
     }
 
     /// Builds a request to the first server.
@@ -104,8 +99,7 @@ impl HttpClient {
         if let Some(authorization) = self.security.authorization(url).await? {
             request = request.header(header::AUTHORIZATION, authorization);
         }
-        let invalid = |error| Error::usage("cannot build the request to the schema registry").why(error);
-        request.body(Full::new(body.clone())).map_err(invalid)
+        request.body(Full::new(body.clone())).map_err(invalid_request)
     }
 
     async fn attempt(&mut self, request: &Request<Full<Bytes>>, limit: Duration) -> Result<Response, Failure> {
@@ -139,13 +133,17 @@ async fn connect(url: &Url, security: &Security, limit: Duration) -> Result<Send
         Ok(Ok(sender)) => Ok(sender),
         Ok(Err(error)) => {
             let reason = error.io_error().map_or_else(|| error.to_string(), ToString::to_string);
-            Err(if is_security_failure(&error) { Failure::Tls(reason) } else { Failure::Connect(reason) })
+            Err(if error.failure == ConnectionFailure::Tls { Failure::Tls(reason) } else { Failure::Connect(reason) })
         }
-        Err(_) => Err(Failure::Connect(format!("no connection within {}", format_duration(limit)))),
+        Err(_) => Err(Failure::Connect(format!("no connection within {limit:.1?}"))),
     }
 }
 
-async fn exchange(sender: &mut Sender, request: Request<Full<Bytes>>) -> Result<Response, String> {
+pub(super) fn invalid_request(error: hyper::http::Error) -> Error {
+    Error::new(ErrorKind::Invalid, "cannot build the request to the schema registry").why(error)
+}
+
+pub(crate) async fn exchange(sender: &mut Sender, request: Request<Full<Bytes>>) -> Result<Response, String> {
     sender.ready().await.map_err(|error| error.to_string())?;
     let (head, body) = sender.send_request(request).await.map_err(|error| error.to_string())?.into_parts();
     let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;

@@ -1,0 +1,126 @@
+//! `ottla console`. With an external cluster, this is the console's smoke test against Apache Kafka.
+
+#[path = "../node/console/harness.rs"]
+mod api;
+
+use serde_json::{Value, json};
+
+use self::api::{CSRF, Console, item};
+use crate::harness::{Cluster, Running, command, unique};
+
+fn start(cluster: &Cluster) -> (Running, Console) {
+    let mut running = cluster.spawn(&["console", "--listen", "127.0.0.1:0", "--allowed-host", "ours.example"]);
+    let address = running.read_line().trim_start_matches("http://").parse().unwrap();
+    (running, Console(address))
+}
+
+#[test]
+fn topic_is_created_changed_and_deleted() {
+    let (cluster, name) = (Cluster::start(), unique("topic"));
+    let ((_running, console), path) = (start(&cluster), format!("topic?name={name}"));
+    let new = json!({ "name": name, "partitions": 2, "configs": { "retention.ms": "1h" } });
+    console.post("topics/create", &new);
+    cluster.await_metadata();
+    assert_eq!(console.rejection("topics/create?dry_run=true", &new), "conflict");
+    cluster.ottla(&["produce", &name, "a", "--partition", "0"]).success();
+    let topic = console.until(&path, |it| it["records"] == 1);
+    assert_eq!([&topic["skew"], &topic["partitions"][0]["high_watermark"]], [&json!(2.0), &json!("1")]);
+    console.until("topics", |it| item(&it["items"], "name", &name)["size_bytes"].as_u64() > Some(0));
+
+    let retention = |value: Value| json!({ "kind": "topic", "name": name, "changes": { "retention.ms": value } });
+    let preview = console.post("configs/alter?dry_run=true", &retention("2h".into()));
+    assert_eq!(preview["result"], json!([{ "name": "retention.ms", "before": "3600000", "after": "7200000" }]));
+    // The equivalent command has the same effect.
+    cluster.ottla(&Vec::from_iter(preview["command"].as_str().unwrap().split(' ').skip(1))).success();
+    let configs = format!("configs?kind=topic&name={name}");
+    console.until(&configs, |it| item(&it["items"], "name", "retention.ms")["value"] == "7200000");
+    assert_eq!(console.rejection("configs/alter", &retention(Value::Null)), "confirmation_required");
+    console.post(&format!("configs/alter?confirm={name}"), &retention(Value::Null));
+    console.until(&configs, |it| item(&it["items"], "name", "retention.ms")["is_overridden"] == false);
+
+    console.post(&format!("topics/add-partitions?confirm={name}"), &json!({ "name": name, "total": 3 }));
+    console.until(&path, |it| it["partition_count"] == 3);
+    console.post(&format!("topics/delete?confirm={name}"), &json!({ "name": name }));
+    console.until(&path, |it| it["error"]["code"] == "not_found");
+}
+
+#[test]
+fn cluster_is_described() {
+    let cluster = Cluster::start();
+    let ((_running, console), topic) = (start(&cluster), cluster.create_topic(1));
+    console.until("overview", |it| it["brokers"][0]["state"] == "up");
+    assert!(console.get("brokers")["items"][0]["free_bytes"].is_u64());
+    assert!(item(&console.get("quorum")["replicas"], "role", "leader").is_object());
+    assert!(console.get("reassignments")["moves"].is_array());
+    assert_eq!(console.send("denials", &[], None).0, 501);
+    console.until("throughput", |it| {
+        cluster.ottla(&["produce", &topic, "a"]).success();
+        item(&it["topics"], "name", &topic)["records_per_second"].as_f64() > Some(0.0)
+    });
+    let mut producer = cluster.spawn(&["produce", &topic, "--transactional-id", &topic]);
+    producer.write("a\n");
+    let listed =
+        console.until("transactions", |it| item(&it["items"], "transactional_id", &topic)["state"] == "Ongoing");
+    assert!(item(&listed["items"], "transactional_id", &topic)["producer_id"].is_string());
+    console.until("transactions", |it| item(&it["open"], "topic", &topic)["status"] == "open");
+    producer.wait().success();
+}
+
+#[test]
+fn schemas_are_compared_and_checked() {
+    let cluster = Cluster::own(1);
+    let (_running, console) = start(&cluster);
+    for schema in ["\"int\"", "\"long\""] {
+        cluster
+            .ottla_with_input(&["schema", "register", "-", "--format", "avro", "--subject", "a/b"], schema)
+            .success();
+    }
+    assert_eq!(
+        console.get("subject?name=a/b"),
+        json!({ "name": "a/b", "versions": [1, 2], "compatibility": "BACKWARD" })
+    );
+    let lines = json!([{ "change": "removed", "text": "\"int\"" }, { "change": "added", "text": "\"long\"" }]);
+    assert_eq!(console.get("schema/diff?subject=a/b&from=1&to=2")["lines"], lines);
+    let candidate = |text| json!({ "subject": "a/b", "format": "AVRO", "text": text });
+    assert_eq!(console.post("schema/check", &candidate("\"double\""))["is_compatible"], true);
+    assert_eq!(console.post("schema/check", &candidate("\"string\""))["is_compatible"], false);
+    assert_eq!(console.rejection("schema/check", &candidate("{")), "invalid");
+}
+
+#[test]
+fn rebound_host_names_and_remote_changes_are_rejected() {
+    let cluster = Cluster::start();
+    let (_running, console) = start(&cluster);
+    let status = |host| console.send("topics", &[host], None).0;
+    assert_eq!(["Host: localhost:1", "Host: ours.example", "Host: evil.example"].map(status), [200, 200, 403]);
+    for headers in [&[][..], &[CSRF, "Forwarded: for=203.0.113.7"]] {
+        assert_eq!(console.send("topics/create", headers, Some(&json!({ "name": "a" }))).0, 403);
+    }
+}
+
+#[test]
+fn unreachable_cluster_is_reported_at_the_start() {
+    Running::spawn(&mut command(&["console", "-b", "127.0.0.1:1"])).wait().failure(5);
+}
+
+#[test]
+fn group_is_reset_only_while_empty_and_the_reset_is_undone() {
+    let (cluster, group) = (Cluster::start(), unique("group"));
+    let ((_running, console), topic) = (start(&cluster), cluster.create_topic(1));
+    let (path, reset) = (format!("group?id={group}"), format!("groups/reset?confirm={group}"));
+    console.post("records/produce", &json!({ "topic": topic, "value": "a" }));
+    let mut consumer = cluster.spawn(&["consume", &topic, "--group", &group, "--from", "@earliest", "--limit", "2"]);
+    consumer.read_line();
+    console.until(&path, |it| it["member_count"] == 1);
+    let rewind = json!({ "group": group, "to": "earliest" });
+    assert_eq!(console.rejection(&reset, &rewind), "conflict");
+
+    console.post("records/produce", &json!({ "topic": topic, "value": "b" }));
+    consumer.wait().success();
+    console.until(&path, |it| it["timeline"]["entries"][0]["trigger"] == "member_gone");
+    let preview = console.post("groups/reset?dry_run=true", &rewind)["result"].take();
+    assert_eq!(console.post(&reset, &rewind)["result"], preview);
+    console.until(&path, |it| it["lag_records"] == 2 && it["verdict"] == "no_members");
+    console.post(&reset, &json!({ "group": group, "to": { "offsets": preview["undo"] } }));
+    console.until(&path, |it| it["lag_records"] == 0);
+}

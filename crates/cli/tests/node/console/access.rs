@@ -1,0 +1,69 @@
+//! Who may make changes, and what is recorded about them.
+
+use serde_json::json;
+
+use super::harness::{CSRF, Console};
+use crate::process::{Node, TempDir};
+
+const PROXIED: &str = "X-Forwarded-For: 203.0.113.7";
+
+#[test]
+fn every_change_rejects_other_origins_and_remote_visitors() {
+    let dir = TempDir::new("console");
+    let node = Node::start_on(&dir.join("data"), &[]);
+    let console = Console(node.http);
+    let description = console.get("openapi.json");
+    let paths = description["paths"].as_object().unwrap().iter();
+    let changes: Vec<_> = paths.filter(|(_, it)| it["post"]["x-commands"].is_array()).collect();
+    assert!(!changes.is_empty());
+    for (path, it) in changes {
+        let body = &it["post"]["requestBody"]["content"]["application/json"]["schema"]["examples"][0];
+        for (headers, code) in [
+            (&[][..], "forbidden"),
+            (&[CSRF, "Host: localhost:1", "Origin: http://localhost:2"], "forbidden"),
+            (&[CSRF, "Sec-Fetch-Site: same-site"], "forbidden"),
+            (&[CSRF, PROXIED], "local_only"),
+        ] {
+            let (status, response) = console.send(&path[1..], headers, Some(body));
+            assert_eq!((status, &response["error"]["code"]), (403, &json!(code)), "{path} {headers:?}");
+        }
+    }
+    assert_eq!(console.send("topics", &[PROXIED], None).1["items"], json!([]));
+    assert_eq!(console.send("topics", &["Sec-Fetch-Site: cross-site"], None).0, 403);
+}
+
+#[test]
+fn anonymous_access_can_be_extended_to_remote_visitors() {
+    for (level, can_read, status) in [("local", false, 403), ("read", true, 403), ("write", true, 200)] {
+        let dir = TempDir::new("console");
+        let node = Node::start_on(&dir.join("data"), &["--set", &format!("ottla.console.anonymous.access={level}")]);
+        let console = Console(node.http);
+        assert_eq!(console.send("session", &[PROXIED], None).1["can_read_records"], can_read, "{level}");
+        assert_eq!(console.send("topics/create", &[CSRF, PROXIED], Some(&json!({ "name": "a" }))).0, status, "{level}");
+    }
+}
+
+#[test]
+fn changes_are_confirmed_and_audited() {
+    let dir = TempDir::new("console");
+    let node = Node::start_on(&dir.join("data"), &[]);
+    let (console, topic) = (Console(node.http), json!({ "name": "a" }));
+    console.post("topics/create?dry_run=true", &topic);
+    assert_eq!(console.rejection("topics/create?dryrun=true", &topic), "invalid");
+    console.post("topics/create", &topic);
+    assert_eq!(console.post("topics/delete?dry_run=true", &topic)["confirm"], "a");
+    for path in ["topics/delete", "topics/delete?confirm=b"] {
+        assert_eq!(console.rejection(path, &topic), "confirmation_required");
+    }
+    console.post("topics/delete?confirm=a", &topic);
+    console.post("users/create", &json!({ "name": "ann", "password": "s3cret" }));
+    let secret = json!({ "kind": "broker", "name": "1", "changes": { "plugin.token": "s3cret" } });
+    assert_eq!(console.rejection("configs/alter", &secret), "invalid");
+
+    assert_eq!(node.lines.find("console change failed").unwrap()["host"], "127.0.0.1");
+    let lines = node.lines.all();
+    let applied = lines.iter().filter(|line| line["message"] == "console change applied");
+    let commands: Vec<_> = applied.map(|line| &line["command"]).collect();
+    assert_eq!(commands, ["ottla topic create a", "ottla topic delete a", "ottla user create ann"]);
+    assert!(lines.iter().all(|line| !line.to_string().contains("s3cret")));
+}

@@ -1,0 +1,7 @@
+//! The web console's API on a node without authentication. `security::console` covers secured nodes.
+
+mod access;
+mod cluster;
+mod connect;
+pub(crate) mod harness;
+mod records;

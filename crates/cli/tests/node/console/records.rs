@@ -1,0 +1,60 @@
+//! Who may read records, and the bounds of scans. The client tests cover what a scan returns.
+
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpStream;
+
+use serde_json::json;
+
+use super::harness::{CSRF, Console};
+use crate::process::{Node, TEST_TIMEOUT, TempDir};
+
+const RECORD: &str = "record?topic=t&partition=0&offset=0";
+
+fn start_with_record(dir: &TempDir) -> (Node, Console) {
+    let node = Node::start_on(&dir.join("data"), &[]);
+    let console = Console(node.http);
+    console.post("topics/create", &json!({ "name": "t", "partitions": 1 }));
+    console
+        .post("records/produce", &json!({ "topic": "t", "key": "s3cret", "value": "s3cret", "headers": ["a=s3cret"] }));
+    (node, console)
+}
+
+/// Starts a live tail, which runs until the connection is dropped.
+fn tail(console: Console) -> TcpStream {
+    let (mut stream, mut status) = (TcpStream::connect(console.0).unwrap(), String::new());
+    let body = json!({ "topic": "t", "mode": "tail" }).to_string();
+    let head = format!("POST /api/v1/console/records/scan HTTP/1.0\r\n{CSRF}\r\nContent-Length: {}", body.len());
+    write!(stream, "{head}\r\n\r\n{body}").unwrap();
+    stream.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();
+    BufReader::new(&stream).read_line(&mut status).unwrap();
+    assert!(status.contains(" 200 "), "{status}");
+    stream
+}
+
+#[test]
+fn scans_are_limited_and_end_when_their_client_disconnects() {
+    let dir = TempDir::new("console");
+    let (_node, console) = start_with_record(&dir);
+    assert_eq!(console.rejection("records/scan", &json!({ "topic": "t", "limit": 100_001 })), "invalid");
+    assert_eq!(console.rejection("records/scan", &json!({ "topic": "absent" })), "not_found");
+    let mut tails = Vec::from_iter((0..8).map(|_| tail(console)));
+    assert_eq!(console.rejection("records/scan", &json!({ "topic": "t" })), "busy");
+    tails.pop();
+    console.until(RECORD, |it| it["offset"] == "0");
+}
+
+#[test]
+fn contents_reach_neither_remote_visitors_nor_the_audit_log() {
+    let dir = TempDir::new("console");
+    let (node, console) = start_with_record(&dir);
+    let scan = json!({ "topic": "t" });
+    for (path, body) in [(RECORD, None), (&RECORD.replace('?', "/value?"), None), ("records/scan", Some(&scan))] {
+        assert!(console.send(path, &[CSRF], body).1.to_string().contains("s3cret"), "{path}");
+        assert_eq!(console.send(path, &[CSRF, "X-Forwarded-For: 203.0.113.7"], body).0, 403, "{path}");
+    }
+    // The log is written in order, so a later line shows that the line about the record has arrived.
+    console.rejection("topics/create", &json!({ "name": "t" }));
+    node.lines.find("console change failed").unwrap();
+    let log = json!(node.lines.all()).to_string();
+    assert!(log.contains("ottla produce t") && !log.contains("s3cret"), "{log}");
+}

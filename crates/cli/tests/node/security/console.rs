@@ -1,0 +1,160 @@
+//! The web console has the permissions of its user, and never those of the node, which is a super user.
+
+use std::io::{Read as _, Write as _};
+
+use ottla_access::acl::Operation;
+use ottla_protocol::messages::OffsetCommitRequest;
+use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestTopic;
+use serde_json::{Value, json};
+
+use super::cluster::{Cluster, eventually};
+use super::credentials::{SigningKey, basic, issue, password};
+use crate::console::harness::{CSRF, Console, item};
+
+/// A user of the console, with the value of their `Authorization` header.
+struct Visitor<'a>(&'a Cluster, String);
+
+impl<'a> Visitor<'a> {
+    fn new(cluster: &'a Cluster, user: &str) -> Self {
+        Self(cluster, basic(user, &password(user)))
+    }
+
+    fn get(&self, path: &str) -> (u16, Value) {
+        self.send("http", &format!("GET /api/v1/console/{path}"), "")
+    }
+
+    fn post(&self, path: &str, body: &Value) -> (u16, Value) {
+        self.send("http", &format!("POST /api/v1/console/{path}"), &body.to_string())
+    }
+
+    fn send(&self, port: &str, line: &str, body: &str) -> (u16, Value) {
+        let (status, _, body) =
+            self.0.https(port, line, &[format!("Authorization: {}", self.1), CSRF.to_owned()], body);
+        (status, serde_json::from_str(&body).unwrap_or_default())
+    }
+}
+
+#[test]
+fn acls_apply_to_passwords_and_tokens() {
+    let cluster = Cluster::start(&[]);
+    let admin = Visitor::new(&cluster, "admin");
+    assert_eq!(admin.post("users/create", &json!({ "name": "alice", "password": password("alice") })).0, 200);
+    for topic in ["orders", "secret"] {
+        cluster.create_topic(topic, &[1]);
+        let line = format!("POST /subjects/{topic}-value/versions");
+        eventually(|| (admin.send("registry", &line, r#"{"schema": "\"int\""}"#).0 == 200).then_some(()));
+    }
+    cluster.allow("alice", Operation::Read, "orders");
+    assert_eq!(cluster.https("http", "GET /api/v1/console/topics", &[], "").0, 401);
+    assert_eq!(Visitor(&cluster, basic("admin", "wrong")).get("topics").0, 401);
+    assert_eq!(["overview", "topics"].map(|path| Visitor::new(&cluster, "alice").get(path).0), [200; 2]);
+    assert_eq!(admin.get("denials").1["items"], json!([]), "polling must not cause denials");
+
+    for alice in
+        [Visitor::new(&cluster, "alice"), Visitor(&cluster, format!("Bearer {}", SigningKey::FIRST.token("alice")))]
+    {
+        let topics = alice.get("topics").1;
+        assert_eq!(Vec::from_iter(topics["items"].as_array().unwrap().iter().map(|it| &it["name"])), ["orders"]);
+        assert_eq!(alice.get("subjects").1["items"], json!(["orders-value"]));
+        assert_eq!(alice.get("overview").1["topics"], 1);
+        for path in ["topic?name=secret", "schema?subject=secret-value", "acls", "users", "denials", "connectors"] {
+            assert_eq!(alice.get(path).0, 403, "{path}");
+        }
+        assert_eq!(alice.post("connectors/control", &json!({ "name": "a", "action": "pause" })).0, 403);
+        let (status, response) = alice.post("topics/delete?confirm=orders", &json!({ "name": "orders" }));
+        assert!(status == 403 && response.to_string().contains("DELETE on topic orders"), "{response}");
+    }
+    assert_eq!(cluster.lines.find("console change failed").unwrap()["principal"], "User:alice");
+    let denials = admin.get("denials").1;
+    let denial = item(&denials["items"], "resource_name", "orders");
+    assert_eq!([&denial["principal"], &denial["operation"]], ["User:alice", "DELETE"]);
+
+    assert_eq!(admin.post("users/set-password?confirm=alice", &json!({ "name": "alice", "password": "new" })).0, 200);
+    assert_eq!(Visitor::new(&cluster, "alice").get("topics").0, 401);
+    let alice = Visitor(&cluster, basic("alice", "new"));
+    assert_eq!(alice.get("topics").0, 200);
+    assert_eq!(admin.post("users/delete?confirm=alice", &json!({ "name": "alice" })).0, 200);
+    assert_eq!(alice.get("topics").0, 401);
+}
+
+#[test]
+fn user_who_could_gain_from_another_address_is_rejected() {
+    let cluster = Cluster::start(&[]);
+    cluster.create_user("alice");
+    let [admin, alice] = ["admin", "alice"].map(|user| Visitor::new(&cluster, user));
+    for (principal, permission, host, status) in [
+        ("User:alice", "ALLOW", "127.0.0.1", 200),
+        ("User:alice", "ALLOW", "10.0.0.1", 403),
+        ("User:bob", "ALLOW", "10.0.0.1", 200),
+        ("User:*", "DENY", "127.0.0.1", 403),
+        ("User:alice", "DENY", "10.0.0.1", 200),
+        ("User:alice", "DENY", "*", 200),
+    ] {
+        let acl = json!({
+            "principal": principal, "host": host, "permission": permission, "operation": "READ",
+            "resource_type": "TOPIC", "pattern_type": "LITERAL", "resource_name": "orders",
+        });
+        assert_eq!(admin.post("acls/create", &acl).0, 200);
+        assert_eq!(admin.get("acls").1["items"], json!([acl]));
+        assert_eq!(alice.get("topics").0, status, "{acl}");
+        assert_eq!(admin.post(&format!("acls/delete?confirm={principal}"), &acl).0, 200);
+    }
+}
+
+#[test]
+fn user_with_only_a_certificate_is_not_impersonated() {
+    let cluster = Cluster::start(&["--set=ottla.http.security.protocol=SSL"]);
+    let address = cluster.nodes[0]["http"].as_str().unwrap().parse().unwrap();
+    let mut stream = cluster.try_connect(address, Some(&issue(&cluster.authority, "alice"))).unwrap().stream;
+    stream.write_all(b"GET /api/v1/console/topics HTTP/1.0\r\n\r\n").unwrap();
+    let mut response = String::new();
+    let _ = stream.read_to_string(&mut response);
+    assert!(response.contains(" 403 ") && response.contains("cannot act as you"), "{response}");
+}
+
+#[test]
+fn open_http_port_gives_no_access_to_secured_listeners() {
+    let cluster = Cluster::start(&["--set=ottla.http.security.protocol=PLAINTEXT"]);
+    let console = Console(cluster.nodes[0]["http"].as_str().unwrap().parse().unwrap());
+    assert_eq!(console.send("topics", &[], None).0, 403);
+}
+
+#[test]
+fn records_and_lag_are_limited_to_what_the_user_may_see() {
+    let cluster = Cluster::start(&[]);
+    cluster.create_user("alice");
+    let [admin, alice] = ["admin", "alice"].map(|user| Visitor::new(&cluster, user));
+    for topic in ["orders", "secret"] {
+        cluster.create_topic(topic, &[1]);
+        assert_eq!(admin.post("records/produce", &json!({ "topic": topic, "value": "a" })).0, 200);
+    }
+    // Looking up the coordinator creates the offsets topic.
+    let reset = json!({ "group": "billing", "to": "latest" });
+    assert_eq!(admin.post("groups/reset?dry_run=true", &reset).0, 404);
+    let topic = |name: &str| OffsetCommitRequestTopic {
+        name: name.to_owned(),
+        partitions: vec![Default::default()],
+        ..Default::default()
+    };
+    let commit = OffsetCommitRequest {
+        group_id: "billing".to_owned(),
+        topics: vec![topic("orders"), topic("secret")],
+        ..Default::default()
+    };
+    cluster.admin().request(8, &commit.into()).unwrap();
+    eventually(|| (admin.get("group?id=billing").1["history"][0]["lag_records"] == 2).then_some(()));
+    cluster.allow("alice", Operation::Describe, "orders");
+    let (status, response) = alice.post("records/scan", &json!({ "topic": "orders" }));
+    assert!(status == 403 && response.to_string().contains("READ on topic orders"), "{response}");
+    assert_eq!((alice.get("groups").1["items"].clone(), alice.get("group?id=billing").0), (json!([]), 403));
+
+    let acl = json!({
+        "principal": "User:alice", "host": "*", "permission": "ALLOW", "operation": "DESCRIBE",
+        "resource_type": "GROUP", "pattern_type": "LITERAL", "resource_name": "billing",
+    });
+    assert_eq!(admin.post("acls/create", &acl).0, 200);
+    let group = alice.get("group?id=billing").1;
+    assert_eq!([&group["lag_records"], &group["history"]], [&json!(1), &json!([])]);
+    assert!(!group.to_string().contains("secret"), "{group}");
+    assert_eq!(alice.post("groups/reset?confirm=billing", &reset).0, 403);
+}

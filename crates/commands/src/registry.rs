@@ -1,0 +1,38 @@
+//! Locates the schema registry, and translates its client's errors.
+
+use std::time::Duration;
+
+use ottla_operations::registry::{self, CREDENTIALS_SOURCE, ErrorKind, Registry, SASL_INHERIT, USER_INFO};
+
+use crate::connection::Connection;
+use crate::error::{Error, Exit};
+
+/// Returns a client for the registry that the user chose. `timeout` limits each request.
+pub(crate) fn locate(connection: &Connection, timeout: Duration) -> registry::Result<Registry> {
+    Registry::locate(connection.registry(), connection.bootstrap(), &connection.effective(), timeout)
+}
+
+impl From<registry::Error> for Error {
+    fn from(registry::Error { kind, message, why }: registry::Error) -> Self {
+        let error = |exit| why.into_iter().fold(Self::new(exit, message), Self::why);
+        let reachability = "check that the registry is running, or name it with --registry URL";
+        match kind {
+            ErrorKind::Invalid => error(Exit::Usage),
+            ErrorKind::NotFound => error(Exit::NotFound),
+            ErrorKind::Incompatible => error(Exit::CheckFailed),
+            ErrorKind::Conflict => error(Exit::Conflict),
+            ErrorKind::Unreachable => error(Exit::CannotConnect).hint(reachability),
+            ErrorKind::TimedOut => error(Exit::TimedOut).hint(reachability),
+            ErrorKind::Tls => {
+                error(Exit::Authentication).hint("check the URL's scheme, and schema.registry.ssl.* or ssl.*")
+            }
+            ErrorKind::Authentication => error(Exit::Authentication)
+                .hint(format!("set {USER_INFO}=USER:PASSWORD"))
+                .hint(format!("set {CREDENTIALS_SOURCE}={SASL_INHERIT} to use the login of the Kafka connection")),
+            ErrorKind::NotAuthorized => error(Exit::NotAuthorized)
+                .hint("Ottla's registry uses the cluster's ACLs, which `ottla acl check` explains"),
+            ErrorKind::UnexpectedResponse => error(Exit::Failure).hint("check the URL of --registry"),
+            ErrorKind::Other => error(Exit::Failure),
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! The cluster that the console shows, and the console's settings.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use ottla_client::{AdminBuilder, ProducerBuilder};
+use ottla_engine::config::NodeConfig;
+use ottla_operations::connect::Worker;
+use ottla_server::http::NodeView;
+use parking_lot::Mutex;
+
+use super::AnonymousAccess;
+
+/// Where the console runs.
+pub(crate) enum Backend {
+    /// On a node, which authenticates each request.
+    Node(Arc<NodeView>, Arc<LocalNodes>),
+    /// In `ottla console`.
+    Remote(Box<Remote>),
+}
+
+/// A cluster that the console reaches with fixed credentials.
+pub struct Remote {
+    /// Its Kafka clients.
+    pub clients: Clients,
+    /// The comma-separated URLs of its schema registry. The default is port 8081 of the bootstrap hosts.
+    pub registry: Option<String>,
+    /// The client properties, from which the registry's client takes its credentials.
+    pub properties: BTreeMap<String, String>,
+}
+
+/// Builds the Kafka clients of one identity.
+#[derive(Debug, Clone)]
+pub struct Clients {
+    /// Builds admin clients.
+    pub admin: AdminBuilder,
+    /// Builds producers.
+    pub producer: ProducerBuilder,
+    /// `bootstrap.servers`.
+    pub bootstrap: String,
+    /// The flags that select the cluster in an `ottla` command, quoted for a shell. They contain no secrets.
+    pub flags: String,
+}
+
+/// What the operator has configured.
+#[derive(Debug)]
+pub struct Settings {
+    /// What visitors may do without authentication.
+    pub anonymous_access: AnonymousAccess,
+    /// The Kafka Connect worker, or why the configured one is unusable. That is no reason to stop a broker.
+    pub connect: Option<Result<Worker, String>>,
+}
+
+/// The nodes of this process. The references are weak, because a stopped node must release its log directories.
+#[derive(Debug, Default)]
+pub(crate) struct LocalNodes(Mutex<Vec<Weak<NodeView>>>);
+
+impl Backend {
+    pub(super) const fn node(&self) -> Option<&Arc<NodeView>> {
+        match self {
+            Self::Node(node, _) => Some(node),
+            Self::Remote(_) => None,
+        }
+    }
+}
+
+impl Settings {
+    pub(crate) fn of_node(config: &NodeConfig) -> Self {
+        let get = |key: &str| config.properties.get(key).map(|value| value.trim()).filter(|value| !value.is_empty());
+        let invalid = |why| format!("ottla.console.connect.url is invalid: {why}");
+        let connect = get("ottla.console.connect.url").map(|url| url.parse().map_err(invalid));
+        if let Some(Err(message)) = &connect {
+            tracing::error!("{message}");
+        }
+        // The node has validated the value.
+        let access = get("ottla.console.anonymous.access").and_then(|value| value.parse().ok());
+        Self { anonymous_access: access.unwrap_or(AnonymousAccess::Local), connect }
+    }
+}
+
+impl LocalNodes {
+    pub(crate) fn add(&self, node: &Arc<NodeView>) {
+        let mut nodes = self.0.lock();
+        nodes.retain(|node| node.strong_count() > 0);
+        nodes.push(Arc::downgrade(node));
+    }
+
+    pub(super) fn running(&self) -> Vec<Arc<NodeView>> {
+        self.0.lock().iter().filter_map(Weak::upgrade).collect()
+    }
+}

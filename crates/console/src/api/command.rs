@@ -1,0 +1,74 @@
+//! Writes the `ottla` command that is equivalent to a change.
+
+use std::fmt::Display;
+
+use ottla_operations::shell::shell_word;
+
+/// One or more calls of `ottla`, for a POSIX shell.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Command {
+    verb: String,
+    args: Vec<String>,
+    /// Already quoted.
+    options: Vec<String>,
+    following: Vec<Self>,
+}
+
+impl Command {
+    /// `verb` follows `ottla` without further quoting, as in `topic create`.
+    pub(super) fn new(verb: &str) -> Self {
+        Self { verb: verb.to_owned(), ..Self::default() }
+    }
+
+    pub(super) fn arg(mut self, value: impl Display) -> Self {
+        self.args.push(value.to_string());
+        self
+    }
+
+    pub(super) fn flag(mut self, name: &str) -> Self {
+        self.options.push(name.to_owned());
+        self
+    }
+
+    /// `name` includes its hyphens.
+    pub(super) fn option(self, name: &str, value: impl Display) -> Self {
+        let value = value.to_string();
+        self.flag(&format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, shell_word(&value)))
+    }
+
+    /// Repeats an option for each value.
+    pub(super) fn options(self, name: &str, values: impl IntoIterator<Item: Display>) -> Self {
+        values.into_iter().fold(self, |command, value| command.option(name, value))
+    }
+
+    /// Appends a command that runs if this one succeeds.
+    pub(super) fn then(mut self, next: Self) -> Self {
+        self.following.push(next);
+        self
+    }
+
+    /// `connection` holds the flags that select the cluster, already quoted.
+    pub(super) fn render(&self, connection: &str) -> String {
+        let mut words = vec![format!("ottla {}", self.verb)];
+        let args = self.args.iter().map(|arg| shell_word(arg));
+        let options = self.options.iter().cloned().chain((!connection.is_empty()).then(|| connection.to_owned()));
+        if self.args.iter().any(|arg| arg.starts_with('-')) {
+            words.extend(options.chain(["--".to_owned()]).chain(args));
+        } else {
+            words.extend(args.chain(options));
+        }
+        words.extend(self.following.iter().map(|next| format!("&& {}", next.render(connection))));
+        words.join(" ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_cannot_become_options_or_shell_syntax() {
+        let command = Command::new("a").arg("--yes").option("--to", -1).then(Command::new("b").arg("it's $(x)"));
+        assert_eq!(command.render("-b h"), r"ottla a --to=-1 -b h -- --yes && ottla b 'it'\''s $(x)' -b h");
+    }
+}

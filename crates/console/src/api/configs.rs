@@ -1,0 +1,198 @@
+//! The configs of topics and brokers.
+
+use std::collections::BTreeMap;
+
+use ottla_client::NodeId;
+use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_operations::configs;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, Result, Routes, User};
+
+/// Parts of the names of configs whose change can delete records.
+const DESTRUCTIVE: [&str; 3] = ["retention.", "cleanup.policy", "unclean.leader.election"];
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.get("configs", "Lists the configs of a topic or a broker", list);
+    routes.change::<AlterConfigs>("configs/alter", "Sets and removes configs");
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Kind {
+    Topic,
+    Broker,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Resource {
+    kind: Kind,
+    /// The topic's name or the broker's id.
+    name: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Config {
+    name: String,
+    /// Null if it is unset or sensitive.
+    value: Option<String>,
+    /// Where the value is set.
+    source: &'static str,
+    /// Whether the value is set on this resource itself.
+    is_overridden: bool,
+    /// The value that applies without an override.
+    inherited_value: Option<String>,
+    is_read_only: bool,
+    is_sensitive: bool,
+    type_name: Option<&'static str>,
+    documentation: Option<String>,
+}
+
+async fn list(user: User, resource: Resource) -> Result<List<Config>> {
+    let (permission, resource) = (resource.permission("DESCRIBE_CONFIGS"), resource.parse()?);
+    let entries = user.admin().describe_configs([resource.clone()]).await.remove(&resource);
+    let entries = entries.ok_or_else(|| ApiError::new(Code::Failed, format!("the response omits {resource}")))?;
+    Ok(entries.needs(&permission)?.into_iter().map(|entry| Config::new(entry, &resource)).collect())
+}
+
+/// Converts a value with a unit, such as `7d`.
+pub(super) fn parse_value(key: &str, value: &str) -> Result<String> {
+    configs::parse_value(key, value).map_err(|why| ApiError::invalid(format!("invalid {key}: {why}")))
+}
+
+impl Resource {
+    fn parse(&self) -> Result<ConfigResource> {
+        match (self.kind, self.name.parse()) {
+            (Kind::Topic, _) => Ok(ConfigResource::Topic(self.name.clone())),
+            (Kind::Broker, Ok(id @ 0..)) => Ok(ConfigResource::Broker(NodeId::new(id))),
+            (Kind::Broker, _) => Err(ApiError::invalid("a broker's name is its node id")),
+        }
+    }
+
+    fn permission(&self, operation: &str) -> String {
+        match self.kind {
+            Kind::Topic => format!("{operation} on topic {}", self.name),
+            Kind::Broker => format!("{operation} on the cluster"),
+        }
+    }
+}
+
+impl Config {
+    fn new(entry: ConfigEntry, resource: &ConfigResource) -> Self {
+        Self {
+            inherited_value: inherited_value(&entry, resource),
+            is_overridden: entry.source == resource.source(),
+            source: entry.source.name(),
+            documentation: entry.documentation.as_deref().map(configs::without_tags),
+            name: entry.name,
+            value: entry.value,
+            is_read_only: entry.is_read_only,
+            is_sensitive: entry.is_sensitive,
+            type_name: entry.type_name,
+        }
+    }
+}
+
+fn inherited_value(entry: &ConfigEntry, resource: &ConfigResource) -> Option<String> {
+    if entry.source != resource.source() {
+        return entry.value.clone();
+    }
+    let synonym = entry.synonyms.iter().find(|it| it.source != resource.source() && it.value.is_some())?;
+    // A synonym may have another unit, as `log.retention.hours` has for `retention.ms`.
+    let unit_ms = match synonym.name.rsplit('.').next().filter(|_| entry.name.ends_with(".ms")) {
+        Some("hours") => 3_600_000,
+        Some("minutes") => 60_000,
+        _ => return synonym.value.clone(),
+    };
+    Some(synonym.value.as_ref()?.parse::<i64>().ok()?.saturating_mul(unit_ms).max(-1).to_string())
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct AlterConfigs {
+    #[serde(flatten)]
+    resource: Resource,
+    /// The new values. Null removes an override. Times and sizes accept units, such as `7d` and `1GiB`.
+    changes: BTreeMap<String, Option<String>>,
+}
+
+/// The values in effect before and after a change. Null if a value is sensitive, unset or not reported.
+#[derive(Serialize, JsonSchema)]
+struct ConfigChange {
+    name: String,
+    before: Option<String>,
+    after: Option<String>,
+}
+
+impl AlterConfigs {
+    fn command_with(&self, show: fn(&str) -> &str) -> Command {
+        let flag = if self.resource.kind == Kind::Topic { "--topic" } else { "--broker" };
+        let [mut set, mut unset] =
+            ["config set", "config unset"].map(|it| Command::new(it).option(flag, &self.resource.name));
+        for (key, value) in &self.changes {
+            match value {
+                Some(value) => set = set.arg(format!("{key}={}", show(value))),
+                None => unset = unset.arg(key),
+            }
+        }
+        match self.changes.values().flatten().count() {
+            0 => unset,
+            count if count == self.changes.len() => set,
+            _ => set.then(unset),
+        }
+    }
+}
+
+impl Change for AlterConfigs {
+    type Output = Vec<ConfigChange>;
+
+    fn examples() -> Vec<Value> {
+        vec![
+            json!({ "kind": "topic", "name": "orders", "changes": { "retention.ms": "3d", "segment.bytes": null } }),
+            json!({ "kind": "broker", "name": "1", "changes": { "message.max.bytes": "2MiB" } }),
+        ]
+    }
+
+    fn command(&self) -> Command {
+        self.command_with(|value| value)
+    }
+
+    /// A broker's configs include passwords and keys, under names that plugins can choose.
+    fn audited(&self) -> Command {
+        if self.resource.kind == Kind::Broker { self.command_with(|_| "HIDDEN") } else { self.command() }
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        self.changes.keys().any(|key| DESTRUCTIVE.iter().any(|it| key.contains(it))).then_some(&self.resource.name)
+    }
+
+    fn permission(&self) -> String {
+        self.resource.permission("ALTER_CONFIGS")
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<Vec<ConfigChange>> {
+        if self.changes.is_empty() {
+            return Err(ApiError::invalid("name at least one config"));
+        }
+        let (resource, names) = (self.resource.parse()?, Vec::from_iter(self.changes.keys().cloned()));
+        let entries =
+            user.admin().describe_named_configs([resource.clone()], &names).await.remove(&resource).transpose()?;
+        let (mut values, mut diff) = (Vec::new(), Vec::new());
+        for (name, value) in self.changes {
+            // Apache Kafka accepts any name as a broker config, so a misspelled one would silently have no effect.
+            let entry = entries.iter().flatten().find(|it| it.name == name);
+            let entry = entry.ok_or_else(|| ApiError::invalid(format!("{resource} has no config {name}")))?;
+            let value = value.map(|value| parse_value(&name, &value)).transpose()?;
+            let after = value.clone().or_else(|| inherited_value(entry, &resource)).filter(|_| !entry.is_sensitive);
+            diff.push(ConfigChange { name: name.clone(), before: entry.value.clone(), after });
+            values.push((name, value));
+        }
+        match mode {
+            Mode::DryRun => user.admin().validate_configs(&resource, &values).await?,
+            Mode::Apply => user.admin().alter_configs(&resource, &values).await?,
+        }
+        Ok(diff)
+    }
+}

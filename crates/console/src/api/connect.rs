@@ -1,0 +1,98 @@
+//! The connectors of the configured Kafka Connect worker.
+//!
+//! A worker knows neither the cluster's users nor its ACLs, so the console requires permissions on the cluster. It
+//! never reads a connector's config, which often contains passwords.
+
+use ottla_access::acl::Operation;
+use ottla_operations::connect::{Action, Connector, Worker};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::session::CALL_TIMEOUT;
+use super::{ApiError, Change, Code, Command, List, Mode, NoQuery, Result, Routes, User};
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.get("connectors", "Lists the connectors and their tasks", list);
+    routes.change::<Control>("connectors/control", "Pauses, resumes or restarts a connector");
+}
+
+async fn list(user: User, _: NoQuery) -> Result<List<Connector>> {
+    user.require_on_cluster(Operation::Describe)?;
+    let mut list = List::from_iter(worker(&user)?.connectors(CALL_TIMEOUT).await?);
+    // A trace can quote the records of any topic. A user with ALTER on the cluster could grant themselves those.
+    if user.require_records().is_err() || !user.may_on_cluster(Operation::Alter) {
+        let statuses = list
+            .items
+            .iter_mut()
+            .flat_map(|it| it.tasks.iter_mut().map(|task| &mut task.status).chain([&mut it.status]));
+        if statuses.filter_map(|status| status.trace.take()).count() > 0 {
+            list.warnings.push("stack traces need access to records and ALTER on the cluster".to_owned());
+        }
+    }
+    Ok(list)
+}
+
+fn worker(user: &User) -> Result<&Worker> {
+    let hint = if user.node().is_some() { "set ottla.console.connect.url" } else { "pass --connect URL" };
+    let missing = || ApiError::new(Code::Unsupported, "no Kafka Connect worker is configured").hint(hint);
+    user.api.settings.connect.as_ref().ok_or_else(missing)?.as_ref().map_err(|why| ApiError::new(Code::Failed, why))
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Control {
+    name: String,
+    action: Verb,
+    /// Restarts only this task, instead of the connector and all its tasks.
+    task: Option<u32>,
+}
+
+#[derive(Clone, Copy, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum Verb {
+    Pause,
+    Resume,
+    Restart,
+}
+
+impl Change for Control {
+    type Output = ();
+
+    fn examples() -> Vec<Value> {
+        let example = |(action, task)| json!({ "name": "archive", "action": action, "task": task });
+        [("pause", None), ("resume", None), ("restart", Some(0))].map(example).into()
+    }
+
+    fn command(&self) -> Command {
+        let verb = match self.action {
+            Verb::Pause => "connector pause",
+            Verb::Resume => "connector resume",
+            Verb::Restart => "connector restart",
+        };
+        Command::new(verb).arg(&self.name).options("--task", self.task)
+    }
+
+    fn command_line(&self, user: &User) -> String {
+        self.command().options("--connect", worker(user)).render("")
+    }
+
+    fn permission(&self) -> String {
+        "the permission of the Connect worker".to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+        user.require_on_cluster(Operation::Alter)?;
+        let action = match (self.action, self.task) {
+            (Verb::Restart, task) => Action::Restart(task),
+            (Verb::Pause, None) => Action::Pause,
+            (Verb::Resume, None) => Action::Resume,
+            (Verb::Pause | Verb::Resume, Some(_)) => return Err(ApiError::invalid("a task can only be restarted")),
+        };
+        let worker = worker(user)?;
+        if mode == Mode::Apply {
+            worker.control(&self.name, action, CALL_TIMEOUT).await?;
+        }
+        Ok(())
+    }
+}

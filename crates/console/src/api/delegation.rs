@@ -1,0 +1,118 @@
+//! How a node acts as the sender of an HTTP request: it logs in to a client listener with the sender's credentials.
+//!
+//! The node's own password and certificate are never used. If the brokers would grant such a connection more than they
+//! would grant the sender, the request is rejected.
+
+use std::net::IpAddr;
+
+use ottla_access::acl::{Acl, HostPattern, Permission, WILDCARD_PRINCIPAL};
+use ottla_client::{Address, Builder, Connector};
+use ottla_engine::config::Listener;
+use ottla_operations::shell::shell_word;
+use ottla_sasl::Mechanism;
+use ottla_sasl::client::{ClientConfig, Login};
+use ottla_server::http::{Client, NodeView};
+use ottla_server::local_address;
+
+use super::{ApiError, Clients, Code, Result};
+
+const OWN_CONSOLE_HINT: &str = "run `ottla console` on your own machine, with your own credentials";
+
+/// Rejects a sender who could gain permissions because the brokers see this node's address instead of the sender's.
+pub(super) fn check_host(node: &NodeView, sender: &Client) -> Result<()> {
+    let authorizer = node.config.security.authorizer.as_ref();
+    if authorizer.is_none_or(|it| it.super_users.contains(sender.principal())) {
+        return Ok(());
+    }
+    let acls = sender.acls().ok_or_else(|| ApiError::new(Code::Unavailable, "the node has stopped"))?;
+    let (principal, address) = (sender.principal().as_str(), sender.address());
+    let applies = |acl: &Acl| acl.principal == principal || acl.principal == WILDCARD_PRINCIPAL;
+    if acls.iter().any(|(_, acl)| applies(acl) && favours_other_hosts(acl, address)) {
+        let message = format!("host-based ACLs restrict {principal} at {address}, and this console cannot apply them");
+        return Err(ApiError::new(Code::Forbidden, message).hint(OWN_CONSOLE_HINT));
+    }
+    Ok(())
+}
+
+/// Returns whether the ACL allows more at some other address than at `address`.
+fn favours_other_hosts(acl: &Acl, address: IpAddr) -> bool {
+    let host = HostPattern::parse(&acl.host);
+    matches!(host, HostPattern::Range { .. }) && host.matches(address) == (acl.permission == Permission::Deny)
+}
+
+/// Returns the clients that act as `sender`, who has presented `login`.
+pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -> Result<Clients> {
+    let listener = listener(node, login.is_some())?;
+    let mut connector = connector(node, listener)?;
+    match login {
+        Some(login) if listener.protocol.uses_sasl() => {
+            connector = connector.with_login(ClientConfig::new(mechanism(node, listener, login)?, login.clone()));
+        }
+        None if listener.protocol.uses_sasl() => return Err(unusable(listener, "requires a password or a token")),
+        // Without an authorizer, all principals have the same permissions.
+        _ if sender.is_anonymous() || node.config.security.authorizer.is_none() => {}
+        _ => return Err(unusable(listener, "accepts no password or token")),
+    }
+    let (host, port) = listener.endpoint();
+    let address = Address { host, port: if port == 0 { listener.port } else { port } };
+    let bootstrap = address.to_string();
+    // The advertised address often works only from outside the node's container.
+    let bound = node.addresses.for_clients().find(|it| *it.name == *listener.name);
+    if let Some(socket) = bound.and_then(|it| it.addresses.first()) {
+        connector = connector.with_resolved(address, local_address(*socket));
+    }
+    let is_secured = listener.protocol.uses_tls() || listener.protocol.uses_sasl();
+    Ok(Clients {
+        admin: Builder::new(&bootstrap).connector(connector.clone()),
+        producer: Builder::new(&bootstrap).connector(connector),
+        flags: format!("-b {}{}", shell_word(&bootstrap), if is_secured { " --profile PROFILE" } else { "" }),
+        bootstrap,
+    })
+}
+
+/// Prefers a listener that accepts the login, then the one that secures the HTTP port, and then the inter-broker
+/// listener, which is certain to be reachable. So an open internal listener is never a way around a secured one.
+fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
+    let config = &node.config;
+    let preference = |it: &&Listener| {
+        let is_mirrored = config.security.http.mirrored_listener.as_ref() == Some(&it.name);
+        (has_login && it.protocol.uses_sasl(), is_mirrored, it.name == config.replication.listener)
+    };
+    config.listeners.iter().filter(|it| !it.is_controller).rev().max_by_key(preference).ok_or_else(|| {
+        ApiError::new(Code::Unsupported, "this node is only a controller, so it has no listener for clients")
+            .hint("open the console of a broker")
+    })
+}
+
+/// Returns a connector that trusts what the listener trusts, and has no identity.
+fn connector(node: &NodeView, listener: &Listener) -> Result<Connector> {
+    if !listener.protocol.uses_tls() {
+        return Ok(Connector::default());
+    }
+    let mut properties = node.config.listener_properties(&[&listener.name]);
+    if properties.get("ssl.client.auth").is_some_and(|it| it.trim().eq_ignore_ascii_case("required")) {
+        return Err(unusable(listener, "requires a client certificate, whose key only you have"));
+    }
+    properties.retain(|key, _| key.starts_with("ssl.truststore.") || key == "ssl.endpoint.identification.algorithm");
+    properties.insert("security.protocol".to_owned(), "SSL".to_owned());
+    Connector::from_properties(&properties).map_err(|error| ApiError::new(Code::Failed, error.to_string()))
+}
+
+fn mechanism(node: &NodeView, listener: &Listener, login: &Login) -> Result<Mechanism> {
+    let fits = |mechanism: &Mechanism| match (mechanism, login) {
+        (Mechanism::OAuthBearer, Login::Token(_)) | (Mechanism::Plain, Login::Password { .. }) => true,
+        (Mechanism::Scram(scram), Login::Password { username, .. }) => {
+            node.with_image(|image| image.security.credential(username, *scram).is_some())
+        }
+        _ => false,
+    };
+    // PLAIN accepts every password that HTTP Basic does, but without TLS it would reveal the password.
+    let is_preferred = |mechanism: &Mechanism| (*mechanism == Mechanism::Plain) == listener.protocol.uses_tls();
+    let best = node.sasl_mechanisms(listener).into_iter().filter(fits).max_by_key(is_preferred);
+    best.ok_or_else(|| unusable(listener, "has no SASL mechanism for your credentials"))
+}
+
+fn unusable(listener: &Listener, predicate: &str) -> ApiError {
+    let message = format!("this console cannot act as you: listener {} {predicate}", listener.name);
+    ApiError::new(Code::Forbidden, message).hint(OWN_CONSOLE_HINT)
+}

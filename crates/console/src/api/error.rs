@@ -1,0 +1,164 @@
+//! The API's errors.
+
+use std::fmt;
+
+use axum::Json;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use ottla_client::{Error as ClientError, ProduceError};
+use ottla_operations::failure::Failure;
+use ottla_operations::{connect, registry};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+pub(super) type Result<T, E = ApiError> = std::result::Result<T, E>;
+
+/// Why a request has failed.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(super) struct ApiError {
+    pub(super) code: Code,
+    /// What failed, and why.
+    message: String,
+    /// What to try.
+    hints: Vec<String>,
+}
+
+/// The body of an error response.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct ErrorResponse {
+    error: ApiError,
+}
+
+/// The class of an error, which determines the HTTP status.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Code {
+    Invalid,
+    Forbidden,
+    /// The visitor is neither authenticated nor local.
+    LocalOnly,
+    NotFound,
+    Conflict,
+    ConfirmationRequired,
+    /// A limit of the console is reached.
+    Busy,
+    /// The cluster lacks the feature, or it is not configured.
+    Unsupported,
+    Failed,
+    Unavailable,
+    /// A change may still take effect.
+    TimedOut,
+}
+
+impl ApiError {
+    /// `message` starts in lower case and has no full stop.
+    pub(super) fn new(code: Code, message: impl Into<String>) -> Self {
+        Self { code, message: message.into(), hints: Vec::new() }
+    }
+
+    pub(super) fn invalid(message: impl Into<String>) -> Self {
+        Self::new(Code::Invalid, message)
+    }
+
+    pub(super) fn hint(mut self, hint: impl Into<String>) -> Self {
+        self.hints.push(hint.into());
+        self
+    }
+
+    /// If this is a denial, names the missing permission, which brokers do not report.
+    pub(super) fn needs(mut self, permission: impl fmt::Display) -> Self {
+        if self.code == Code::Forbidden && !self.message.starts_with("this needs ") {
+            self.message = format!("this needs {permission}: {}", self.message);
+        }
+        self
+    }
+}
+
+/// Applies [`ApiError::needs`] to a result.
+pub(super) trait Needs<T> {
+    fn needs(self, permission: &str) -> Result<T>;
+}
+
+impl<T, E: Into<ApiError>> Needs<T> for Result<T, E> {
+    fn needs(self, permission: &str) -> Result<T> {
+        self.map_err(|error| error.into().needs(permission))
+    }
+}
+
+impl fmt::Display for ApiError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message)
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        let status = match self.code {
+            Code::Invalid => StatusCode::BAD_REQUEST,
+            Code::Forbidden | Code::LocalOnly => StatusCode::FORBIDDEN,
+            Code::NotFound => StatusCode::NOT_FOUND,
+            Code::Conflict => StatusCode::CONFLICT,
+            Code::ConfirmationRequired => StatusCode::PRECONDITION_REQUIRED,
+            Code::Busy => StatusCode::TOO_MANY_REQUESTS,
+            Code::Unsupported => StatusCode::NOT_IMPLEMENTED,
+            Code::Failed => StatusCode::BAD_GATEWAY,
+            Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+            Code::TimedOut => StatusCode::GATEWAY_TIMEOUT,
+        };
+        (status, Json(ErrorResponse { error: self })).into_response()
+    }
+}
+
+impl From<Failure> for Code {
+    fn from(failure: Failure) -> Self {
+        match failure {
+            Failure::Invalid => Self::Invalid,
+            Failure::NotFound => Self::NotFound,
+            Failure::TimedOut => Self::TimedOut,
+            Failure::Unreachable => Self::Unavailable,
+            Failure::NotAuthorized => Self::Forbidden,
+            Failure::Conflict => Self::Conflict,
+            Failure::Unsupported => Self::Unsupported,
+            // Not 401, because the browser would ask for a password that the node has just accepted.
+            Failure::Authentication | Failure::Other => Self::Failed,
+        }
+    }
+}
+
+impl From<ClientError> for ApiError {
+    #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors are classified by their error code")]
+    fn from(error: ClientError) -> Self {
+        let code = match &error {
+            ClientError::Connection(_) => Code::Unavailable,
+            ClientError::Config(_) | ClientError::InvalidArgument(_) => Code::Invalid,
+            ClientError::TimedOut { .. }
+            | ClientError::Produce { cause: ProduceError::Expired { .. } | ProduceError::MetadataTimeout, .. } => {
+                Code::TimedOut
+            }
+            other => other.code().map_or(Failure::Other, Failure::from).into(),
+        };
+        Self::new(code, error.to_string())
+    }
+}
+
+impl From<registry::Error> for ApiError {
+    fn from(error: registry::Error) -> Self {
+        use registry::ErrorKind as Kind;
+        let code = match error.kind {
+            Kind::Invalid => Code::Invalid,
+            Kind::NotFound => Code::NotFound,
+            Kind::Incompatible | Kind::Conflict => Code::Conflict,
+            Kind::Unreachable => Code::Unavailable,
+            Kind::TimedOut => Code::TimedOut,
+            Kind::NotAuthorized => Code::Forbidden,
+            Kind::Tls | Kind::Authentication | Kind::UnexpectedResponse | Kind::Other => Code::Failed,
+        };
+        Self::new(code, error.to_string())
+    }
+}
+
+impl From<connect::Error> for ApiError {
+    fn from(error: connect::Error) -> Self {
+        Self::new(error.failure.into(), error.message)
+    }
+}

@@ -1,0 +1,144 @@
+//! Measures all groups periodically, because verdicts and charts need a history from before a page was opened.
+//!
+//! A node already has a lag monitor, whose measurements are shared by all users and must be redacted for each of them.
+//! `ottla console` has only one identity, and measures as a client from the first request on.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+use ottla_client::{Admin, ErrorCode};
+use ottla_operations::lag::{GroupHistory, GroupLag, History, LagMonitor};
+use ottla_operations::{Listing, groups};
+use ottla_server::http::NodeView;
+
+use super::node;
+use crate::api::{ApiError, Code, Result, User};
+
+const CLIENT_INTERVAL: Duration = Duration::from_secs(10);
+/// How long the requests to `ottla console` share a measurement.
+const CLIENT_MAX_AGE: Duration = Duration::from_secs(1);
+
+/// The source of lag measurements, and their history.
+#[derive(Debug, Default)]
+pub(crate) struct GroupMonitor {
+    history: parking_lot::Mutex<History>,
+    client: tokio::sync::Mutex<Option<ClientMonitor>>,
+}
+
+#[derive(Debug)]
+struct ClientMonitor {
+    monitor: LagMonitor,
+    last: Option<(Instant, ottla_client::Result<Listing<GroupLag>>)>,
+}
+
+impl GroupMonitor {
+    /// Creates a monitor that records each periodic measurement of `node`, if there is one.
+    pub(crate) fn start(node: Option<&Arc<NodeView>>) -> Arc<Self> {
+        let monitor = Arc::default();
+        if let Some(node) = node {
+            tokio::spawn(follow_node(Arc::downgrade(&monitor), Arc::downgrade(node), node.lag.subscribe()));
+        }
+        monitor
+    }
+
+    /// Measures the groups and topics that `user` may describe, or only one of those groups.
+    pub(super) async fn measure(self: &Arc<Self>, user: &User, only: Option<String>) -> Result<Listing<GroupLag>> {
+        let (this, user) = (Arc::clone(self), user.clone());
+        // In a separate task, a client cannot cancel measurements by disconnecting, and so bypass their rate limit.
+        let task = tokio::spawn(async move {
+            if let Some(node) = user.node() {
+                return Ok(node::redact(this.measure_on_node(node, only).await?, &user));
+            }
+            let mut groups = this.measure_as_client(user.admin()).await?;
+            groups.items.retain(|it| only.as_ref().is_none_or(|only| *only == it.group));
+            Ok(groups)
+        });
+        task.await.map_err(|_| shutting_down())?
+    }
+
+    /// Returns a group's history, which is not redacted.
+    pub(super) fn history(&self, group: &str) -> Option<GroupHistory> {
+        self.history.lock().get(group).cloned()
+    }
+
+    async fn measure_on_node(self: Arc<Self>, node: &NodeView, only: Option<String>) -> Result<Listing<GroupLag>> {
+        let measurement = node.lag.measure_with_time_lag(|id| only.as_deref().is_none_or(|only| only == id)).await;
+        // With thousands of groups, this would delay the Kafka requests on the same thread.
+        let converting = tokio::task::spawn_blocking(move || {
+            let groups = node::convert(&measurement, only.as_deref());
+            self.record(&groups, only.is_none());
+            groups
+        });
+        converting.await.map_err(|_| shutting_down())
+    }
+
+    async fn measure_as_client(self: &Arc<Self>, admin: &Admin) -> ottla_client::Result<Listing<GroupLag>> {
+        let mut client = self.client.lock().await;
+        let client = client.get_or_insert_with(|| self.start_client(admin));
+        if let Some((_, last)) = client.last.as_ref().filter(|(at, _)| at.elapsed() < CLIENT_MAX_AGE) {
+            return last.clone();
+        }
+        let groups =
+            Box::pin(measure_all(admin, &mut client.monitor)).await.inspect(|groups| self.record(groups, true));
+        client.last = Some((Instant::now(), groups.clone()));
+        groups
+    }
+
+    fn start_client(self: &Arc<Self>, admin: &Admin) -> ClientMonitor {
+        tokio::spawn(poll_cluster(Arc::downgrade(self), admin.clone()));
+        ClientMonitor { monitor: LagMonitor::new(admin.clone()), last: None }
+    }
+
+    fn record(&self, groups: &Listing<GroupLag>, is_whole_cluster: bool) {
+        let now_ms = ottla_operations::now_ms();
+        let mut history = self.history.lock();
+        // A group whose coordinator is down has not been deleted.
+        if is_whole_cluster && groups.warnings.is_empty() {
+            history.retain(&groups.items);
+        }
+        groups.items.iter().for_each(|group| history.record(group, now_ms));
+    }
+}
+
+async fn follow_node(
+    monitor: Weak<GroupMonitor>,
+    node: Weak<NodeView>,
+    mut measured: tokio::sync::watch::Receiver<()>,
+) {
+    while measured.changed().await.is_ok() {
+        let Some((monitor, node)) = monitor.upgrade().zip(node.upgrade()) else { return };
+        if monitor.measure_on_node(&node, None).await.is_err() {
+            return;
+        }
+    }
+}
+
+async fn poll_cluster(monitor: Weak<GroupMonitor>, admin: Admin) {
+    loop {
+        tokio::time::sleep(CLIENT_INTERVAL).await;
+        let Some(monitor) = monitor.upgrade() else { return };
+        if let Err(error) = monitor.measure_as_client(&admin).await {
+            tracing::debug!(%error, "Cannot measure the consumer lag; its history will have a gap");
+        }
+    }
+}
+
+async fn measure_all(admin: &Admin, monitor: &mut LagMonitor) -> ottla_client::Result<Listing<GroupLag>> {
+    let Listing { items: listed, mut warnings } = groups::list(admin).await?;
+    let ids: BTreeSet<_> = listed.into_iter().filter(|it| it.has_consumer_lag()).map(|it| it.group).collect();
+    let mut items = Vec::new();
+    for (id, lag) in monitor.measure(&ids).await? {
+        match lag {
+            Ok(lag) => items.push(lag),
+            // The group has been deleted since it was listed.
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
+            Err(error) => warnings.push(format!("cannot measure group {id}: {error}")),
+        }
+    }
+    Ok(Listing { items, warnings })
+}
+
+fn shutting_down() -> ApiError {
+    ApiError::new(Code::Unavailable, "the server is shutting down")
+}

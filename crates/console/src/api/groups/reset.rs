@@ -1,0 +1,207 @@
+//! Resets a group's offsets, as `ottla group seek` does. A reset to the previous offsets undoes it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_client::{Admin, Offset, TopicPartition};
+use ottla_operations::offsets::{Located, Position, locate};
+use ottla_operations::seek::{Seek, format_offsets, plan_seek};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::api::{ApiError, Change, Code, Command, Int64, Mode, Result, User};
+
+/// A change of a group's committed offsets.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ResetOffsets {
+    group: String,
+    to: ResetTarget,
+    /// The only topic to reset. By default, all partitions with a committed offset are reset.
+    topic: Option<String>,
+    /// The only partition of `topic` to reset.
+    partition: Option<i32>,
+}
+
+/// Where the group continues. A position outside a log is replaced by the nearest one.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum ResetTarget {
+    Earliest,
+    Latest,
+    /// The first record at or after this Unix time.
+    TimeMs(i64),
+    Offset(Int64),
+    /// This many offsets after the committed offset or, if negative, before it.
+    Shift(Int64),
+    /// An offset for each of these partitions.
+    Offsets(Vec<CommittedOffset>),
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+struct CommittedOffset {
+    topic: Arc<str>,
+    partition: i32,
+    offset: Int64,
+}
+
+/// The effect of a reset.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct ResetPlan {
+    partitions: Vec<PartitionReset>,
+    /// The `offsets` of the reset that reverts this one. It leaves out partitions that had no committed offset.
+    undo: Vec<CommittedOffset>,
+    /// The members that must stop before the reset can be applied.
+    member_count: usize,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+struct PartitionReset {
+    topic: Arc<str>,
+    partition: i32,
+    committed_offset: Option<Int64>,
+    new_offset: Int64,
+    replayed_records: u64,
+    skipped_records: u64,
+    /// Whether the requested position is outside the log.
+    is_clamped: bool,
+}
+
+impl Change for ResetOffsets {
+    type Output = ResetPlan;
+
+    fn examples() -> Vec<Value> {
+        vec![
+            json!({"group": "billing", "to": "earliest"}),
+            json!({"group": "billing", "to": {"time_ms": 1_796_040_000_000_i64}}),
+            json!({"group": "billing", "to": {"shift": "-1"}, "topic": "orders", "partition": 0}),
+            json!({"group": "billing", "to": {"offsets": [{"topic": "orders", "partition": 0, "offset": "42"}]}}),
+        ]
+    }
+
+    fn command(&self) -> Command {
+        let (option, value) = match &self.to {
+            ResetTarget::Earliest => ("--to", "@earliest".to_owned()),
+            ResetTarget::Latest => ("--to", "@latest".to_owned()),
+            ResetTarget::TimeMs(time_ms) => ("--to", format!("@{time_ms}")),
+            ResetTarget::Offset(offset) => ("--to", offset.0.to_string()),
+            ResetTarget::Shift(count) => ("--to", format!("{:+}", count.0)),
+            ResetTarget::Offsets(offsets) => ("--offsets", format_offsets(by_partition(offsets))),
+        };
+        Command::new("group seek")
+            .arg(&self.group)
+            .option(option, value)
+            .options("--topic", &self.topic)
+            .options("--partition", self.partition)
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.group)
+    }
+
+    fn permission(&self) -> String {
+        format!("READ on group {} and on its topics", self.group)
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<ResetPlan> {
+        let (admin, id) = (user.admin(), &self.group);
+        let group = admin.describe_groups([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
+        // A dry run works on an active group, so that users can preview the reset before they stop the consumers.
+        if mode == Mode::Apply && !group.members.is_empty() {
+            return Err(ApiError::new(Code::Conflict, format!("group {id} is active")).hint("stop its consumers first"));
+        }
+        let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
+        let targets = Box::pin(self.targets(admin, &committed)).await?;
+        let plan = plan_seek(&targets, &committed).map_err(|error| ApiError::new(Code::Conflict, error.to_string()))?;
+        if mode == Mode::Apply {
+            commit(admin, id, &plan).await?;
+        }
+        let undo = plan.iter().filter_map(Seek::undo).map(|(it, offset)| CommittedOffset {
+            topic: it.topic,
+            partition: it.partition.get(),
+            offset: Int64(offset.get()),
+        });
+        Ok(ResetPlan {
+            undo: undo.collect(),
+            partitions: plan.into_iter().map(PartitionReset::from).collect(),
+            member_count: group.members.len(),
+        })
+    }
+}
+
+impl ResetOffsets {
+    async fn targets(
+        &self,
+        admin: &Admin,
+        committed: &BTreeMap<TopicPartition, Offset>,
+    ) -> Result<BTreeMap<TopicPartition, Located>> {
+        let position = self.to.position()?;
+        let exact = if let ResetTarget::Offsets(offsets) = &self.to { Some(by_partition(offsets)) } else { None };
+        let partitions: Vec<_> = match (&exact, &self.topic, self.partition) {
+            (Some(exact), None, None) => exact.keys().cloned().collect(),
+            (Some(_), ..) => return Err(ApiError::invalid("offsets cannot be combined with a topic or a partition")),
+            (None, None, Some(_)) => return Err(ApiError::invalid("a partition needs a topic")),
+            (None, Some(topic), Some(partition)) => vec![TopicPartition::new(topic.as_str(), partition)],
+            (None, Some(topic), None) => admin.describe_topic(topic).await?.topic_partitions().collect(),
+            (None, None, None) => {
+                // Offsets can outlive their topic.
+                let metadata = admin.metadata().await?;
+                committed.keys().filter(|it| metadata.partition(it).is_some()).cloned().collect()
+            }
+        };
+        if partitions.is_empty() {
+            return Err(ApiError::invalid("there are no offsets to reset").hint("choose a topic"));
+        }
+        let mut targets = BTreeMap::new();
+        for (partition, located) in locate(admin, &partitions, position).await {
+            let located =
+                located.map_err(|error| ApiError::from(error).hint(format!("check partition {partition}")))?;
+            let offset = exact.as_ref().and_then(|exact| exact.get(&partition));
+            targets.insert(partition, offset.map_or(located, |offset| located.at(*offset)));
+        }
+        Ok(targets)
+    }
+}
+
+impl ResetTarget {
+    fn position(&self) -> Result<Position> {
+        match *self {
+            Self::TimeMs(..0) | Self::Offset(Int64(..0)) => Err(ApiError::invalid("the position must not be negative")),
+            Self::Shift(Int64(0)) => Err(ApiError::invalid("a shift by 0 records changes nothing")),
+            Self::Earliest => Ok(Position::Earliest),
+            Self::Latest | Self::Offsets(_) => Ok(Position::Latest),
+            Self::TimeMs(time_ms) => Ok(Position::Time(time_ms)),
+            Self::Offset(Int64(offset)) => Ok(Position::Offset(offset)),
+            Self::Shift(Int64(count)) => Ok(Position::Shift(count)),
+        }
+    }
+}
+
+impl From<Seek> for PartitionReset {
+    fn from(seek: Seek) -> Self {
+        let Seek { topic, partition, replayed_records, skipped_records, is_clamped, .. } = seek;
+        let (committed_offset, new_offset) = (seek.committed_offset.map(Int64), Int64(seek.new_offset));
+        Self { topic, partition, committed_offset, new_offset, replayed_records, skipped_records, is_clamped }
+    }
+}
+
+/// A commit can fail for only some topics. The error then has the previous offsets of the others.
+async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> Result<()> {
+    let changes: Vec<_> = plan.iter().filter_map(Seek::change).collect();
+    let results = admin.alter_group_offsets(group, changes).await;
+    let Some(error) = results.values().find_map(|it| it.clone().err()).map(ApiError::from) else { return Ok(()) };
+    let moved =
+        plan.iter().filter_map(Seek::undo).filter(|(partition, _)| matches!(results.get(partition), Some(Ok(()))));
+    Err(match format_offsets(moved).as_str() {
+        "" => error,
+        previous => error.hint(format!("other partitions were reset; their previous offsets are {previous}")),
+    })
+}
+
+fn by_partition(offsets: &[CommittedOffset]) -> BTreeMap<TopicPartition, Offset> {
+    offsets
+        .iter()
+        .map(|it| (TopicPartition::new(Arc::clone(&it.topic), it.partition), Offset::new(it.offset.0)))
+        .collect()
+}

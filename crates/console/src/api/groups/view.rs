@@ -1,0 +1,135 @@
+//! The JSON forms of a lag measurement.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_operations::lag::{Finding, GroupLag, Member, Owner, PartitionLag, Verdict};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::node::NO_COORDINATOR;
+use crate::api::Int64;
+
+/// The summary of a group.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct GroupRow {
+    id: String,
+    /// Kafka's name for the state, such as `Stable`, or `Unknown` if the coordinator did not respond.
+    state: String,
+    /// `classic` or `consumer`.
+    group_type: &'static str,
+    coordinator: Option<i32>,
+    /// Empty if none is selected.
+    assignor: String,
+    member_count: usize,
+    topics: Vec<Arc<str>>,
+    /// Null if the lag of any partition is unknown.
+    lag_records: Option<u64>,
+    /// The total of the partitions whose lag is known.
+    lag_records_at_least: u64,
+    /// The age of the oldest record that is left to consume.
+    lag_ms: Option<u64>,
+    /// The verdict of the partition with the largest lag, such as `no_members`.
+    verdict: Option<&'static str>,
+}
+
+/// The position of a group in one partition.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct GroupPartition {
+    topic: Arc<str>,
+    partition: i32,
+    committed_offset: Option<Int64>,
+    high_watermark: Option<Int64>,
+    lag_records: Option<u64>,
+    lag_ms: Option<u64>,
+    /// Null until the partition has been observed for long enough.
+    verdict: Option<&'static str>,
+    /// The `client.id` of the member that the partition is assigned to.
+    owner: Option<String>,
+}
+
+/// A member of a group.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct GroupMember {
+    member_id: String,
+    client_id: String,
+    client_host: String,
+    /// The assigned partitions, by topic.
+    assignment: BTreeMap<Arc<str>, Vec<i32>>,
+}
+
+/// The partitions that are behind for the same reason.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct LagFinding {
+    verdict: Option<&'static str>,
+    /// Names such as `orders-2`, starting with the largest lag.
+    partitions: Vec<String>,
+    /// What was observed in the first partition.
+    cause: String,
+    /// What to do about it. Commands are in backquotes.
+    advice: Option<String>,
+    /// The simulator scenario that explains the problem; null if this is not a problem.
+    scenario: Option<&'static str>,
+}
+
+impl From<&GroupLag> for GroupRow {
+    fn from(lag: &GroupLag) -> Self {
+        Self {
+            id: lag.group.clone(),
+            state: lag.state.clone(),
+            group_type: lag.group_type,
+            coordinator: Some(lag.coordinator).filter(|id| *id != NO_COORDINATOR),
+            assignor: lag.assignor.clone(),
+            member_count: lag.members.len(),
+            topics: lag.partitions.chunk_by(|a, b| a.topic == b.topic).map(|it| Arc::clone(&it[0].topic)).collect(),
+            lag_records: lag.lag_records,
+            lag_records_at_least: lag.lag_records_at_least,
+            lag_ms: lag.lag_ms,
+            verdict: lag.verdict.map(Verdict::name),
+        }
+    }
+}
+
+impl From<PartitionLag> for GroupPartition {
+    fn from(lag: PartitionLag) -> Self {
+        Self {
+            topic: lag.topic,
+            partition: lag.partition,
+            committed_offset: lag.committed_offset.map(Int64),
+            high_watermark: lag.high_watermark.map(Int64),
+            lag_records: lag.lag_records,
+            lag_ms: lag.lag_ms,
+            verdict: lag.verdict.map(Verdict::name),
+            owner: lag.owner.map(|it| it.client_id),
+        }
+    }
+}
+
+impl From<Member> for GroupMember {
+    fn from(member: Member) -> Self {
+        let Owner { member_id, client_id, client_host } = member.identity;
+        Self { member_id, client_id, client_host, assignment: member.assignment }
+    }
+}
+
+impl From<Finding> for LagFinding {
+    fn from(Finding { verdict, partitions, cause, advice, .. }: Finding) -> Self {
+        Self { verdict: verdict.map(Verdict::name), partitions, cause, advice, scenario: verdict.and_then(scenario) }
+    }
+}
+
+const fn scenario(verdict: Verdict) -> Option<&'static str> {
+    Some(match verdict {
+        Verdict::CaughtUp | Verdict::CatchingUp => return None,
+        Verdict::Unknown | Verdict::PartitionOffline => "broker-crash",
+        Verdict::OffsetBeyondEnd => "unclean-election",
+        Verdict::NoMembers | Verdict::NoOwner => "consumer-crash",
+        Verdict::Rebalancing => "rebalance-storm",
+        Verdict::RecordsDeleted => "retention",
+        Verdict::OpenTransaction => "hanging-tx",
+        Verdict::StuckAtOffset => "poison-pill",
+        Verdict::NotFetching | Verdict::NotCommitting | Verdict::Stalled | Verdict::SlowerThanProducers => {
+            "slow-consumer"
+        }
+    })
+}

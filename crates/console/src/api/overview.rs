@@ -1,0 +1,128 @@
+//! The health of the cluster.
+
+use std::collections::BTreeSet;
+
+use ottla_access::acl::Operation;
+use ottla_client::NodeId;
+use ottla_client::admin::Metadata;
+use ottla_operations::Listing;
+use ottla_operations::brokers::{self, BrokerSummary};
+use ottla_operations::health::{self, Check, Status};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::{NoQuery, Result, Routes, User};
+
+const MAX_SUBJECTS: usize = 100;
+const MAX_AFFECTED: usize = 1000;
+
+/// The state of the cluster. It covers the topics that the user may describe, including internal ones.
+#[derive(Serialize, JsonSchema)]
+struct Overview {
+    cluster_id: Option<String>,
+    /// The worst status of any check.
+    status: Status,
+    topics: usize,
+    partitions: usize,
+    offline_partitions: usize,
+    under_replicated_partitions: usize,
+    brokers: Vec<BrokerSummary>,
+    checks: Vec<HealthCheck>,
+    /// Up to 1,000 partitions: the offline ones, and then those with the fewest in-sync replicas.
+    affected: Vec<AffectedPartition>,
+    warnings: Vec<String>,
+}
+
+/// The result of one check of `ottla cluster health`.
+#[derive(Serialize, JsonSchema)]
+struct HealthCheck {
+    check: &'static str,
+    status: Status,
+    /// What is wrong with the subjects.
+    problem: Option<String>,
+    /// The first 100 brokers, log directories or partitions that have the problem.
+    subjects: Vec<String>,
+    subject_count: usize,
+    /// The explorer's scenario that explains the problem.
+    scenario: &'static str,
+}
+
+/// A partition that is offline or under-replicated.
+#[derive(Serialize, JsonSchema)]
+struct AffectedPartition {
+    topic: String,
+    partition: i32,
+    leader: Option<i32>,
+    replicas: Vec<i32>,
+    isr: Vec<i32>,
+}
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.get("overview", "Checks the health of the cluster", overview);
+}
+
+async fn overview(user: User, _: NoQuery) -> Result<Overview> {
+    let metadata = user.admin().metadata().await?;
+    let (brokers, health) = check(&user, metadata.clone()).await;
+    let mut affected = affected(&metadata, &health.items);
+    let offline_partitions = affected.iter().filter(|it| it.leader.is_none()).count();
+    let under_replicated_partitions = affected.len() - offline_partitions;
+    affected.truncate(MAX_AFFECTED);
+    Ok(Overview {
+        status: health.items.iter().map(|it| it.status).max().unwrap_or(Status::Ok),
+        topics: metadata.topics.len(),
+        partitions: metadata.partitions().count(),
+        cluster_id: metadata.cluster_id,
+        offline_partitions,
+        under_replicated_partitions,
+        brokers,
+        checks: health.items.into_iter().map(HealthCheck::from).collect(),
+        affected,
+        warnings: health.warnings,
+    })
+}
+
+/// Sends no request that would be denied, because polling would fill the audit log.
+async fn check(user: &User, metadata: Metadata) -> (Vec<BrokerSummary>, Listing<Check>) {
+    if !user.may_on_cluster(Operation::Describe) {
+        let warnings = vec!["disks, connections, the quorum and reassignments need DESCRIBE on the cluster".to_owned()];
+        return (brokers::from_metadata(&metadata), Listing { items: health::check_metadata(metadata), warnings });
+    }
+    let brokers = brokers::list(user.admin(), &metadata).await;
+    (brokers.items.clone(), health::check_with(user.admin(), &user.session.controller_admin, metadata, brokers).await)
+}
+
+fn affected(metadata: &Metadata, checks: &[Check]) -> Vec<AffectedPartition> {
+    // Unlike the metadata, the check knows which replicas a reassignment is still adding.
+    let lagging: BTreeSet<_> =
+        checks.iter().filter(|it| it.check == "replication").flat_map(|it| &it.subjects).collect();
+    let ids = |nodes: &[NodeId]| nodes.iter().map(|node| node.get()).collect();
+    let partitions =
+        metadata.partitions().filter(|(name, it)| it.leader.is_none() || lagging.contains(&name.to_string()));
+    let mut affected = Vec::from_iter(partitions.map(|(name, it)| AffectedPartition {
+        topic: name.topic.to_string(),
+        partition: it.id.get(),
+        leader: it.leader.map(NodeId::get),
+        replicas: ids(&it.replicas),
+        isr: ids(&it.isr),
+    }));
+    // The many partitions of the internal topics would otherwise hide the user's own.
+    affected.sort_by_key(|it| (it.leader.is_some(), it.isr.len(), it.topic.starts_with('_')));
+    affected
+}
+
+impl From<Check> for HealthCheck {
+    fn from(Check { check, status, problem, mut subjects }: Check) -> Self {
+        let scenario = match check {
+            "quorum" => "controller-failover",
+            "offline_partitions" => "unclean-election",
+            "min_isr" => "min-insync",
+            "preferred_leaders" => "rolling-restart",
+            "reassignments" => "rack-aware",
+            _ => "broker-crash",
+        };
+        let subject_count = subjects.len();
+        subjects.truncate(MAX_SUBJECTS);
+        Self { check, status, problem, subjects, subject_count, scenario }
+    }
+}

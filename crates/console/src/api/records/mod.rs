@@ -1,0 +1,28 @@
+//! Searching, reading, exporting and producing records.
+
+mod lookup;
+mod pool;
+mod produce;
+mod request;
+mod stream;
+mod view;
+
+pub(super) use self::pool::ScanPool;
+use crate::api::Routes;
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.post_raw::<request::ScanRequest, stream::ScanUpdate, _>(
+        "records/scan",
+        "Searches a topic, and streams the matches and the progress. Closing the connection cancels the scan",
+        stream::MEDIA_TYPE,
+        stream::scan,
+    );
+    routes.get("record", "Returns the first record at or after an offset", lookup::describe);
+    routes.get_raw::<lookup::RecordQuery, String, _>(
+        "record/value",
+        "Downloads a record's value as it is stored",
+        lookup::MEDIA_TYPE,
+        lookup::download,
+    );
+    routes.change::<produce::ProduceRecord>("records/produce", "Produces one record");
+}

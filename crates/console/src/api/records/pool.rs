@@ -1,0 +1,89 @@
+//! Bounds the number of scans and the CPU that they use.
+
+use std::io;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use ottla_operations::records::{Query, Scan};
+use ottla_operations::registry::{self, Decoder, ErrorKind};
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::api::{ApiError, Code, Result, User};
+use crate::platform::lower_thread_priority;
+
+const SCANS_MAX: usize = 8;
+/// How long a request waits for another scan to end.
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// All scans of a process share one thread with a low priority. On the node's runtime, decompressing and filtering
+/// would delay Kafka requests.
+static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
+    Builder::new_multi_thread()
+        .worker_threads(1)
+        .thread_name("ottla-scan")
+        .on_thread_start(lower_thread_priority)
+        .enable_all()
+        .build()
+});
+
+/// Admits the scans of one node.
+#[derive(Debug)]
+pub(crate) struct ScanPool(Arc<Semaphore>);
+
+/// A running scan. Dropping it cancels the scan and closes its connections.
+#[derive(Debug)]
+pub(super) struct ScanTask<T>(JoinSet<Result<T>>);
+
+impl Default for ScanPool {
+    fn default() -> Self {
+        Self(Arc::new(Semaphore::new(SCANS_MAX)))
+    }
+}
+
+impl ScanPool {
+    /// Starts a scan as `user`, and passes it to `work` on the scan thread.
+    pub(super) async fn spawn<T: Send + 'static, F: Future<Output = Result<T>> + Send>(
+        &self,
+        user: &User,
+        query: Query,
+        work: impl FnOnce(Scan) -> F + Send + 'static,
+    ) -> Result<ScanTask<T>> {
+        user.require_records()?;
+        let runtime = RUNTIME
+            .as_ref()
+            .map_err(|error| ApiError::new(Code::Failed, format!("cannot start the scan thread: {error}")))?;
+        let Ok(Ok(permit)) = timeout(QUEUE_TIMEOUT, Arc::clone(&self.0).acquire_owned()).await else {
+            let error = ApiError::new(Code::Busy, format!("this server is already running {SCANS_MAX} scans"));
+            return Err(error.hint("stop a search or a live tail, and try again"));
+        };
+        let registry = user.registry().map_err(|error| registry::Error {
+            kind: ErrorKind::Other,
+            message: error.to_string(),
+            why: None,
+        });
+        // A scan has its own connections, so that the user's other requests do not wait behind its fetches.
+        let admin = user.new_admin();
+        let permission = format!("READ on topic {}", query.topic);
+        let run = async move {
+            let _permit = permit;
+            let scan = Scan::start(admin.build()?, Decoder::new(registry), query).await?;
+            work(scan).await
+        };
+        let mut task = JoinSet::new();
+        task.spawn_on(async move { Box::pin(run).await.map_err(|error| error.needs(&permission)) }, runtime.handle());
+        Ok(ScanTask(task))
+    }
+}
+
+impl<T: 'static> ScanTask<T> {
+    /// Waits for the result.
+    pub(super) async fn join(mut self) -> Result<T> {
+        match self.0.join_next().await {
+            Some(Ok(result)) => result,
+            Some(Err(_)) | None => Err(ApiError::new(Code::Failed, "the scan ended unexpectedly")),
+        }
+    }
+}

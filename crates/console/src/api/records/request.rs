@@ -1,0 +1,95 @@
+//! The parameters of a scan.
+
+use std::ops::Range;
+
+use ottla_client::IsolationLevel;
+use ottla_operations::offsets::Position;
+use ottla_operations::records::{Order, Origin, Query};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::api::{ApiError, Int64, Result};
+
+const DEFAULT_LIMIT: u32 = 100;
+const LIMIT_MAX: u32 = 100_000;
+
+/// A search in one topic. At most one of `offset`, `time_ms` and `ranges` may be set. Without them, the scan starts at
+/// the end that `order` implies.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ScanRequest {
+    topic: String,
+    /// The only partition to scan.
+    partition: Option<i32>,
+    #[serde(default)]
+    order: Order,
+    /// Scans from this offset or, newest first, the offsets below it.
+    offset: Option<Int64>,
+    /// Like `offset`, for the first record at or after this Unix time.
+    time_ms: Option<i64>,
+    /// Scans exactly these offsets. Pass the `remaining` ranges of an earlier scan to continue it.
+    ranges: Option<Vec<OffsetRange>>,
+    /// Text to search for, or conditions such as `key = order-7 and value.total > 10`.
+    #[serde(default)]
+    filter: String,
+    /// Includes the records of aborted and open transactions.
+    #[serde(default)]
+    read_uncommitted: bool,
+    /// The most records to return, or to return per round of a live tail: 1 to 100,000. The default is 100.
+    limit: Option<u32>,
+    #[serde(default)]
+    pub(super) mode: ScanMode,
+}
+
+/// What a scan returns.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum ScanMode {
+    /// Previews of the matches, in `records`.
+    #[default]
+    Search,
+    /// Like `search`, and then again for the new records, twice per second.
+    Tail,
+    /// The complete matches, in `lines`.
+    Export,
+}
+
+/// The offsets of a partition from `start` up to, but not including, `end`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub(super) struct OffsetRange {
+    partition: i32,
+    start: Int64,
+    end: Int64,
+}
+
+impl OffsetRange {
+    pub(super) const fn new(partition: i32, offsets: &Range<i64>) -> Self {
+        Self { partition, start: Int64(offsets.start), end: Int64(offsets.end) }
+    }
+}
+
+impl ScanRequest {
+    pub(super) fn limit(&self) -> Result<u32> {
+        let limit = Some(self.limit.unwrap_or(DEFAULT_LIMIT)).filter(|limit| (1..=LIMIT_MAX).contains(limit));
+        limit.ok_or_else(|| ApiError::invalid(format!("the limit must be between 1 and {LIMIT_MAX}")))
+    }
+
+    pub(super) fn into_query(self) -> Result<Query> {
+        let at = |position| Origin::Position { position, partition: self.partition };
+        let origin = match (self.offset, self.time_ms, self.ranges) {
+            (None, None, None) if self.order == Order::NewestFirst => at(Position::Latest),
+            (None, None, None) => at(Position::Earliest),
+            (Some(offset), None, None) => at(Position::Offset(offset.0)),
+            (None, Some(time_ms), None) => at(Position::Time(time_ms)),
+            (None, None, Some(ranges)) => {
+                let selected = ranges.iter().filter(|it| self.partition.is_none_or(|only| only == it.partition));
+                Origin::Ranges(selected.map(|it| (it.partition, it.start.0..it.end.0)).collect())
+            }
+            _ => return Err(ApiError::invalid("set at most one of offset, time_ms and ranges")),
+        };
+        let filter = self.filter.parse().map_err(|why| ApiError::invalid(format!("invalid filter: {why}")))?;
+        let isolation =
+            if self.read_uncommitted { IsolationLevel::ReadUncommitted } else { IsolationLevel::ReadCommitted };
+        Ok(Query { topic: self.topic, origin, order: self.order, isolation, filter })
+    }
+}

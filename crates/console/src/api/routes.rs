@@ -1,0 +1,164 @@
+//! The table of endpoints, from which both the router and the OpenAPI description are built.
+//!
+//! Names are passed in the query or the body, never in the path: a group id may be `..`, which browsers would resolve.
+
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use axum::body::{Body, to_bytes};
+use axum::extract::Request;
+use axum::http::header;
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::{MethodFilter, get, on};
+use axum::{Json, Router};
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use ottla_server::http::CONSOLE_API;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tracing::Instrument as _;
+
+use super::change::{self, Options, Outcome};
+use super::openapi::{self, JSON, Operation};
+use super::{Api, ApiError, Change, Code, NoQuery, Result, User, policy};
+
+/// With [`MAX_BODY_BYTES`], this bounds the memory for request bodies.
+pub(super) const MAX_POSTS: usize = 8;
+const MAX_BODY_BYTES: usize = 16 << 20;
+/// The limit for users who cannot make changes, and so cannot produce large records.
+const MAX_READER_BODY_BYTES: usize = 1 << 20;
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Receives the query string and the body. It is boxed so that axum's generic code is compiled only once.
+type Handler = Arc<dyn Fn(User, &str, &[u8]) -> Result<BoxFuture<'static, Result<Response>>> + Send + Sync>;
+
+#[derive(Default)]
+pub(super) struct Routes(Vec<(Operation, Handler)>);
+
+impl Routes {
+    /// Adds an endpoint that takes a query and returns JSON.
+    pub(super) fn get<Q, T, F>(
+        &mut self,
+        path: &'static str,
+        summary: &'static str,
+        handler: impl Fn(User, Q) -> F + Send + Sync + 'static,
+    ) where
+        Q: DeserializeOwned + JsonSchema,
+        T: Serialize + JsonSchema + 'static,
+        F: Future<Output = Result<T>> + Send + 'static,
+    {
+        self.get_raw::<Q, T, _>(path, summary, JSON, move |user, query| to_json(handler(user, query)));
+    }
+
+    /// Adds an endpoint that takes and returns JSON, and changes nothing.
+    pub(super) fn post<B, T, F>(
+        &mut self,
+        path: &'static str,
+        summary: &'static str,
+        handler: impl Fn(User, B) -> F + Send + Sync + 'static,
+    ) where
+        B: DeserializeOwned + JsonSchema,
+        T: Serialize + JsonSchema + 'static,
+        F: Future<Output = Result<T>> + Send + 'static,
+    {
+        self.post_raw::<B, T, _>(path, summary, JSON, move |user, body| to_json(handler(user, body)));
+    }
+
+    /// Like [`Self::get`], for a handler that builds its own response. `T` describes the body, or one line of a stream.
+    pub(super) fn get_raw<Q, T, F>(
+        &mut self,
+        path: &'static str,
+        summary: &'static str,
+        media_type: &'static str,
+        handler: impl Fn(User, Q) -> F + Send + Sync + 'static,
+    ) where
+        Q: DeserializeOwned + JsonSchema,
+        T: JsonSchema,
+        F: Future<Output = Result<Response>> + Send + 'static,
+    {
+        let operation = Operation::new::<Q, T>(path, summary, media_type);
+        self.0.push((operation, Arc::new(move |user, query, _| Ok(Box::pin(handler(user, parse_query(query)?))))));
+    }
+
+    /// Like [`Self::post`], for a handler that builds its own response.
+    pub(super) fn post_raw<B, T, F>(
+        &mut self,
+        path: &'static str,
+        summary: &'static str,
+        media_type: &'static str,
+        handler: impl Fn(User, B) -> F + Send + Sync + 'static,
+    ) where
+        B: DeserializeOwned + JsonSchema,
+        T: JsonSchema,
+        F: Future<Output = Result<Response>> + Send + 'static,
+    {
+        let operation = Operation::new::<NoQuery, T>(path, summary, media_type).with_body::<B>();
+        self.0.push((operation, Arc::new(move |user, _, body| Ok(Box::pin(handler(user, parse_body(body)?))))));
+    }
+
+    /// Adds the endpoint of a change.
+    pub(super) fn change<C: Change>(&mut self, path: &'static str, summary: &'static str) {
+        let handler: Handler = Arc::new(|user, query, body| {
+            Ok(Box::pin(to_json(change::execute::<C>(user, parse_query(query)?, parse_body(body)?))))
+        });
+        self.0.push((Operation::new::<Options, Outcome<C::Output>>(path, summary, JSON).with_change::<C>(), handler));
+    }
+
+    pub(super) fn describe(&self) -> serde_json::Value {
+        openapi::document(self.0.iter().map(|(operation, _)| operation))
+    }
+
+    pub(super) fn into_router(self, api: &Arc<Api>) -> Router {
+        static DESCRIPTION: LazyLock<serde_json::Value> = LazyLock::new(super::openapi);
+        let mut router = Router::new().route(&format!("{CONSOLE_API}openapi.json"), get(async || Json(&*DESCRIPTION)));
+        for (operation, handler) in self.0 {
+            let api = Arc::clone(api);
+            let method = if operation.has_body() { MethodFilter::POST } else { MethodFilter::GET };
+            let serve = move |request: Request| async move {
+                ([(header::CACHE_CONTROL, "no-store")], dispatch(api, handler, request).await)
+            };
+            router = router.route(&format!("{CONSOLE_API}{}", operation.path), on(method, serve));
+        }
+        router
+    }
+}
+
+async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<Response> {
+    let (head, body) = request.into_parts();
+    policy::check_origin(&head.headers)?;
+    let (user, query) = (User::identify(Arc::clone(&api), &head)?, head.uri.query().unwrap_or_default().to_owned());
+    if head.method.is_safe() {
+        return handler(user, &query, &[])?.await;
+    }
+    policy::check_csrf_header(&head.headers)?;
+    let post = async move {
+        let busy = |_| ApiError::new(Code::Busy, "the console is handling too many requests").hint("try again");
+        let _permit = api.posts.try_acquire().map_err(busy)?;
+        let body = read(body, &user).await?;
+        handler(user, &query, &body)?.await
+    };
+    // In a task, so that a client cannot interrupt a change, or keep it out of the audit log, by disconnecting.
+    let result = tokio::spawn(post.in_current_span()).await;
+    result.map_err(|error| ApiError::new(Code::Unavailable, format!("the request was aborted: {error}")))?
+}
+
+async fn read(body: Body, user: &User) -> Result<Bytes> {
+    let limit = if user.require_changes().is_ok() { MAX_BODY_BYTES } else { MAX_READER_BODY_BYTES };
+    tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, limit))
+        .await
+        .map_err(|_| ApiError::invalid("the request body did not arrive in time"))?
+        .map_err(|error| ApiError::invalid(format!("cannot read a request body of at most {limit} bytes: {error}")))
+}
+
+fn parse_query<Q: DeserializeOwned>(query: &str) -> Result<Q> {
+    serde_urlencoded::from_str(query).map_err(|error| ApiError::invalid(format!("invalid query: {error}")))
+}
+
+fn parse_body<B: DeserializeOwned>(body: &[u8]) -> Result<B> {
+    serde_json::from_slice(body).map_err(|error| ApiError::invalid(format!("invalid request: {error}")))
+}
+
+async fn to_json<T: Serialize>(result: impl Future<Output = Result<T>>) -> Result<Response> {
+    Ok(Json(result.await?).into_response())
+}

@@ -1,0 +1,145 @@
+//! The subjects of the schema registry.
+
+use std::time::Duration;
+
+use ottla_operations::registry::{
+    Definition, Entry, Normalize, Reference, SubjectVersion, Verdict, Version, escape, if_found, pretty,
+};
+use ottla_schema::Format;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use similar::{ChangeTag, TextDiff};
+
+use super::{ApiError, Code, List, Named, NoQuery, Result, Routes, User};
+
+/// After this time, a diff is completed without being minimal.
+const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.get("subjects", "Lists the subjects", subjects);
+    routes.get("subject", "Lists the versions of a subject", subject);
+    routes.get("schema", "Returns a version of a subject", schema);
+    routes.get("schema/diff", "Compares two versions of a subject", diff);
+    routes.post("schema/check", "Checks a schema against a subject's compatibility level", check);
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Subject {
+    name: String,
+    /// In ascending order.
+    versions: Vec<i32>,
+    /// The level in effect, such as `BACKWARD`.
+    compatibility: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct VersionQuery {
+    subject: String,
+    /// The default is the latest.
+    version: Option<i32>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SchemaVersion {
+    subject: String,
+    version: Option<i32>,
+    id: Option<i32>,
+    /// `AVRO`, `PROTOBUF` or `JSON`.
+    format: &'static str,
+    /// The schema, indented.
+    text: String,
+    references: Vec<Reference>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct DiffQuery {
+    subject: String,
+    from: i32,
+    to: i32,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SchemaDiff {
+    /// All lines of both versions.
+    lines: Vec<DiffLine>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct DiffLine {
+    change: LineChange,
+    text: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum LineChange {
+    Same,
+    Added,
+    Removed,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Candidate {
+    subject: String,
+    /// `AVRO`, `PROTOBUF` or `JSON`.
+    format: String,
+    text: String,
+    #[serde(default)]
+    references: Vec<Reference>,
+}
+
+async fn subjects(user: User, _: NoQuery) -> Result<List<String>> {
+    Ok(List::from_iter(user.registry()?.get::<Vec<String>>("/subjects").await?))
+}
+
+async fn subject(user: User, Named { name }: Named) -> Result<Subject> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Config {
+        compatibility_level: Option<String>,
+    }
+    let mut registry = user.registry()?;
+    let versions = registry.versions(&name).await?;
+    let config = if_found(registry.get::<Config>(&format!("/config/{}?defaultToGlobal=true", escape(&name))).await)?;
+    Ok(Subject { name, versions, compatibility: config.and_then(|it| it.compatibility_level) })
+}
+
+async fn schema(user: User, VersionQuery { subject, version }: VersionQuery) -> Result<SchemaVersion> {
+    let name = SubjectVersion { subject, version: version.map(Version::Number) };
+    let Entry { version, id, definition: Definition { format, text, references }, .. } =
+        user.registry()?.version(&name).await?;
+    Ok(SchemaVersion {
+        subject: name.subject,
+        version,
+        id,
+        format: format.name(),
+        text: pretty(format, &text),
+        references,
+    })
+}
+
+async fn diff(user: User, DiffQuery { subject, from, to }: DiffQuery) -> Result<SchemaDiff> {
+    let load = |version| schema(user.clone(), VersionQuery { subject: subject.clone(), version: Some(version) });
+    let (old, new) = (load(from).await?.text, load(to).await?.text);
+    let lines = tokio::task::spawn_blocking(move || diff_lines(&old, &new)).await;
+    Ok(SchemaDiff { lines: lines.map_err(|error| ApiError::new(Code::Unavailable, error.to_string()))? })
+}
+
+fn diff_lines(old: &str, new: &str) -> Vec<DiffLine> {
+    let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(old, new);
+    let lines = diff.iter_all_changes().map(|line| {
+        let change = match line.tag() {
+            ChangeTag::Equal => LineChange::Same,
+            ChangeTag::Insert => LineChange::Added,
+            ChangeTag::Delete => LineChange::Removed,
+        };
+        DiffLine { change, text: line.value().trim_end().to_owned() }
+    });
+    lines.collect()
+}
+
+async fn check(user: User, Candidate { subject, format, text, references }: Candidate) -> Result<Verdict> {
+    let format = Format::from_name(&format).ok_or_else(|| ApiError::invalid("expected AVRO, PROTOBUF or JSON"))?;
+    let (against, schema) = (SubjectVersion { subject, version: None }, Definition { format, text, references });
+    Ok(user.registry()?.check(&against, &schema, Normalize::AsConfigured).await?)
+}

@@ -1,0 +1,260 @@
+//! Topics and their partitions.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join;
+use ottla_access::acl::Operation;
+use ottla_client::TopicPartition;
+use ottla_client::admin::{NewTopic, TopicDescription};
+use ottla_operations::Listing;
+use ottla_operations::topics::{self, PartitionDetails, TopicDetails, TopicSummary};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::configs::parse_value;
+use super::{ApiError, Change, Code, Command, Int64, List, Mode, Named, Needs as _, NoQuery, Result, Routes, User};
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.get("topics", "Lists the topics", list);
+    routes.get("topic", "Describes a topic", describe);
+    routes.change::<CreateTopic>("topics/create", "Creates a topic");
+    routes.change::<DeleteTopic>("topics/delete", "Deletes a topic and all its records");
+    routes.change::<AddPartitions>("topics/add-partitions", "Adds partitions to a topic");
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TopicRow {
+    #[serde(flatten)]
+    summary: TopicSummary,
+    /// The total of each partition's largest replica.
+    size_bytes: Option<u64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Topic {
+    #[serde(flatten)]
+    row: TopicRow,
+    /// The total of the partitions' `records`.
+    records: Option<u64>,
+    /// The records of the largest partition, divided by the mean. Null for an empty topic.
+    skew: Option<f64>,
+    partitions: Vec<Partition>,
+    warnings: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Partition {
+    partition: i32,
+    /// Null if the partition is offline.
+    leader: Option<i32>,
+    leader_epoch: Option<i32>,
+    /// The preferred leader comes first.
+    replicas: Vec<i32>,
+    isr: Vec<i32>,
+    log_start_offset: Option<Int64>,
+    last_stable_offset: Option<Int64>,
+    high_watermark: Option<Int64>,
+    /// The number of offsets in the log. Compaction and transaction markers make the number of records smaller.
+    records: Option<u64>,
+    /// The size of the largest replica.
+    size_bytes: Option<u64>,
+}
+
+async fn list(user: User, _: NoQuery) -> Result<List<TopicRow>> {
+    let (metadata, sizes) = join(user.admin().metadata(), sizes(&user)).await;
+    let by_partition = BTreeMap::from_iter(sizes.items);
+    let row = |topic: &TopicDescription| TopicRow {
+        summary: topic.into(),
+        size_bytes: topic.topic_partitions().try_fold(0_u64, |total, it| total.checked_add(*by_partition.get(&it)?)),
+    };
+    Ok(List { items: metadata?.topics.iter().map(row).collect(), warnings: sizes.warnings })
+}
+
+/// Does not send a request that would be denied, because polling would fill the audit log.
+async fn sizes(user: &User) -> Listing<(TopicPartition, u64)> {
+    if user.may_on_cluster(Operation::Describe) {
+        return topics::sizes(user.admin()).await;
+    }
+    Listing { items: Vec::new(), warnings: vec!["sizes need DESCRIBE on the cluster".to_owned()] }
+}
+
+async fn describe(user: User, Named { name }: Named) -> Result<Topic> {
+    let topic = find(&user, &name).await.needs(&format!("DESCRIBE on topic {name}"))?;
+    let TopicDetails { summary, records, size_bytes, partitions, warnings, .. } =
+        topics::describe(user.admin(), topic).await;
+    let mean = records.filter(|total| *total > 0).map(|total| total as f64 / partitions.len() as f64);
+    let skew = partitions.iter().filter_map(|it| it.records).max().zip(mean).map(|(max, mean)| max as f64 / mean);
+    let partitions = partitions.into_iter().map(Partition::from).collect();
+    Ok(Topic { row: TopicRow { summary, size_bytes }, records, skew, partitions, warnings })
+}
+
+pub(super) async fn find(user: &User, name: &str) -> Result<TopicDescription> {
+    match user.admin().describe_topic(name).await.map_err(ApiError::from) {
+        Err(error) if error.code == Code::NotFound => {
+            Err(ApiError::new(Code::NotFound, format!("topic \"{name}\" does not exist")))
+        }
+        result => result,
+    }
+}
+
+async fn find_external(user: &User, name: &str) -> Result<TopicDescription> {
+    Some(find(user, name).await?).filter(|topic| !topic.is_internal).ok_or_else(|| {
+        ApiError::invalid(format!("topic \"{name}\" is internal: it holds the state of groups or transactions"))
+    })
+}
+
+impl From<PartitionDetails> for Partition {
+    fn from(it: PartitionDetails) -> Self {
+        Self {
+            partition: it.partition,
+            leader: it.leader,
+            leader_epoch: it.leader_epoch,
+            replicas: it.replicas,
+            isr: it.isr,
+            log_start_offset: it.log_start_offset.map(Int64),
+            last_stable_offset: it.last_stable_offset.map(Int64),
+            high_watermark: it.high_watermark.map(Int64),
+            records: it.records,
+            size_bytes: it.size_bytes,
+        }
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct CreateTopic {
+    name: String,
+    /// The default is the cluster's `num.partitions`.
+    partitions: Option<i32>,
+    /// The default is the cluster's `default.replication.factor`.
+    replication_factor: Option<i16>,
+    /// Times and sizes accept units, such as `7d` and `1GiB`.
+    #[serde(default)]
+    configs: BTreeMap<String, String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct CreatedTopic {
+    partitions: Option<i32>,
+    replication_factor: Option<i16>,
+}
+
+impl Change for CreateTopic {
+    type Output = CreatedTopic;
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "name": "orders", "partitions": 6, "replication_factor": 3, "configs": { "retention.ms": "7d" } })]
+    }
+
+    fn command(&self) -> Command {
+        Command::new("topic create")
+            .arg(&self.name)
+            .options("--partitions", self.partitions)
+            .options("--replication-factor", self.replication_factor)
+            .options("--set", self.configs.iter().map(|(key, value)| format!("{key}={value}")))
+    }
+
+    fn permission(&self) -> String {
+        format!("CREATE on topic {}", self.name)
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<CreatedTopic> {
+        if self.partitions.is_some_and(|it| it < 1) || self.replication_factor.is_some_and(|it| it < 1) {
+            return Err(ApiError::invalid("a topic needs at least one partition and one replica"));
+        }
+        let mut topic = self.partitions.into_iter().fold(NewTopic::new(self.name), NewTopic::partitions);
+        topic = self.replication_factor.into_iter().fold(topic, NewTopic::replication_factor);
+        for (key, value) in &self.configs {
+            topic = topic.config(key, parse_value(key, value)?);
+        }
+        let created = match mode {
+            Mode::DryRun => user.admin().validate_topic(topic).await?,
+            Mode::Apply => user.admin().create_topic(topic).await?,
+        };
+        Ok(CreatedTopic {
+            partitions: created.partitions.or(self.partitions),
+            replication_factor: created.replication_factor.or(self.replication_factor),
+        })
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct DeleteTopic {
+    name: String,
+}
+
+impl Change for DeleteTopic {
+    type Output = ();
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "name": "orders" }), json!({ "name": "-old" })]
+    }
+
+    fn command(&self) -> Command {
+        Command::new("topic delete").arg(&self.name)
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.name)
+    }
+
+    fn permission(&self) -> String {
+        format!("DELETE on topic {}", self.name)
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+        find_external(user, &self.name).await?;
+        if mode == Mode::Apply {
+            user.admin().delete_topic(&self.name).await?;
+        }
+        Ok(())
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct AddPartitions {
+    name: String,
+    /// The number of partitions afterwards.
+    total: i32,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct PartitionCounts {
+    before: i32,
+    after: i32,
+}
+
+impl Change for AddPartitions {
+    type Output = PartitionCounts;
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "name": "orders", "total": 12 })]
+    }
+
+    fn command(&self) -> Command {
+        Command::new("topic add-partitions").arg(&self.name).option("--total", self.total)
+    }
+
+    /// The change cannot be undone, and it maps keys to other partitions.
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.name)
+    }
+
+    fn permission(&self) -> String {
+        format!("ALTER on topic {}", self.name)
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<PartitionCounts> {
+        let before = find_external(user, &self.name).await?.partitions.len().try_into().unwrap_or(i32::MAX);
+        if self.total <= before {
+            return Err(ApiError::invalid(format!("the total must exceed {before}; partitions cannot be removed")));
+        }
+        if mode == Mode::Apply {
+            user.admin().create_partitions(&self.name, self.total).await?;
+        }
+        Ok(PartitionCounts { before, after: self.total })
+    }
+}

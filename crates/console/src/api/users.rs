@@ -1,0 +1,155 @@
+//! The SCRAM users in the cluster's metadata (KIP-554). The equivalent commands prompt for the password.
+
+use ottla_access::Principal;
+use ottla_access::scram::{ITERATIONS, ScramMechanism};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, NoQuery, Result, Routes, User};
+
+const PERMISSION: &str = "ALTER on the cluster";
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.get("users", "Lists the users that have SCRAM credentials", list);
+    routes.change::<CreateUser>("users/create", "Creates a user");
+    routes.change::<SetPassword>("users/set-password", "Changes a user's password");
+    routes.change::<DeleteUser>("users/delete", "Deletes a user, but not its ACLs and quotas");
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ScramUser {
+    name: String,
+    mechanisms: Vec<&'static str>,
+}
+
+async fn list(user: User, _: NoQuery) -> Result<List<ScramUser>> {
+    let mut users = user.admin().describe_users(&[]).await.needs("DESCRIBE on the cluster")?;
+    users.sort_by(|a, b| a.name.cmp(&b.name));
+    let users = users.into_iter().map(|it| ScramUser {
+        name: it.name,
+        mechanisms: it.credentials.iter().map(|(mechanism, _)| mechanism.name()).collect(),
+    });
+    Ok(users.collect())
+}
+
+/// Returns the mechanisms and iteration counts of an existing user.
+async fn find(user: &User, name: &str) -> Result<Vec<(ScramMechanism, u32)>> {
+    let found = user.admin().describe_users(&[]).await?.into_iter().find(|it| it.name == name);
+    Ok(found.ok_or_else(|| ApiError::new(Code::NotFound, format!("user \"{name}\" does not exist")))?.credentials)
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Credentials {
+    name: String,
+    password: String,
+}
+
+impl Credentials {
+    fn examples() -> Vec<Value> {
+        vec![json!({ "name": "alice", "password": "correct horse" })]
+    }
+
+    async fn store(&self, user: &User, mode: Mode, mechanisms: &[ScramMechanism], iterations: u32) -> Result<()> {
+        if self.name.is_empty() || self.password.is_empty() {
+            return Err(ApiError::invalid("a user needs a name and a password"));
+        }
+        if mode == Mode::Apply {
+            user.admin().set_password(&self.name, mechanisms, &self.password, iterations).await?;
+            user.api.sessions.close(&Principal::user(&self.name));
+        }
+        Ok(())
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct CreateUser(Credentials);
+
+impl Change for CreateUser {
+    type Output = ();
+
+    fn examples() -> Vec<Value> {
+        Credentials::examples()
+    }
+
+    fn command(&self) -> Command {
+        Command::new("user create").arg(&self.0.name)
+    }
+
+    fn permission(&self) -> String {
+        PERMISSION.to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+        if user.admin().describe_users(&[]).await?.iter().any(|it| it.name == self.0.name) {
+            return Err(ApiError::new(Code::Conflict, format!("user \"{}\" already exists", self.0.name)));
+        }
+        self.0.store(user, mode, ScramMechanism::ALL, *ITERATIONS.start()).await
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct SetPassword(Credentials);
+
+impl Change for SetPassword {
+    type Output = ();
+
+    fn examples() -> Vec<Value> {
+        Credentials::examples()
+    }
+
+    fn command(&self) -> Command {
+        Command::new("user password").arg(&self.0.name)
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.0.name)
+    }
+
+    fn permission(&self) -> String {
+        PERMISSION.to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+        let (mechanisms, iterations): (Vec<_>, Vec<_>) = find(user, &self.0.name).await?.into_iter().unzip();
+        self.0.store(user, mode, &mechanisms, iterations.into_iter().fold(*ITERATIONS.start(), u32::max)).await
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct DeleteUser {
+    name: String,
+}
+
+impl Change for DeleteUser {
+    type Output = ();
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "name": "Pat O'Brien" })]
+    }
+
+    fn command(&self) -> Command {
+        Command::new("user delete").arg(&self.name)
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.name)
+    }
+
+    fn permission(&self) -> String {
+        PERMISSION.to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+        let credentials = find(user, &self.name).await?;
+        if mode == Mode::Apply {
+            for (mechanism, _) in credentials {
+                user.admin().delete_credential(&self.name, mechanism).await?;
+            }
+            user.api.sessions.close(&Principal::user(&self.name));
+        }
+        Ok(())
+    }
+}

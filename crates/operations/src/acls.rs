@@ -1,0 +1,90 @@
+//! Lists, selects and validates ACLs, and writes the commands that change them.
+
+use ottla_client::access::Principal;
+use ottla_client::access::acl::{
+    Acl, AclFilter, HostPattern, PatternFilter, PatternType, Permission, ResourceType, WILDCARD,
+};
+use ottla_client::{Admin, Result};
+
+use crate::shell::shell_flag;
+
+/// Returns the ACLs that name `principal`, or all ACLs, in order.
+///
+/// # Errors
+/// Fails without DESCRIBE on the cluster, or if the cluster has no authorizer.
+pub async fn list(admin: &Admin, principal: Option<&Principal>) -> Result<Vec<Acl>> {
+    let filter = AclFilter { principal: principal.map(Principal::to_string), ..AclFilter::ALL };
+    let mut acls = admin.describe_acls(&filter).await?;
+    acls.sort();
+    // Apache Kafka may store the same ACL twice.
+    acls.dedup();
+    Ok(acls)
+}
+
+/// Returns the `ottla acl` command with `verb` for exactly this ACL, or `None` if no flag names its type of resource.
+pub fn command(verb: &str, acl: &Acl) -> Option<String> {
+    let resource = match acl.resource_type {
+        ResourceType::Cluster => "--cluster".to_owned(),
+        ResourceType::Topic | ResourceType::Group | ResourceType::TransactionalId => {
+            shell_flag(&spelling(acl.resource_type.name()), &acl.resource_name)
+        }
+        ResourceType::DelegationToken | ResourceType::User => return None,
+    };
+    let short = acl.principal.strip_prefix("User:").filter(|name| !name.is_empty() && !name.contains(':'));
+    let mut words = vec![shell_flag("principal", short.unwrap_or(&acl.principal)), resource];
+    words.extend((acl.pattern_type == PatternType::Prefixed).then(|| "--prefix".to_owned()));
+    words.push(shell_flag("operation", &spelling(acl.operation.name())));
+    words.extend((acl.permission == Permission::Deny).then(|| "--deny".to_owned()));
+    // Without a host, `remove` would select every host.
+    words.extend((acl.host != WILDCARD || verb == "remove").then(|| shell_flag("host", &acl.host)));
+    Some(format!("ottla acl {verb} {}", words.join(" ")))
+}
+
+/// Converts a name in Kafka's spelling, such as `DESCRIBE_CONFIGS`, to that of the command line.
+pub fn spelling(name: &str) -> String {
+    name.to_ascii_lowercase().replace('_', "-")
+}
+
+/// Returns the filter that selects only this ACL.
+pub fn exactly(acl: &Acl) -> AclFilter {
+    AclFilter {
+        resource_type: Some(acl.resource_type),
+        resource_name: Some(acl.resource_name.clone()),
+        pattern: pattern_filter(acl.pattern_type),
+        principal: Some(acl.principal.clone()),
+        host: Some(acl.host.clone()),
+        operation: Some(acl.operation),
+        permission: Some(acl.permission),
+    }
+}
+
+/// Returns the filter that selects only this pattern type.
+pub const fn pattern_filter(pattern_type: PatternType) -> PatternFilter {
+    match pattern_type {
+        PatternType::Literal => PatternFilter::Literal,
+        PatternType::Prefixed => PatternFilter::Prefixed,
+    }
+}
+
+/// Validates the host of a new ACL.
+///
+/// # Errors
+/// Describes the expected input if no client could match it.
+pub fn parse_host(text: &str) -> Result<String, String> {
+    if HostPattern::parse(text) == HostPattern::Unmatchable {
+        return Err("expected an IP address, a CIDR range or '*'; brokers do not resolve host names".to_owned());
+    }
+    Ok(text.to_owned())
+}
+
+/// Parses `TYPE:NAME`, or `NAME` for a user.
+///
+/// # Errors
+/// Describes the expected input if a part is empty.
+pub fn parse_principal(text: &str) -> Result<Principal, String> {
+    let principal = Principal::parse(text).unwrap_or_else(|| Principal::user(text));
+    if principal.name().is_empty() || principal.principal_type().is_empty() {
+        return Err("expected NAME or TYPE:NAME, such as alice or User:alice".to_owned());
+    }
+    Ok(principal)
+}

@@ -1,0 +1,232 @@
+//! The progress of a scan in one partition.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use bytes::Bytes;
+use ottla_client::{Admin, ConsumerRecord, ErrorCode, Header, IsolationLevel};
+use ottla_lag::LogBounds;
+use ottla_protocol::records::{BatchHeader, BatchView, Record, RecordIter};
+
+use super::chunk::Batch;
+use super::matcher::Matcher;
+use super::reader::Reader;
+use super::{Match, Order, ReadError, TransactionOutcome};
+
+/// The largest batch that is decompressed. A few compressed kilobytes can expand to gigabytes.
+const BATCH_BYTES_MAX: u64 = 64 << 20;
+/// The most offsets of one batch that are parsed at a time. A parsed record can be ten times as large as a stored one.
+const SLICE_OFFSETS: i64 = 1 << 16;
+/// A cursor stops examining a chunk once its matches occupy this much memory.
+const MATCHES_BYTES_MAX: usize = 1 << 20;
+
+/// How far a scan has got in one partition.
+#[derive(Debug, Clone)]
+pub struct Coverage {
+    /// The partition index.
+    pub partition: i32,
+    /// The offsets to scan; `None` if the leader did not report its offsets.
+    pub range: Option<Range<i64>>,
+    /// The part of `range` that may hold matches which have not been returned.
+    pub remaining: Range<i64>,
+    /// The offsets from the last stable offset to the high watermark that `read_committed` has excluded from `range`.
+    pub unstable_offsets: u64,
+    /// Why the rest of the partition cannot be read.
+    pub error: Option<ReadError>,
+}
+
+#[derive(Debug)]
+pub(super) struct Cursor {
+    pub(super) reader: Reader,
+    pub(super) error: Option<ReadError>,
+    order: Order,
+    isolation: IsolationLevel,
+    range: Option<Range<i64>>,
+    unstable_offsets: u64,
+    /// The offsets that have not been examined.
+    unread: Range<i64>,
+    /// The timestamp at the boundary of `unread`; `None` before the first record.
+    timestamp_ms: Option<i64>,
+    /// The matches that have not been returned, in scan order.
+    matches: VecDeque<Match>,
+    matches_bytes: usize,
+}
+
+impl Cursor {
+    pub(super) const fn new(reader: Reader, order: Order, isolation: IsolationLevel) -> Self {
+        Self {
+            reader,
+            error: None,
+            order,
+            isolation,
+            range: None,
+            unstable_offsets: 0,
+            unread: 0..0,
+            timestamp_ms: None,
+            matches: VecDeque::new(),
+            matches_bytes: 0,
+        }
+    }
+
+    /// Starts over with the readable part of `wanted`.
+    pub(super) fn select(&mut self, wanted: Range<i64>, bounds: LogBounds) {
+        let is_committed = self.isolation == IsolationLevel::ReadCommitted;
+        let end = wanted.end.min(if is_committed { bounds.last_stable_offset } else { bounds.high_watermark }.get());
+        self.release();
+        self.unread = wanted.start.max(bounds.log_start_offset.get()).min(end)..end;
+        self.unstable_offsets = wanted.end.min(bounds.high_watermark.get()).abs_diff(end);
+        self.reader.last_stable_offset = bounds.last_stable_offset.get();
+        (self.range, self.timestamp_ms, self.error) = (Some(self.unread.clone()), None, None);
+    }
+
+    /// Returns the cursor's place in the merge, where the highest goes first, or `None` if it has finished.
+    pub(super) fn priority(&self) -> Option<i64> {
+        let timestamp_ms = match self.matches.front() {
+            Some(next) => Some(next.record.timestamp.get()),
+            None if self.unread.is_empty() || self.error.is_some() => return None,
+            None => self.timestamp_ms,
+        };
+        Some(
+            timestamp_ms.map_or(i64::MAX, |ms| if self.order == Order::NewestFirst { ms } else { ms.saturating_neg() }),
+        )
+    }
+
+    pub(super) fn pop(&mut self) -> Option<Match> {
+        self.matches.pop_front().inspect(|it| self.matches_bytes -= it.size_bytes())
+    }
+
+    pub(super) const fn matches_bytes(&self) -> usize {
+        self.matches_bytes
+    }
+
+    /// Frees the buffered matches. The cursor keeps its priority, and reads them again when its turn comes.
+    pub(super) fn release(&mut self) {
+        self.unread = self.remaining();
+        self.timestamp_ms = self.matches.front().map(|it| it.record.timestamp.get()).or(self.timestamp_ms);
+        (self.matches, self.matches_bytes) = (VecDeque::new(), 0);
+    }
+
+    pub(super) fn coverage(&self) -> Coverage {
+        Coverage {
+            partition: self.reader.partition.partition.get(),
+            range: self.range.clone(),
+            remaining: self.remaining(),
+            unstable_offsets: self.unstable_offsets,
+            error: self.error.clone(),
+        }
+    }
+
+    /// Examines the next chunk. Cancel safe.
+    pub(super) async fn advance(&mut self, admin: &Admin, matcher: &mut Matcher) -> Result<(), ReadError> {
+        let read = match self.order {
+            Order::NewestFirst => self.reader.read_last(admin, self.unread.clone()).await,
+            Order::OldestFirst => self.reader.read_at(admin, self.unread.start).await,
+        };
+        let mut chunk = match read {
+            Err(ReadError::Client(error)) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
+                // Retention may have deleted records since the scan started.
+                let start = self.reader.log_start_offset(admin).await.filter(|it| it.get() > self.unread.start);
+                self.unread.start = start.ok_or(error)?.get().min(self.unread.end);
+                return Ok(());
+            }
+            read => read?,
+        };
+        if self.order == Order::NewestFirst {
+            chunk.batches.reverse();
+        }
+        if self.isolation == IsolationLevel::ReadCommitted {
+            chunk.batches.retain(|it| it.transaction != Some(TransactionOutcome::Aborted));
+        }
+        for batch in &chunk.batches {
+            while let Some(slice) = self.next_slice(batch) {
+                self.examine(batch, slice, matcher).await?;
+                if self.matches_bytes >= MATCHES_BYTES_MAX {
+                    return Ok(());
+                }
+            }
+        }
+        self.pass(chunk.offsets);
+        Ok(())
+    }
+
+    fn next_slice(&self, batch: &Batch) -> Option<Range<i64>> {
+        let (start, end) = (batch.offsets.start.max(self.unread.start), batch.offsets.end.min(self.unread.end));
+        (start < end).then(|| match self.order {
+            Order::NewestFirst => start.max(end.saturating_sub(SLICE_OFFSETS))..end,
+            Order::OldestFirst => start..end.min(start.saturating_add(SLICE_OFFSETS)),
+        })
+    }
+
+    async fn examine(&mut self, batch: &Batch, slice: Range<i64>, matcher: &mut Matcher) -> Result<(), ReadError> {
+        let view = BatchView::parse(&batch.bytes).and_then(|view| view.check_crc().map(|()| view));
+        let view = view.map_err(|error| ReadError::batch(slice.start, error))?;
+        let body = view.decompressed(BATCH_BYTES_MAX).map_err(|error| ReadError::batch(slice.start, error))?;
+        let mut records = Vec::new();
+        for record in RecordIter::new(view.header(), &body) {
+            match record {
+                Ok(record) if record.offset.get() < slice.start => {}
+                Ok(record) if record.offset.get() < slice.end => records.push(record),
+                Ok(_) => break,
+                Err(error) => return Err(ReadError::batch(slice.start, error)),
+            }
+        }
+        if self.order == Order::NewestFirst {
+            records.reverse();
+        }
+        for record in &records {
+            if matcher.matches(record).await {
+                self.keep(record, view.header(), batch.transaction)?;
+                if self.matches_bytes >= MATCHES_BYTES_MAX {
+                    return Ok(());
+                }
+            }
+        }
+        self.timestamp_ms = records.last().map(|it| it.timestamp.get()).or(self.timestamp_ms);
+        self.pass(slice);
+        matcher.share_thread().await;
+        Ok(())
+    }
+
+    /// Copies the record, because a slice would keep the whole response in memory.
+    fn keep(
+        &mut self,
+        record: &Record<'_>,
+        header: &BatchHeader,
+        transaction: Option<TransactionOutcome>,
+    ) -> ottla_client::Result<()> {
+        let copy = Bytes::copy_from_slice;
+        let record = ConsumerRecord {
+            partition: self.reader.partition.clone(),
+            offset: record.offset,
+            key: record.key.map(copy),
+            value: record.value.map(copy),
+            headers: record.headers().map(|it| Header { key: copy(it.key), value: it.value.map(copy) }).collect(),
+            timestamp: record.timestamp,
+            leader_epoch: header.leader_epoch,
+            broker: self.reader.leader.ok_or(ErrorCode::LeaderNotAvailable)?,
+        };
+        self.timestamp_ms = Some(record.timestamp.get());
+        self.pass(record.offset.get()..record.offset.next().get());
+        let found = Match { record, transaction };
+        self.matches_bytes += found.size_bytes();
+        self.matches.push_back(found);
+        Ok(())
+    }
+
+    /// Marks `offsets` as examined, together with all offsets that precede them in scan order.
+    fn pass(&mut self, offsets: Range<i64>) {
+        let Range { start, end } = self.unread;
+        match self.order {
+            Order::NewestFirst => self.unread.end = offsets.start.clamp(start, end),
+            Order::OldestFirst => self.unread.start = offsets.end.clamp(start, end),
+        }
+    }
+
+    fn remaining(&self) -> Range<i64> {
+        match (self.matches.front(), self.order) {
+            (None, _) => self.unread.clone(),
+            (Some(next), Order::NewestFirst) => self.unread.start..next.record.offset.next().get(),
+            (Some(next), Order::OldestFirst) => next.record.offset.get()..self.unread.end,
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Searches the records of a topic, without joining a group or committing offsets.
+//!
+//! A [`Scan`] reads a fixed range of offsets in each partition, forwards or backwards, and merges the records that pass
+//! a [`Filter`] by timestamp. It can stop at any point, and always knows which offsets it has not covered, so that
+//! another scan can continue without gaps or duplicates.
+
+mod chunk;
+mod cursor;
+mod filter;
+pub mod json;
+mod matcher;
+mod reader;
+mod scan;
+
+use ottla_client::ConsumerRecord;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub use self::cursor::Coverage;
+pub use self::filter::Filter;
+pub use self::matcher::{Decoding, Omissions};
+pub use self::scan::{Origin, Query, Scan, Step};
+
+/// The direction of a scan. The records of one partition are always in offset order, whatever their timestamps are.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Order {
+    /// From high offsets to low offsets.
+    #[default]
+    NewestFirst,
+    /// From low offsets to high offsets.
+    OldestFirst,
+}
+
+/// A record that has passed the filter.
+#[derive(Debug, Clone)]
+pub struct Match {
+    /// The record, as it is stored.
+    pub record: ConsumerRecord,
+    /// `None` if the record was not written in a transaction.
+    pub transaction: Option<TransactionOutcome>,
+}
+
+/// The outcome of the transaction that wrote a record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum TransactionOutcome {
+    /// All consumers receive the record.
+    Committed,
+    /// `read_committed` consumers skip the record.
+    Aborted,
+    /// The record is at or after the last stable offset, where brokers do not report outcomes.
+    Pending,
+}
+
+impl Match {
+    /// Returns the approximate memory that the match occupies.
+    fn size_bytes(&self) -> usize {
+        let ConsumerRecord { key, value, headers, .. } = &self.record;
+        let length = |data: &Option<bytes::Bytes>| data.as_ref().map_or(0, |data| data.len());
+        let headers = headers.iter().map(|it| size_of_val(it) + it.key.len() + length(&it.value));
+        size_of::<Self>() + length(key) + length(value) + headers.sum::<usize>()
+    }
+}
+
+/// Why a partition cannot be read any further.
+#[derive(Debug, Clone, thiserror::Error)]
+#[non_exhaustive]
+pub enum ReadError {
+    /// A request failed, even after retries.
+    #[error(transparent)]
+    Client(#[from] ottla_client::Error),
+    /// A batch is corrupt or too large, or the leader does not return it.
+    #[error("cannot read the batch at offset {offset}: {reason}")]
+    Batch {
+        /// An offset in the batch.
+        offset: i64,
+        /// What is wrong with it.
+        reason: String,
+    },
+}
+
+impl ReadError {
+    fn batch(offset: i64, reason: impl ToString) -> Self {
+        Self::Batch { offset, reason: reason.to_string() }
+    }
+}

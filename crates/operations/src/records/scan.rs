@@ -1,0 +1,196 @@
+//! Merges the matches of a topic's partitions by timestamp.
+
+use std::collections::{BTreeMap, BinaryHeap};
+use std::ops::Range;
+use std::sync::Arc;
+
+use ottla_client::{
+    Admin, ConsumerRecord, Error, ErrorCode, IsolationLevel, Offset, PartitionId, Result, TopicPartition,
+};
+
+use super::cursor::Cursor;
+use super::matcher::Matcher;
+use super::reader::Reader;
+use super::{Coverage, Decoding, Filter, Match, Omissions, Order, ReadError};
+use crate::DETAIL_TIMEOUT;
+use crate::offsets::{Located, Position, locate};
+use crate::registry::{Decoder, Field};
+
+/// Bounds the matches that wait for their turn in the merge, however many partitions the topic has.
+const BUFFERED_BYTES_MAX: usize = 16 << 20;
+
+/// What to search for, and where.
+#[derive(Debug)]
+pub struct Query {
+    /// The topic name.
+    pub topic: String,
+    /// The partitions and offsets.
+    pub origin: Origin,
+    /// The direction.
+    pub order: Order,
+    /// `ReadCommitted` skips aborted records, and ends at the last stable offset.
+    pub isolation: IsolationLevel,
+    /// Selects the records to return.
+    pub filter: Filter,
+}
+
+/// Where a scan starts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Origin {
+    /// Scans the records at and after a position or, newest first, those before it.
+    Position {
+        /// A shift counts from the high watermark.
+        position: Position,
+        /// The only partition to scan; `None` for all.
+        partition: Option<i32>,
+    },
+    /// Scans these offsets, by partition index. Pass [`Coverage::remaining`] to continue an earlier scan.
+    Ranges(BTreeMap<i32, Range<i64>>),
+}
+
+/// The result of [`Scan::step`].
+#[derive(Debug)]
+pub enum Step {
+    /// The next matching record.
+    Match(Match),
+    /// The scan has examined more records, or a partition has failed.
+    Progress,
+    /// Every partition has been covered or has failed. [`Scan::coverage`] tells which.
+    Finished,
+}
+
+/// A search in progress. It has at most one request in flight, and does nothing between calls.
+#[derive(Debug)]
+pub struct Scan {
+    admin: Admin,
+    topic: Arc<str>,
+    matcher: Matcher,
+    cursors: Vec<Cursor>,
+    /// The priority and index of each cursor that has not finished.
+    queue: BinaryHeap<(i64, usize)>,
+    is_following: bool,
+}
+
+impl Scan {
+    /// Looks up the offsets to scan. A partition that is unavailable is reported in [`Self::coverage`].
+    ///
+    /// # Errors
+    /// Fails if the topic cannot be described, or lacks a requested partition.
+    pub async fn start(admin: Admin, decoder: Decoder, query: Query) -> Result<Self> {
+        let Query { topic, origin, order, isolation, filter } = query;
+        let topic = admin.describe_topic(&topic).await?;
+        let (position, ids): (_, Vec<_>) = match &origin {
+            Origin::Position { position, partition: None } => {
+                (*position, topic.partitions.iter().map(|it| it.id).collect())
+            }
+            Origin::Position { position, partition: Some(index) } => (*position, vec![PartitionId::new(*index)]),
+            Origin::Ranges(ranges) => (Position::Latest, ranges.keys().copied().map(PartitionId::new).collect()),
+        };
+        let mut cursors = Vec::new();
+        for partition in ids {
+            let leader = topic.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?.leader;
+            let reader = Reader::new(TopicPartition { topic: Arc::clone(&topic.name), partition }, leader);
+            cursors.push(Cursor::new(reader, order, isolation));
+        }
+        let matcher = Matcher::new(Arc::clone(&topic.name), filter, decoder);
+        let mut scan =
+            Self { admin, topic: topic.name, matcher, cursors, queue: BinaryHeap::new(), is_following: false };
+        let wanted = |before: Coverage, located: Located| {
+            let offset = located.offset(Some(located.bounds.high_watermark)).map_or(0, Offset::get);
+            match (&origin, order) {
+                (Origin::Ranges(ranges), _) => ranges[&before.partition].clone(),
+                (Origin::Position { .. }, Order::NewestFirst) => 0..offset,
+                (Origin::Position { .. }, Order::OldestFirst) => offset..i64::MAX,
+            }
+        };
+        scan.select(position, wanted).await;
+        Ok(scan)
+    }
+
+    /// Returns the next match, or examines a few megabytes of one partition. Cancel safe.
+    ///
+    /// # Errors
+    /// Fails if the client may not read the topic. Any other failure ends only its partition.
+    pub async fn step(&mut self) -> Result<Step> {
+        self.matcher.share_thread().await;
+        let Some(&(_, index)) = self.queue.peek() else { return Ok(Step::Finished) };
+        let found = self.cursors[index].pop();
+        if found.is_none() {
+            if self.cursors.iter().map(Cursor::matches_bytes).sum::<usize>() > BUFFERED_BYTES_MAX {
+                self.cursors.iter_mut().for_each(Cursor::release);
+            }
+            match Box::pin(self.cursors[index].advance(&self.admin, &mut self.matcher)).await {
+                Err(ReadError::Client(error)) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
+                    return Err(error);
+                }
+                result => self.cursors[index].error = result.err(),
+            }
+        }
+        self.queue.pop();
+        self.queue.extend(self.cursors[index].priority().map(|priority| (priority, index)));
+        Ok(found.map_or(Step::Progress, Step::Match))
+    }
+
+    /// Moves on to the records that have arrived since the offsets were last looked up, and retries failed partitions.
+    /// The offsets that have not been covered yet are skipped.
+    ///
+    /// # Errors
+    /// Fails if the topic cannot be described.
+    pub async fn follow(&mut self) -> Result<()> {
+        let topic = self.admin.describe_topic(&self.topic).await?;
+        for Cursor { reader, .. } in &mut self.cursors {
+            reader.leader = topic.partition(reader.partition.partition).and_then(|it| it.leader);
+        }
+        let mut skipped = 0;
+        let wanted = |before: Coverage, located: Located| {
+            skipped += before.remaining.end.abs_diff(before.remaining.start);
+            before.range.map_or(located.bounds.high_watermark.get(), |range| range.end)..i64::MAX
+        };
+        self.select(Position::Latest, wanted).await;
+        // The records from before the scan started are not an omission of the tail.
+        if std::mem::replace(&mut self.is_following, true) {
+            self.matcher.omissions.skipped_offsets += skipped;
+        }
+        Ok(())
+    }
+
+    /// Decodes the key or the value of a match. Returns `None` if it has no schema id.
+    pub async fn decode(&mut self, record: &ConsumerRecord, field: Field) -> Option<Decoding> {
+        self.matcher.decode(record, field).await
+    }
+
+    /// Returns whether the next step would be [`Step::Finished`].
+    #[must_use]
+    pub fn is_finished(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    /// Returns how far the scan has got in each partition.
+    #[must_use]
+    pub fn coverage(&self) -> Vec<Coverage> {
+        self.cursors.iter().map(Cursor::coverage).collect()
+    }
+
+    /// Returns what the scan may have missed in the offsets that it has passed.
+    #[must_use]
+    pub const fn omissions(&self) -> Omissions {
+        self.matcher.omissions
+    }
+
+    /// Locates `position` in each partition that has a leader, and sets its cursor to the `wanted` offsets.
+    async fn select(&mut self, position: Position, mut wanted: impl FnMut(Coverage, Located) -> Range<i64>) {
+        let online: Vec<_> =
+            self.cursors.iter().filter_map(|it| it.reader.leader.map(|_| it.reader.partition.clone())).collect();
+        let mut located = Box::pin(locate(&self.admin.limited_to(DETAIL_TIMEOUT), &online, position)).await;
+        self.queue.clear();
+        for (index, cursor) in self.cursors.iter_mut().enumerate() {
+            match located.remove(&cursor.reader.partition).unwrap_or(Err(Error::from(ErrorCode::LeaderNotAvailable))) {
+                Ok(located) => {
+                    cursor.select(wanted(cursor.coverage(), located), located.bounds);
+                    self.queue.extend(cursor.priority().map(|priority| (priority, index)));
+                }
+                Err(error) => cursor.error = Some(error.into()),
+            }
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! Decodes the keys and values that carry a schema id to JSON.
+//!
+//! Any data that starts with a zero byte looks as if it had a schema id, a big-endian integer for example. So the
+//! lookups that fail are bounded: a few per topic and interval, and none while the registry is down.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use ottla_client::ConsumerRecord;
+use ottla_schema::wire::{Framed, KEY_HEADER, SchemaKey, VALUE_HEADER};
+use ottla_schema::{Format, Schema};
+
+use super::{Error, ErrorKind, Registry, Result};
+
+/// The cache is emptied when it has this many schemas.
+const CACHED_SCHEMAS_MAX: usize = 1_000;
+/// How many lookups may fail per interval for the keys of a topic, and how many for its values.
+const FAILED_LOOKUPS_MAX: usize = 16;
+/// How long failed lookups are remembered.
+const RETRY_INTERVAL: Duration = Duration::from_secs(60);
+
+/// A part of a record that can have a schema.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Field {
+    /// The record's key.
+    Key,
+    /// The record's value.
+    Value,
+}
+
+impl Field {
+    /// Returns `key` or `value`, which is also the suffix of a topic's default subject.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Key => "key",
+            Self::Value => "value",
+        }
+    }
+
+    /// Returns this field of `record`, or `None` if it is null or has no schema id.
+    #[must_use]
+    pub fn framed(self, record: &ConsumerRecord) -> Option<Framed<'_>> {
+        let header = record.headers.iter().rfind(|it| it.key == self.header_key()).and_then(|it| it.value.as_deref());
+        Framed::parse(header, if self == Self::Key { &record.key } else { &record.value }.as_deref()?)
+    }
+
+    /// Returns the key of the header that may hold this field's schema id.
+    pub(crate) const fn header_key(self) -> &'static [u8] {
+        match self {
+            Self::Key => KEY_HEADER,
+            Self::Value => VALUE_HEADER,
+        }
+    }
+}
+
+/// Decodes data with schemas that it fetches from a registry and caches.
+#[derive(Debug)]
+pub struct Decoder {
+    registry: Result<Registry>,
+    schemas: HashMap<SchemaKey, Schema>,
+    failures: Option<Failures>,
+}
+
+/// The lookups that have failed in the current interval.
+#[derive(Debug)]
+struct Failures {
+    since: Instant,
+    outage: Option<Error>,
+    by_topic: HashMap<(String, Field), HashMap<SchemaKey, Error>>,
+}
+
+impl Decoder {
+    /// Creates a decoder. If `registry` is an error, every lookup fails with it, so that wrong registry settings do not
+    /// affect a topic without schemas.
+    #[must_use]
+    pub fn new(registry: Result<Registry>) -> Self {
+        Self { registry, schemas: HashMap::new(), failures: None }
+    }
+
+    /// Returns the schema's format and the data as JSON. `topic` and `field` say where the data comes from.
+    ///
+    /// # Errors
+    /// Fails if the schema cannot be fetched, or if the data does not match it.
+    pub async fn decode(&mut self, topic: &str, field: Field, framed: &Framed<'_>) -> Result<(Format, String)> {
+        let schema = match self.schemas.get(&framed.key) {
+            Some(schema) => schema,
+            None => Box::pin(self.look_up(framed.key, (topic.to_owned(), field))).await?,
+        };
+        let json = framed.split(schema.format()).and_then(|(indexes, payload)| schema.decode(&indexes, payload));
+        json.map(|json| (schema.format(), json)).map_err(|error| {
+            Error::new(ErrorKind::Other, format!("it does not match the schema with {}", framed.key)).why(error)
+        })
+    }
+
+    /// Adds a schema to the cache, unless recent failures rule out the lookup.
+    async fn look_up(&mut self, key: SchemaKey, origin: (String, Field)) -> Result<&Schema> {
+        self.failures.take_if(|failures| failures.since.elapsed() >= RETRY_INTERVAL);
+        if let Some(error) = self.failures.as_ref().and_then(|failures| failures.rule_out(&origin, key)) {
+            return Err(error);
+        }
+        let schema = self.fetch(key).await;
+        let schema = schema.inspect_err(|it| self.failures.get_or_insert_with(Failures::new).add(origin, key, it))?;
+        if self.schemas.len() >= CACHED_SCHEMAS_MAX {
+            self.schemas.clear();
+        }
+        Ok(self.schemas.entry(key).or_insert(schema))
+    }
+
+    async fn fetch(&mut self, key: SchemaKey) -> Result<Schema> {
+        let registry = self.registry.as_mut().map_err(|error| error.clone())?;
+        let entry = registry.schema(key).await?;
+        registry.parse(&entry.definition, entry.subject.as_deref()).await
+    }
+}
+
+impl Failures {
+    fn new() -> Self {
+        Self { since: Instant::now(), outage: None, by_topic: HashMap::new() }
+    }
+
+    fn add(&mut self, origin: (String, Field), key: SchemaKey, error: &Error) {
+        self.outage = matches!(error.kind, ErrorKind::Unreachable | ErrorKind::TimedOut).then(|| error.clone());
+        self.by_topic.entry(origin).or_default().insert(key, error.clone());
+    }
+
+    /// Returns the reason for not looking up `key`, if there is one.
+    fn rule_out(&self, origin: &(String, Field), key: SchemaKey) -> Option<Error> {
+        self.outage.clone().or_else(|| {
+            let failed = self.by_topic.get(origin)?;
+            let skipped = || Error::new(ErrorKind::Other, "too many schema ids in this topic are unknown");
+            failed.get(&key).cloned().or_else(|| (failed.len() >= FAILED_LOOKUPS_MAX).then(skipped))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_ids_in_keys_stop_only_the_lookups_for_that_topics_keys() {
+        let (mut failures, keys) = (Failures::new(), ("a".to_owned(), Field::Key));
+        let error = Error::new(ErrorKind::NotFound, "unknown");
+        for id in (0..).map(SchemaKey::Id).take(FAILED_LOOKUPS_MAX) {
+            assert_eq!(failures.rule_out(&keys, id), None);
+            failures.add(keys.clone(), id, &error);
+            assert_eq!(failures.rule_out(&keys, id).as_ref(), Some(&error));
+        }
+        let origins = [keys, ("a".to_owned(), Field::Value), ("b".to_owned(), Field::Key)];
+        assert_eq!(origins.map(|it| failures.rule_out(&it, SchemaKey::Id(99)).is_some()), [true, false, false]);
+    }
+}
