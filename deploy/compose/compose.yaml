@@ -30,6 +30,8 @@ x-settings: &settings
   OTTLA_INTER_BROKER_LISTENER_NAME: INTERNAL
   OTTLA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   OTTLA_HTTP_LISTENER: ":9080"
+  # Anyone who can reach the HTTP ports can also reach the Kafka ports, so the console grants nothing more.
+  OTTLA_CONSOLE_ANONYMOUS_ACCESS: write
   OTTLA_DEFAULT_REPLICATION_FACTOR: "3"
   OTTLA_MIN_INSYNC_REPLICAS: "2"
 
