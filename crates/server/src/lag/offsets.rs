@@ -48,14 +48,16 @@ async fn query_leader(
 ) -> Vec<(LogId, PartitionStatus)> {
     let mut statuses = Vec::new();
     for partitions in partitions.chunks(PARTITIONS_PER_REQUEST) {
-        // The offsets keep growing between requests. Reading them in this order preserves start <= stable <= end.
+        // The offsets keep growing between requests. If the last stable offset were read before the high watermark,
+        // records that arrive in between would look like an open transaction.
         let starts = list(session, partitions, EARLIEST, READ_UNCOMMITTED, metadata).await;
-        let stables = list(session, partitions, LATEST, READ_COMMITTED, metadata).await;
         let ends = list(session, partitions, LATEST, READ_UNCOMMITTED, metadata).await;
+        let stables = list(session, partitions, LATEST, READ_COMMITTED, metadata).await;
         let bounds = |log| {
             let offset = |of: &ListedOffsets| of.get(log).copied()?.ok();
-            let (log_start_offset, last_stable_offset) = (offset(&starts)?, offset(&stables)?);
-            Some(LogBounds { log_start_offset, last_stable_offset, high_watermark: offset(&ends)? })
+            let (log_start_offset, high_watermark) = (offset(&starts)?, offset(&ends)?);
+            let last_stable_offset = offset(&stables)?.min(high_watermark);
+            Some(LogBounds { log_start_offset, last_stable_offset, high_watermark })
         };
         for (log, end) in &ends {
             let status = match bounds(log) {
