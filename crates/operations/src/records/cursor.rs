@@ -17,6 +17,8 @@ use super::{Match, Order, ReadError, TransactionOutcome};
 const BATCH_BYTES_MAX: u64 = 64 << 20;
 /// The most offsets of one batch that are parsed at a time. A parsed record can be ten times as large as a stored one.
 const SLICE_OFFSETS: i64 = 1 << 16;
+/// A header can take 2 bytes in a batch, but takes 64 in a match.
+const HEADERS_MAX: u32 = 100_000;
 /// A cursor stops examining a chunk once its matches occupy this much memory.
 const MATCHES_BYTES_MAX: usize = 1 << 20;
 
@@ -193,7 +195,10 @@ impl Cursor {
         record: &Record<'_>,
         header: &BatchHeader,
         transaction: Option<TransactionOutcome>,
-    ) -> ottla_client::Result<()> {
+    ) -> Result<(), ReadError> {
+        if record.header_count() > HEADERS_MAX {
+            return Err(ReadError::batch(record.offset.get(), format!("a record has over {HEADERS_MAX} headers")));
+        }
         let copy = Bytes::copy_from_slice;
         let record = ConsumerRecord {
             partition: self.reader.partition.clone(),
@@ -203,7 +208,7 @@ impl Cursor {
             headers: record.headers().map(|it| Header { key: copy(it.key), value: it.value.map(copy) }).collect(),
             timestamp: record.timestamp,
             leader_epoch: header.leader_epoch,
-            broker: self.reader.leader.ok_or(ErrorCode::LeaderNotAvailable)?,
+            broker: self.reader.leader.ok_or(ReadError::Offline)?,
         };
         self.timestamp_ms = Some(record.timestamp.get());
         self.pass(record.offset.get()..record.offset.next().get());

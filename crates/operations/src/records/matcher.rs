@@ -17,7 +17,7 @@ const TIME_SLICE: Duration = Duration::from_millis(10);
 /// What a scan may have missed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Omissions {
-    /// The records that may have been rejected only because they could not be decoded, or were too large to parse.
+    /// The records that may have been rejected only because they could not be decoded.
     pub undecoded_records: u64,
     /// The new offsets that [`Scan::follow`](super::Scan::follow) has skipped.
     pub skipped_offsets: u64,
@@ -60,12 +60,13 @@ impl Matcher {
                 (Err(_), _) => is_undecoded = true,
             }
         }
-        match self.filter.matches(record, key.as_deref(), value.as_deref()) {
-            Some(true) => return true,
-            Some(false) if !is_undecoded => {}
-            Some(false) | None => self.omissions.undecoded_records += 1,
+        let is_match = self.filter.matches(record, key.as_deref(), value.as_deref());
+        self.omissions.undecoded_records += u64::from(is_undecoded && !is_match);
+        // A few bytes can take long to decode, so the size of a batch does not bound this work.
+        if is_undecoded || key.is_some() || value.is_some() {
+            self.share_thread().await;
         }
-        false
+        is_match
     }
 
     pub(super) async fn decode(&mut self, record: &ConsumerRecord, field: Field) -> Option<Decoding> {

@@ -70,6 +70,9 @@ pub enum ReadError {
     /// A request failed, even after retries.
     #[error(transparent)]
     Client(#[from] ottla_client::Error),
+    /// The partition has no leader.
+    #[error("it has no leader")]
+    Offline,
     /// A batch is corrupt or too large, or the leader does not return it.
     #[error("cannot read the batch at offset {offset}: {reason}")]
     Batch {

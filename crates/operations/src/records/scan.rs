@@ -4,9 +4,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_client::{
-    Admin, ConsumerRecord, Error, ErrorCode, IsolationLevel, Offset, PartitionId, Result, TopicPartition,
-};
+use ottla_client::{Admin, ConsumerRecord, ErrorCode, IsolationLevel, Offset, PartitionId, Result, TopicPartition};
 
 use super::cursor::Cursor;
 use super::matcher::Matcher;
@@ -184,12 +182,13 @@ impl Scan {
         let mut located = Box::pin(locate(&self.admin.limited_to(DETAIL_TIMEOUT), &online, position)).await;
         self.queue.clear();
         for (index, cursor) in self.cursors.iter_mut().enumerate() {
-            match located.remove(&cursor.reader.partition).unwrap_or(Err(Error::from(ErrorCode::LeaderNotAvailable))) {
-                Ok(located) => {
+            match located.remove(&cursor.reader.partition) {
+                Some(Ok(located)) => {
                     cursor.select(wanted(cursor.coverage(), located), located.bounds);
                     self.queue.extend(cursor.priority().map(|priority| (priority, index)));
                 }
-                Err(error) => cursor.error = Some(error.into()),
+                Some(Err(error)) => cursor.error = Some(error.into()),
+                None => cursor.error = Some(ReadError::Offline),
             }
         }
     }

@@ -50,7 +50,7 @@ pub(super) struct ScanUpdate {
     unstable_offsets: u64,
     /// The offsets that a live tail has skipped to keep up.
     skipped_offsets: u64,
-    /// The records that the filter may have rejected only because they could not be decoded or parsed.
+    /// The records that the filter may have rejected only because they could not be decoded.
     undecoded_records: u64,
     /// The partitions that could not be read.
     failures: Vec<PartitionFailure>,

@@ -1,6 +1,7 @@
 //! Conditions on the key, the headers and the value of a record.
 
 mod parse;
+mod path;
 #[cfg(test)]
 mod tests;
 
@@ -8,12 +9,8 @@ use std::cmp::Ordering;
 
 use memchr::memmem::Finder;
 use ottla_protocol::records::Record;
-use ottla_schema::json::Json;
 
 use crate::registry::Field;
-
-/// The largest key or value that is parsed as JSON. The tree can be twenty times as large as the text.
-const JSON_BYTES_MAX: usize = 4 << 20;
 
 /// Selects records. It is parsed from plain text to search for, or from conditions that are joined by `and`, such as
 /// `key = order-7 and value.items.0.price >= 10 and header.source ~ web`. The default selects all records.
@@ -74,9 +71,8 @@ impl Filter {
         })
     }
 
-    /// `key` and `value` are the JSON of the fields that have been decoded with a schema. Returns `None` if a field is
-    /// too large to parse.
-    pub(super) fn matches(&self, record: &Record<'_>, key: Option<&str>, value: Option<&str>) -> Option<bool> {
+    /// `key` and `value` are the JSON of the fields that have been decoded with a schema.
+    pub(super) fn matches(&self, record: &Record<'_>, key: Option<&str>, value: Option<&str>) -> bool {
         for condition in &self.0 {
             let is_met = match &condition.subject {
                 Subject::Anywhere => {
@@ -84,51 +80,48 @@ impl Filter {
                         || condition.test(value.map(str::as_bytes).or(record.value))
                         || record.headers().any(|it| condition.test(Some(it.key)) || condition.test(it.value))
                 }
-                Subject::Field(Field::Key, path) => condition.test_field(record.key, key, path)?,
-                Subject::Field(Field::Value, path) => condition.test_field(record.value, value, path)?,
+                Subject::Field(Field::Key, path) => condition.test_field(record.key, key, path),
+                Subject::Field(Field::Value, path) => condition.test_field(record.value, value, path),
                 Subject::Header(name) => {
                     let mut headers = record.headers().filter(|it| it.key == name.as_bytes());
                     condition.test(headers.next().and_then(|it| it.value)) || headers.any(|it| condition.test(it.value))
                 }
             };
             if is_met == (condition.operator == Operator::NotEqual) {
-                return Some(false);
+                return false;
             }
         }
-        Some(true)
+        true
     }
 }
 
 /// The tests treat `!=` as `=`. The caller negates the result, so that `!=` holds only if no repeated header is equal.
 impl Condition {
-    fn test_field(&self, stored: Option<&[u8]>, decoded: Option<&str>, path: &[String]) -> Option<bool> {
+    fn test_field(&self, stored: Option<&[u8]>, decoded: Option<&str>, path: &[String]) -> bool {
         let data = match (decoded, stored) {
             (Some(json), _) => json.as_bytes(),
             (None, Some(stored)) if !path.is_empty() => stored,
-            (None, _) => return Some(self.test(stored)),
+            (None, _) => return self.test(stored),
         };
         if self.rules_out(data) {
-            return Some(false);
+            return false;
         }
-        if data.len() > JSON_BYTES_MAX {
-            return None;
-        }
-        let root = str::from_utf8(data).ok().and_then(|text| Json::parse(text).ok());
-        Some(match root.as_ref().and_then(|root| path.iter().try_fold(root, |json, name| child(json, name))) {
-            None | Some(Json::Null) => self.test(None),
-            Some(Json::String(text)) => self.test(Some(text.as_bytes())),
-            Some(Json::Number(text)) if self.is_equality() && self.operand.number.is_some() => {
-                self.compare(text.as_bytes()) == Some(Ordering::Equal)
+        let part = str::from_utf8(data).ok().and_then(|json| path::select(json, path));
+        let Some(json) = part.filter(|json| *json != "null") else { return self.test(None) };
+        match path::unquote(json) {
+            Some(text) => self.test(Some(text.as_bytes())),
+            None if self.is_equality() && self.operand.number.is_some() => {
+                self.compare(json.as_bytes()) == Some(Ordering::Equal)
             }
-            Some(other) => self.test(Some(other.to_string().as_bytes())),
-        })
+            None => self.test(Some(json.as_bytes())),
+        }
     }
 
     /// Returns whether no part of `json` can be equal to the operand. This saves parsing most records.
     fn rules_out(&self, json: &[u8]) -> bool {
         let Operand { text, number, is_null } = &self.operand;
-        // Numbers, arrays, objects and strings with escapes have several spellings.
-        let is_literal = number.is_none() && !is_null && !matches!(text.needle(), [b'[' | b'{', ..]);
+        // Numbers and strings with escapes have several spellings.
+        let is_literal = number.is_none() && !is_null;
         self.is_equality() && is_literal && text.find(json).is_none() && memchr::memchr(b'\\', json).is_none()
     }
 
@@ -164,8 +157,4 @@ impl Number {
     fn parse(text: &str) -> Option<Self> {
         Some(Self { float: text.parse().ok().filter(|it: &f64| it.is_finite())?, integer: text.parse().ok() })
     }
-}
-
-fn child<'a>(json: &'a Json, name: &str) -> Option<&'a Json> {
-    json.get(name).or_else(|| json.as_array()?.get(name.parse::<usize>().ok()?))
 }

@@ -18,6 +18,8 @@ use crate::registry::Field;
 const FILTER_BYTES_MAX: usize = 4096;
 /// Bounds the work per record.
 const CONDITIONS_MAX: usize = 16;
+/// Each name in a path takes one pass over the JSON.
+const PATH_NAMES_MAX: usize = 16;
 /// An operator precedes those that are a prefix of it.
 const OPERATORS: [(&str, Operator); 8] = [
     ("==", Operator::Equal),
@@ -89,6 +91,7 @@ impl<'a> Parser<'a> {
             });
         }
         match root {
+            _ if path.len() > PATH_NAMES_MAX => Err(format!("a path has at most {PATH_NAMES_MAX} names")),
             "key" => Ok(Subject::Field(Field::Key, path)),
             "value" => Ok(Subject::Field(Field::Value, path)),
             "header" | "headers" if !path.is_empty() => Ok(Subject::Header(path.join("."))),

@@ -6,7 +6,7 @@ use super::*;
 const ORDER: &str = r#"{"id": 9007199254740993, "total": 12.50, "items": [{"sku": "green tea"}], "a.b": true}"#;
 
 /// Applies a filter to a record with the key `order-7` and two headers `trace.via`.
-fn apply(filter: &str, value: Option<&str>, decoded_key: Option<&str>) -> Option<bool> {
+fn apply(filter: &str, value: Option<&str>, decoded_key: Option<&str>) -> bool {
     let headers = &[b"web", b"app"].map(|value| RecordHeader { key: b"trace.via", value: Some(value) });
     let mut batch = BatchBuilder::new();
     batch.push(&NewRecord {
@@ -39,25 +39,25 @@ fn each_condition_distinguishes_a_near_miss() {
         ("header.trace.via = app", "header.trace.via != app"),
         ("header.trace.via != null", "header.absent != null"),
     ] {
-        assert_eq!([hit, miss].map(|it| apply(it, Some(ORDER), None)), [Some(true), Some(false)], "{hit}; {miss}");
+        assert_eq!([hit, miss].map(|it| apply(it, Some(ORDER), None)), [true, false], "{hit}; {miss}");
     }
 }
 
 #[test]
 fn only_a_tombstone_is_a_null_value() {
-    assert_eq!([None, Some(""), Some("null")].map(|it| apply("value = null", it, None).unwrap()), [true, false, false]);
+    assert_eq!([None, Some(""), Some("null")].map(|it| apply("value = null", it, None)), [true, false, false]);
 }
 
 #[test]
 fn json_strings_are_compared_without_quotes_and_escapes() {
-    assert_eq!(apply("value.path = a/b", Some(r#"{"path": "a\/b"}"#), None), Some(true));
-    assert_eq!(apply("key = ann", None, Some("\"ann\"")), Some(true));
+    assert!(apply("value.path = a/b", Some(r#"{"path": "a\/b"}"#), None));
+    assert!(apply("key = ann", None, Some("\"ann\"")));
 }
 
 #[test]
-fn a_huge_value_is_searched_but_not_parsed() {
-    let value = format!("{ORDER}{}", " ".repeat(JSON_BYTES_MAX));
-    assert_eq!(["value ~ tea", "value.total > 1"].map(|it| apply(it, Some(&value), None)), [Some(true), None]);
+fn deeply_nested_json_does_not_overflow_the_stack() {
+    let value = format!(r#"{{"deep": {}{}, "total": 2}}"#, "[".repeat(100_000), "]".repeat(100_000));
+    assert!(apply("value.total > 1", Some(&value), None));
 }
 
 #[test]

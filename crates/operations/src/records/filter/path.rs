@@ -1,0 +1,56 @@
+//! Finds a part of a JSON text without building a tree, which would be slower and many times as large as the text.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use serde::de::{MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer as _};
+use serde_json::Deserializer;
+use serde_json::value::RawValue;
+
+/// Returns the JSON at `path`, whose elements are field names or array indexes. Returns `None` if there is no such
+/// part, or if `json` is not JSON.
+pub(super) fn select<'a>(json: &'a str, path: &[String]) -> Option<&'a str> {
+    path.iter()
+        .try_fold(json, |json, name| Deserializer::from_str(json).deserialize_any(Child(name)).ok()?.map(RawValue::get))
+}
+
+/// Returns the content of a JSON string, or `None` for any other JSON.
+pub(super) fn unquote(json: &str) -> Option<Cow<'_, str>> {
+    json.starts_with('"').then(|| serde_json::from_str(json).ok().map(|Text(text)| text))?
+}
+
+/// A string that is copied only if it has escapes.
+#[derive(Deserialize)]
+struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+
+struct Child<'a>(&'a str);
+
+impl<'de> Visitor<'de> for Child<'_> {
+    type Value = Option<&'de RawValue>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object or an array")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+        let mut found = None;
+        while let Some((Text(name), value)) = map.next_entry()? {
+            if name == self.0 {
+                found = Some(value);
+            }
+        }
+        Ok(found)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<Self::Value, A::Error> {
+        let (wanted, mut index, mut found) = (self.0.parse(), 0_usize, None);
+        while let Some(element) = elements.next_element()? {
+            if wanted == Ok(index) {
+                found = Some(element);
+            }
+            index += 1;
+        }
+        Ok(found)
+    }
+}
