@@ -67,10 +67,9 @@ impl History {
         }
     }
 
-    /// Forgets all groups but these.
-    pub fn retain(&mut self, groups: &[GroupLag]) {
-        let ids: BTreeSet<_> = groups.iter().map(|it| &it.group).collect();
-        self.0.retain(|id, _| ids.contains(id));
+    /// Forgets the groups whose id does not pass `keep`.
+    pub fn retain(&mut self, keep: impl Fn(&str) -> bool) {
+        self.0.retain(|id, _| keep(id));
     }
 
     /// Returns a group's history.
@@ -165,7 +164,7 @@ mod tests {
         let (mut history, last) = (History::default(), &groups[History::GROUPS_MAX]);
         groups.iter().for_each(|it| history.record(it, 0));
         assert!(history.get(&last.group).is_none());
-        history.retain(&groups[1..]);
+        history.retain(|id| id != "0");
         history.record(last, 0);
         assert!(history.get(&last.group).is_some());
     }

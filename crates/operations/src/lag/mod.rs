@@ -14,6 +14,7 @@ mod history;
 mod monitor;
 mod report;
 mod scans;
+mod trends;
 
 pub use ottla_lag::{STALL_THRESHOLD_MS, Trend, Verdict};
 
@@ -22,3 +23,4 @@ pub use self::explain::{Explanation, Finding, explain};
 pub use self::history::{GroupHistory, History, LagSample, MembershipChange};
 pub use self::monitor::{LagMonitor, identify_transactions};
 pub use self::report::{GroupLag, Member, Owner, PartitionLag};
+pub use self::trends::Trends;

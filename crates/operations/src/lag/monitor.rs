@@ -8,11 +8,11 @@ use std::time::Instant;
 use futures_util::future::join;
 use ottla_client::admin::{GroupDescription, Metadata, Results};
 use ottla_client::{Admin, ErrorCode, NodeId, Offset, Result, TopicPartition};
-use ottla_lag::{self as lag, Fetching, LogBounds, PartitionStatus, Tracker, Trend, Verdict};
+use ottla_lag::{self as lag, Fetching, LogBounds, PartitionStatus, Tracker, Verdict};
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::LogId;
 
-use super::commits::Commits;
+use super::Trends;
 use super::report::{GroupLag, Member, PartitionLag};
 use super::scans::Scans;
 use crate::offsets::online_bounds;
@@ -25,7 +25,7 @@ pub struct LagMonitor {
     started: Instant,
     tracker: Tracker,
     scans: Scans,
-    commits: BTreeMap<Arc<str>, BTreeMap<LogId, Commits>>,
+    trends: Trends,
 }
 
 /// The partitions of one measurement, in the form that the tracker reads.
@@ -41,7 +41,7 @@ impl LagMonitor {
     pub fn new(admin: Admin) -> Self {
         // The tracker's own trend is not used, so its sampling interval does not matter.
         let tracker = Tracker::new(0);
-        Self { admin, started: Instant::now(), tracker, scans: Scans::default(), commits: BTreeMap::new() }
+        Self { admin, started: Instant::now(), tracker, scans: Scans::default(), trends: Trends::default() }
     }
 
     /// Measures these groups, and forgets the history of all others. A group fails with GROUP_ID_NOT_FOUND if it does
@@ -67,7 +67,7 @@ impl LagMonitor {
         let now_ms = self.started.elapsed().as_millis().try_into().unwrap_or(i64::MAX);
         let tracked = self.tracker.update(inputs, &Logs { requested: groups, statuses, scans: &self.scans }, now_ms);
         let tracked: BTreeMap<_, _> = tracked.iter().map(|it| (&*it.group.id, it)).collect();
-        self.commits.retain(|id, _| groups.contains(&**id));
+        self.trends.retain(|id| groups.contains(id));
         let mut results = Results::new();
         for (id, description) in descriptions {
             let lag = description.and_then(|description| {
@@ -106,17 +106,7 @@ impl LagMonitor {
         metadata: &Metadata,
         now_ms: i64,
     ) -> GroupLag {
-        let commits = self.commits.entry(Arc::clone(&tracked.group.id)).or_default();
-        let mut earlier = std::mem::take(commits);
-        let partitions = tracked.partitions.iter().map(|lag| {
-            let log = lag.partition.log;
-            let commits = commits.entry(log).or_insert(earlier.remove(&log).unwrap_or_default());
-            if let Some(bounds) = lag.bounds {
-                commits.record(lag.committed, bounds.high_watermark, now_ms);
-                commits.was_caught_up |= lag.verdict == Verdict::CaughtUp;
-            }
-            partition_report(lag, commits, &self.scans, metadata)
-        });
+        let partitions = tracked.partitions.iter().map(|lag| partition_report(lag, &self.scans, metadata));
         let report = GroupLag {
             group: tracked.group.id.to_string(),
             state: group.state,
@@ -127,7 +117,7 @@ impl LagMonitor {
             partitions: partitions.collect(),
             ..GroupLag::default()
         };
-        report.summarized()
+        self.trends.apply(report, now_ms)
     }
 }
 
@@ -176,26 +166,12 @@ fn status(bounds: Option<&Result<LogBounds>>) -> PartitionStatus {
     }
 }
 
-fn partition_report(lag: &lag::PartitionLag, commits: &Commits, scans: &Scans, metadata: &Metadata) -> PartitionLag {
-    let (rates, trend) = commits.rates().unzip();
-    let trend = lag.trend.filter(|it| *it == Trend::Stuck).or(trend);
-    let verdict = match (lag.verdict, trend) {
-        (Verdict::CatchingUp | Verdict::SlowerThanProducers, Some(Trend::Growing)) => {
-            Some(Verdict::SlowerThanProducers)
-        }
-        (Verdict::CatchingUp | Verdict::SlowerThanProducers, _) => {
-            (trend.is_some() || commits.was_caught_up).then_some(Verdict::CatchingUp)
-        }
-        (verdict, _) => Some(verdict),
-    };
+fn partition_report(lag: &lag::PartitionLag, scans: &Scans, metadata: &Metadata) -> PartitionLag {
     let position = lag.committed.zip(lag.bounds).map(|(committed, bounds)| committed.max(bounds.log_start_offset));
     let timestamp = position.and_then(|offset| scans.get((lag.partition.log, offset))?.timestamp);
     PartitionLag {
         leader: metadata.partition(&client_partition(&lag.partition)).and_then(|it| it.leader).map(NodeId::get),
         lag_ms: lag.records.and_then(|records| if records == 0 { Some(0) } else { timestamp.map(age_ms) }),
-        trend,
-        verdict,
-        rates: rates.filter(|_| trend != Some(Trend::Stuck)),
         ..lag.into()
     }
 }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use ottla_client::{Admin, ErrorCode};
-use ottla_operations::lag::{GroupHistory, GroupLag, History, LagMonitor};
+use ottla_operations::lag::{GroupHistory, GroupLag, History, LagMonitor, Trends};
 use ottla_operations::{Listing, groups};
 use ottla_server::http::NodeView;
 
@@ -20,9 +20,12 @@ const CLIENT_INTERVAL: Duration = Duration::from_secs(10);
 const CLIENT_MAX_AGE: Duration = Duration::from_secs(1);
 
 /// The source of lag measurements, and their history.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct GroupMonitor {
     history: parking_lot::Mutex<History>,
+    /// Refines the verdicts of a node. A client's monitor does that itself.
+    trends: parking_lot::Mutex<Trends>,
+    started: Instant,
     client: tokio::sync::Mutex<Option<ClientMonitor>>,
 }
 
@@ -35,7 +38,8 @@ struct ClientMonitor {
 impl GroupMonitor {
     /// Creates a monitor that records each periodic measurement of `node`, if there is one.
     pub(crate) fn start(node: Option<&Arc<NodeView>>) -> Arc<Self> {
-        let monitor = Arc::default();
+        let (history, trends, client) = Default::default();
+        let monitor = Arc::new(Self { history, trends, started: Instant::now(), client });
         if let Some(node) = node {
             tokio::spawn(follow_node(Arc::downgrade(&monitor), Arc::downgrade(node), node.lag.subscribe()));
         }
@@ -66,7 +70,9 @@ impl GroupMonitor {
         let measurement = node.lag.measure_with_time_lag(|id| only.as_deref().is_none_or(|only| only == id)).await;
         // With thousands of groups, this would delay the Kafka requests on the same thread.
         let converting = tokio::task::spawn_blocking(move || {
-            let groups = node::convert(&measurement, only.as_deref());
+            let mut groups = node::convert(&measurement, only.as_deref());
+            let now_ms = self.started.elapsed().as_millis().try_into().unwrap_or(i64::MAX);
+            groups.items = groups.items.into_iter().map(|lag| self.trends.lock().apply(lag, now_ms)).collect();
             self.record(&groups, only.is_none());
             groups
         });
@@ -95,7 +101,9 @@ impl GroupMonitor {
         let mut history = self.history.lock();
         // A group whose coordinator is down has not been deleted.
         if is_whole_cluster && groups.warnings.is_empty() {
-            history.retain(&groups.items);
+            let ids: BTreeSet<_> = groups.items.iter().map(|it| &*it.group).collect();
+            history.retain(|id| ids.contains(id));
+            self.trends.lock().retain(|id| ids.contains(id));
         }
         groups.items.iter().for_each(|group| history.record(group, now_ms));
     }

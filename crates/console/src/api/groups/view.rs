@@ -66,6 +66,10 @@ pub(super) struct LagFinding {
     partitions: Vec<String>,
     /// What was observed in the first partition.
     cause: String,
+    /// The offsets consumed per second in these partitions, if their owners commit.
+    consumed_per_second: Option<f64>,
+    /// The offsets produced per second during the same period.
+    produced_per_second: Option<f64>,
     /// What to do about it. Commands are in backquotes.
     advice: Option<String>,
     /// The simulator scenario that explains the problem; null if this is not a problem.
@@ -113,8 +117,18 @@ impl From<Member> for GroupMember {
 }
 
 impl From<Finding> for LagFinding {
-    fn from(Finding { verdict, partitions, cause, advice, .. }: Finding) -> Self {
-        Self { verdict: verdict.map(Verdict::name), partitions, cause, advice, scenario: verdict.and_then(scenario) }
+    fn from(Finding { verdict, partitions, cause, advice, rates, .. }: Finding) -> Self {
+        let (consumed_per_second, produced_per_second) =
+            rates.map(|it| (it.consumed_per_second, it.produced_per_second)).unzip();
+        Self {
+            verdict: verdict.map(Verdict::name),
+            partitions,
+            cause,
+            consumed_per_second,
+            produced_per_second,
+            advice,
+            scenario: verdict.and_then(scenario),
+        }
     }
 }
 
