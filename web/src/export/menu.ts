@@ -1,4 +1,5 @@
 import type { Action } from "../controls/action";
+import { download } from "../controls/download";
 import type { Player } from "../simulation/player";
 import { eventLines } from "./events";
 import { stagePicture } from "./picture";
@@ -29,10 +30,4 @@ export function exportMenu(player: Player): Action[] {
     ),
     file("Picture", "the current drawing, as SVG", "svg", stagePicture),
   ];
-}
-
-function download(name: string, text: string) {
-  const href = URL.createObjectURL(new Blob([text], { type: "application/octet-stream" }));
-  Object.assign(document.createElement("a"), { href, download: name }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }

@@ -1,0 +1,36 @@
+import type { FunctionComponent } from "preact";
+import type { Group } from "../api/schema";
+import { useApi } from "../api/use-api";
+import { url } from "../router";
+import { Loaded } from "../ui/loaded";
+import { NotFound, Page, Tabs } from "../ui/page";
+import { Lag } from "./lag";
+import { Members } from "./members";
+import { Rebalances } from "./rebalances";
+import { ResetButtons } from "./reset";
+import { GroupVerdict } from "./verdict";
+
+const TABS = { "": "Lag", members: "Members", rebalances: "Rebalances" };
+const VIEWS = new Map<string, FunctionComponent<{ group: Group }>>([
+  ["", Lag],
+  ["members", Members],
+  ["rebalances", Rebalances],
+]);
+
+/** One consumer group. */
+export function GroupPage({ id, tab }: { id: string; tab: string }) {
+  const resource = useApi<Group>(url`group?id=${id}`);
+  const { data } = resource;
+  const View = VIEWS.get(tab);
+  return (
+    <Page
+      title={id}
+      parent={{ name: "Consumer groups", href: "groups" }}
+      status={data && <GroupVerdict group={data} />}
+      actions={data && <ResetButtons group={data} />}
+    >
+      <Tabs base={url`groups/${id}`} tabs={TABS} current={tab} />
+      {View ? <Loaded resource={resource}>{(group) => <View group={group} />}</Loaded> : <NotFound />}
+    </Page>
+  );
+}

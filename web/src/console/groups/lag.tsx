@@ -1,0 +1,129 @@
+import { count } from "../../text/format";
+import type { Group, GroupPartition, LagFinding, LagSample } from "../api/schema";
+import { compact, integer, timeSpan } from "../format";
+import { recordLink } from "../records/link";
+import { url } from "../router";
+import { Chart } from "../ui/chart";
+import { Name } from "../ui/name";
+import { Problem } from "../ui/status";
+import { Table, type Column } from "../ui/table";
+import { Verdict, describeVerdict } from "./verdict";
+
+const nameOf = ({ topic, partition }: GroupPartition) => `${topic}-${partition}`;
+
+const COLUMNS: Column<GroupPartition>[] = [
+  {
+    name: "Partition",
+    cell: (row) => <Name name={nameOf(row)} href={url`topics/${row.topic}/records?partition=${row.partition}`} />,
+    sortBy: nameOf,
+  },
+  { name: "Owner", cell: ({ owner }) => (owner === null ? "—" : <Name name={owner} />), sortBy: ({ owner }) => owner },
+  {
+    name: "Committed",
+    width: 130,
+    isNumeric: true,
+    cell: (row) => <NextRecord row={row} text={integer(row.committed_offset)} />,
+    hint: "The offset of the next record to consume",
+  },
+  { name: "High watermark", width: 130, isNumeric: true, cell: (row) => integer(row.high_watermark) },
+  {
+    name: "Lag",
+    width: 115,
+    isNumeric: true,
+    cell: (row) => integer(row.lag_records),
+    sortBy: (row) => row.lag_records,
+  },
+  { name: "Time lag", width: 95, isNumeric: true, cell: (row) => timeSpan(row.lag_ms), sortBy: (row) => row.lag_ms },
+  {
+    name: "Status",
+    width: 200,
+    cell: ({ verdict }) => <Verdict verdict={verdict} />,
+    sortBy: ({ verdict }) => describeVerdict(verdict).join(),
+  },
+];
+
+/** How far a group is behind, why, and since when. */
+export function Lag({ group }: { group: Group }) {
+  const samples = withPresent(group);
+  // Without its coordinator, nothing is known about a group, and the page's warning says so.
+  const findings = group.state === "Unknown" ? [] : group.findings;
+  const times_ms = samples.map(({ time_ms }) => time_ms);
+  return (
+    <>
+      <p class="verdict">
+        {headline(group)} {!findings[0]?.scenario && findings[0]?.cause}
+      </p>
+      {findings.map((finding) => finding.scenario && <Finding finding={finding} group={group} />)}
+      {samples.length > 0 && (
+        <div class="columns">
+          <Chart
+            title="Lag"
+            times_ms={times_ms}
+            series={[{ name: "Records", values: samples.map((it) => it.lag_records) }]}
+          />
+          <Chart
+            title="Time lag"
+            times_ms={times_ms}
+            series={[{ name: "Oldest record", values: samples.map((it) => it.lag_ms) }]}
+            format={timeSpan}
+          />
+        </div>
+      )}
+      <Table
+        name="Partitions"
+        rows={group.partitions}
+        columns={COLUMNS}
+        rowKey={nameOf}
+        sort="Partition"
+        sortParam="sort"
+      />
+    </>
+  );
+}
+
+/** Ends the history with the current measurement, so that the charts agree with the rest of the page. */
+function withPresent({ history, time_ms, lag_records, lag_ms }: Group): LagSample[] {
+  const last = history.at(-1);
+  return last && time_ms - last.time_ms >= 1000 ? [...history, { time_ms, lag_records, lag_ms }] : history;
+}
+
+function headline({ partitions, findings, lag_records, lag_records_at_least, lag_ms }: Group): string {
+  const records = count(lag_records_at_least, "record");
+  if (partitions.length === 0) return "The group has no assigned partitions and no committed offsets.";
+  if (findings.length === 0) return "The group has consumed every record.";
+  if (lag_records === null)
+    return lag_records_at_least ? `The group is at least ${records} behind.` : "The lag is unknown.";
+  return `The group is ${records}${lag_ms ? ` (${timeSpan(lag_ms)})` : ""} behind.`;
+}
+
+function Finding({ finding, group }: { finding: LagFinding; group: Group }) {
+  const { verdict, partitions, cause, advice, scenario, consumed_per_second, produced_per_second } = finding;
+  const worst = group.partitions.find((row) => nameOf(row) === partitions[0]);
+  return (
+    <Problem scenario={scenario}>
+      <b>
+        {describeVerdict(verdict)[1]} ({count(partitions.length, "partition")}).
+      </b>{" "}
+      {cause}{" "}
+      {verdict === "slower_than_producers" &&
+        `Per second, ${compact(produced_per_second)} are produced and ${compact(consumed_per_second)} consumed. `}
+      {advice?.split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}{" "}
+      {worst?.lag_records ? <NextRecord row={worst} text="Open the next record to consume" /> : null}
+    </Problem>
+  );
+}
+
+function NextRecord({
+  row: { topic, partition, committed_offset, lag_records },
+  text,
+}: {
+  row: GroupPartition;
+  text: string;
+}) {
+  if (committed_offset === null || !lag_records) return <>{text}</>;
+  return (
+    <a class="link" href={recordLink(topic, partition, committed_offset)}>
+      {text}
+    </a>
+  );
+}

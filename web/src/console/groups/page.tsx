@@ -1,0 +1,58 @@
+import { count } from "../../text/format";
+import type { List } from "../api/client";
+import type { GroupRow } from "../api/schema";
+import { useSession } from "../api/session";
+import { useApi } from "../api/use-api";
+import { Command } from "../ui/command";
+import { Search, searched } from "../ui/fields";
+import { Loaded } from "../ui/loaded";
+import { Empty, Page } from "../ui/page";
+import { Table } from "../ui/table";
+import { GroupPage } from "./group";
+import { GROUP_COLUMNS } from "./lag-table";
+
+/** The list of groups or, if `path` starts with a group id, that group. */
+export default function Groups({ path: [id, ...tab] }: { path: string[] }) {
+  return id === undefined ? <GroupList /> : <GroupPage key={id} id={id} tab={tab.join("/")} />;
+}
+
+function GroupList() {
+  const groups = useApi<List<GroupRow>>("groups");
+  return (
+    <Page title="Consumer groups">
+      <Loaded resource={groups}>
+        {({ items }) => (items.length > 0 ? <GroupTable groups={items} /> : <NoGroups />)}
+      </Loaded>
+    </Page>
+  );
+}
+
+function GroupTable({ groups }: { groups: GroupRow[] }) {
+  const rows = searched(groups, ({ id, topics }) => [id, ...topics].join(" "));
+  return (
+    <>
+      <div class="toolbar">
+        <Search label="Search groups" />
+        <span class="actions muted">{count(rows.length, "group")}</span>
+      </div>
+      <Table
+        name="Consumer groups"
+        rows={rows}
+        columns={GROUP_COLUMNS}
+        rowKey={({ id }) => id}
+        sort="-Lag"
+        sortParam="sort"
+        empty="No group or consumed topic matches the search."
+      />
+    </>
+  );
+}
+
+function NoGroups() {
+  return (
+    <Empty title="No consumer groups">
+      <p>A group appears here once a consumer joins it or commits an offset.</p>
+      <Command text={`ottla consume orders --group billing -b ${useSession().bootstrap}`} />
+    </Empty>
+  );
+}

@@ -1,0 +1,86 @@
+import { ago, dateTime, integer, timeSpan } from "../format";
+import type { Group, TimelineEntry } from "../api/schema";
+import { useSession } from "../api/session";
+import { Name } from "../ui/name";
+import { ScenarioLink } from "../ui/status";
+import { Table, type Column } from "../ui/table";
+
+/** The description of each trigger and, for a failure, the scenario that explains it. */
+const TRIGGERS: Record<string, [text: string, scenario?: string]> = {
+  member_joined: ["A member joined"],
+  member_left: ["A member left"],
+  member_gone: ["A member left or timed out"],
+  session_expired: ["A member's session expired", "consumer-crash"],
+  sync_missed: ["A member did not sync in time", "rebalance-storm"],
+  rebalance_missed: ["A member missed a rebalance", "rebalance-storm"],
+  subscription_changed: ["A subscription changed"],
+  pattern_resolved: ["A topic pattern was resolved"],
+  topics_changed: ["The subscribed topics changed"],
+  assignor_changed: ["The assignor changed"],
+  rack_changed: ["A member's rack changed"],
+  leader_rejoined: ["The group leader rejoined"],
+  static_member_replaced: ["A static member was replaced"],
+  group_too_large: ["The group is too large"],
+  write_failed: ["Storing the group failed", "min-insync"],
+  loaded: ["A coordinator loaded the group"],
+};
+
+const OBSERVED: Column<TimelineEntry>[] = [
+  { name: "Time", width: 175, cell: ({ time_ms }) => dateTime(time_ms) },
+  { name: "Cause", width: 250, cell: ({ trigger }) => <Cause trigger={trigger} /> },
+  { name: "Member", cell: ({ member_id }) => (member_id ? <Name name={member_id} /> : "—") },
+  {
+    name: "Members",
+    width: 90,
+    isNumeric: true,
+    cell: (entry) => integer(entry.member_count),
+    hint: "The number of members afterwards",
+  },
+];
+const REPORTED: Column<TimelineEntry>[] = [
+  ...OBSERVED,
+  {
+    name: "Duration",
+    width: 105,
+    isNumeric: true,
+    cell: ({ duration_ms }) => (duration_ms === null ? "In progress" : timeSpan(duration_ms)),
+  },
+  {
+    name: "Moved",
+    width: 80,
+    isNumeric: true,
+    cell: (entry) => integer(entry.moved_partitions),
+    hint: "Partitions that changed their owner",
+  },
+];
+
+/** A group's recent rebalances with their causes, newest first. */
+export function Rebalances({ group: { timeline, coordinator } }: { group: Group }) {
+  const { entries, is_from_coordinator } = timeline;
+  const isOnNode = useSession().node_id !== null;
+  return (
+    <>
+      {entries[0] && <p class="verdict">The last rebalance was {ago(entries[0].time_ms)}.</p>}
+      {!is_from_coordinator && (
+        <p class="callout">
+          This timeline compares the members between measurements, so it can miss a short-lived member.{" "}
+          {isOnNode && coordinator !== null
+            ? `The console of broker ${coordinator}, the group's coordinator, has the exact causes and durations.`
+            : "No Kafka API reports the exact causes and durations."}
+        </p>
+      )}
+      <Table
+        name="Rebalances"
+        rows={entries}
+        columns={is_from_coordinator ? REPORTED : OBSERVED}
+        rowKey={(entry) => entries.indexOf(entry)}
+        empty="No rebalance has been recorded."
+      />
+    </>
+  );
+}
+
+function Cause({ trigger }: { trigger: string }) {
+  const [text, scenario] = TRIGGERS[trigger] ?? [trigger];
+  return scenario ? <ScenarioLink scenario={scenario}>{text}</ScenarioLink> : <>{text}</>;
+}

@@ -1,0 +1,142 @@
+import { useState } from "preact/hooks";
+import { count } from "../../text/format";
+import type { Body } from "../api/client";
+import type { CommittedOffset, Group, ResetPlan } from "../api/schema";
+import { ChangeButton, ChangeDialog } from "../ui/change";
+import { SelectField, TextField } from "../ui/fields";
+import { ResetPreview } from "./reset-preview";
+
+type ResetOffsets = Body<"/groups/reset">;
+
+const KINDS = [
+  ["ago", "Minutes ago"],
+  ["time", "Date and time"],
+  ["earliest", "Earliest"],
+  ["latest", "Latest"],
+  ["offset", "Offset"],
+  ["shift", "Skip or rewind"],
+] as const;
+type Kind = (typeof KINDS)[number][0];
+
+/** The label and the initial text of the field that a kind of target needs. */
+const INPUTS: Partial<Record<Kind, [string, string]>> = {
+  ago: ["Minutes", "10"],
+  time: ["Local time", ""],
+  offset: ["Offset", ""],
+  shift: ["Records (+ or −)", "1"],
+};
+
+const DIALOG = {
+  path: "groups/reset",
+  isWide: true,
+  preview: (plan: ResetPlan) => <ResetPreview plan={plan} />,
+  done: ({ partitions }: ResetPlan) =>
+    `Moved ${count(partitions.filter((it) => it.new_offset !== it.committed_offset).length, "offset")}.`,
+};
+
+/** Resets a group's offsets, and undoes the last reset that was made in this browser tab. */
+export function ResetButtons({ group }: { group: Group }) {
+  const [offsets, setUndo] = useUndo(group.id);
+  const undo: ResetOffsets = { group: group.id, to: { offsets } };
+  return (
+    <>
+      {offsets.length > 0 && (
+        <ChangeButton
+          dialog={
+            <ChangeDialog
+              {...DIALOG}
+              title="Undo the reset"
+              action="Restore offsets"
+              body={undo}
+              onApplied={() => setUndo([])}
+            />
+          }
+        >
+          Undo reset
+        </ChangeButton>
+      )}
+      <ChangeButton
+        dialog={<ResetDialog group={group} onApplied={(plan) => plan.undo.length > 0 && setUndo(plan.undo)} />}
+      >
+        Reset offsets
+      </ChangeButton>
+    </>
+  );
+}
+
+function ResetDialog({ group, onApplied }: { group: Group; onApplied(plan: ResetPlan): void }) {
+  const [kind, setKind] = useState<Kind>("ago");
+  const [typed, setTyped] = useState<Partial<Record<Kind, string>>>({});
+  const [topic, setTopic] = useState(group.topics.length === 1 ? (group.topics[0] ?? "") : "");
+  const [partition, setPartition] = useState("");
+  const [label, initial = ""] = INPUTS[kind] ?? [];
+  const text = typed[kind] ?? initial;
+  // "Ago" counts from the server's time when the dialog opened, so the applied reset is the previewed one.
+  const to = target(kind, text, group.time_ms);
+  const body: ResetOffsets | null = to && {
+    group: group.id,
+    to,
+    topic: topic || null,
+    partition: topic && partition ? Number(partition) : null,
+  };
+  return (
+    <ChangeDialog {...DIALOG} title="Reset offsets" action="Reset offsets" body={body} onApplied={onApplied}>
+      <div class="field-row">
+        <SelectField<Kind> label="Reset to" options={KINDS} value={kind} onChange={setKind} />
+        {label && (
+          <TextField
+            label={label}
+            type={kind === "time" ? "datetime-local" : "number"}
+            value={text}
+            onChange={(text) => setTyped({ ...typed, [kind]: text })}
+          />
+        )}
+        <SelectField<string>
+          label="Topic"
+          options={[["", "All topics"], ...group.topics]}
+          value={topic}
+          onChange={setTopic}
+        />
+        {topic && (
+          <TextField
+            label="Partition"
+            type="number"
+            min={0}
+            placeholder="All"
+            value={partition}
+            onChange={setPartition}
+          />
+        )}
+      </div>
+    </ChangeDialog>
+  );
+}
+
+function target(kind: Kind, text: string, now_ms: number): ResetOffsets["to"] | null {
+  if (kind === "earliest" || kind === "latest") return kind;
+  if (text === "") return null;
+  if (kind === "offset") return { offset: text };
+  if (kind === "shift") return { shift: text };
+  return { time_ms: kind === "ago" ? now_ms - Math.round(Number(text) * 60_000) : Date.parse(text) };
+}
+
+/** Keeps the offsets from before a reset across navigation and reloads. */
+function useUndo(group: string): [CommittedOffset[], (offsets: CommittedOffset[]) => void] {
+  const key = `undo-reset ${document.baseURI} ${group}`;
+  const [offsets, setOffsets] = useState(() => {
+    try {
+      return JSON.parse(sessionStorage.getItem(key) ?? "[]") as CommittedOffset[];
+    } catch {
+      return [];
+    }
+  });
+  const store = (offsets: CommittedOffset[]) => {
+    setOffsets(offsets);
+    try {
+      sessionStorage.setItem(key, JSON.stringify(offsets));
+    } catch {
+      // If the browser blocks storage, the undo is available until the user leaves the group's page.
+    }
+  };
+  return [offsets, store];
+}

@@ -1,0 +1,37 @@
+import { download } from "../../controls/download";
+import { count } from "../../text/format";
+import { bytes } from "../format";
+import { Dialog } from "../ui/dialog";
+import { ScanProgress } from "./progress";
+import { useScan, type ScanRequest } from "./scan";
+
+/** The server's limit for one scan. */
+const LIMIT = 100_000;
+
+/** Collects all matches of a search, and saves them as a file. */
+export function ExportDialog({ request }: { request: ScanRequest }) {
+  // Oldest first, so that producing the file again keeps the order of each key's records.
+  const scan = useScan({ ...request, mode: "export", order: "oldest_first", limit: LIMIT });
+  const file = new Blob(scan.parts);
+  return (
+    <Dialog title="Export records">
+      <div class="form">
+        <p>
+          The file has the matches of this search, oldest first, with one JSON object per line.{" "}
+          <code>ottla produce --json</code> reads this format.
+        </p>
+        <ScanProgress scan={scan} />
+        <footer>
+          <button
+            type="button"
+            class="button primary"
+            disabled={scan.isRunning || scan.matches === 0}
+            onClick={() => download(`${request.topic}.ndjson`, file)}
+          >
+            Save {count(scan.matches, "record")} ({bytes(file.size)})
+          </button>
+        </footer>
+      </div>
+    </Dialog>
+  );
+}

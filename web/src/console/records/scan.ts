@@ -1,0 +1,112 @@
+// Runs a scan on the server, and accumulates the updates that it streams.
+
+import { useEffect, useRef, useState } from "preact/hooks";
+import { ApiError, send, type Body } from "../api/client";
+import type { RecordView, ScanUpdate } from "../api/schema";
+
+/** The most records that the page keeps. A live tail drops its oldest, and a continued search drops its first. */
+export const MAX_RECORDS = 5000;
+
+/** What to scan. */
+export type ScanRequest = Body<"/records/scan">;
+
+/** The results of a scan and of its continuations. */
+export interface ScanState {
+  isRunning: boolean;
+  records: RecordView[];
+  /** The exported lines. */
+  parts: Blob[];
+  /** The number of matches, including those that `records` no longer has. */
+  matches: number;
+  /** The latest update. Its totals include the scans that this one continues. */
+  progress?: ScanUpdate;
+  error?: ApiError;
+}
+
+/** A scan with its controls. */
+export interface Scan extends ScanState {
+  stop(): void;
+  restart(): void;
+  /** Scans the remaining offsets, and keeps the results so far. */
+  resume(): void;
+}
+
+const STARTING: ScanState = { isRunning: true, records: [], parts: [], matches: 0 };
+
+/** Starts a scan whenever `request` changes, and cancels it on unmount. */
+export function useScan(request: ScanRequest): Scan {
+  const [state, setState] = useState(STARTING);
+  const running = useRef<AbortController | null>(null);
+  const start = async (request: ScanRequest, earlier: ScanState) => {
+    running.current?.abort();
+    const { signal } = (running.current = new AbortController());
+    setState({ ...earlier, isRunning: true, error: undefined });
+    try {
+      for await (const next of accumulate(updates(request, signal), earlier)) if (!signal.aborted) setState(next);
+    } catch (thrown) {
+      if (!signal.aborted) setState((last) => ({ ...last, isRunning: false, error: ApiError.from(thrown) }));
+    }
+  };
+  const restart = () => void start(request, STARTING);
+  useEffect(() => {
+    restart();
+    return () => running.current?.abort();
+  }, [JSON.stringify(request)]);
+  return {
+    ...state,
+    restart,
+    resume: () => void start({ ...request, offset: null, time_ms: null, ranges: state.progress?.remaining }, state),
+    stop() {
+      running.current?.abort();
+      setState((last) => ({ ...last, isRunning: false, progress: last.progress && { ...last.progress, end: null } }));
+    },
+  };
+}
+
+async function* accumulate(updates: AsyncIterable<ScanUpdate>, earlier: ScanState): AsyncGenerator<ScanState> {
+  let { records, parts, matches } = earlier;
+  let [round, insertAt] = [0, records.length];
+  for await (const update of updates) {
+    // Each round of a live tail goes above the previous one.
+    if (update.round !== round) [round, insertAt] = [update.round, 0];
+    records = records.toSpliced(insertAt, 0, ...update.records);
+    records = round > 0 ? records.slice(0, MAX_RECORDS) : records.slice(-MAX_RECORDS);
+    insertAt += update.records.length;
+    if (update.lines) parts = [...parts, new Blob([update.lines])];
+    matches += update.records.length + update.lines.split("\n").length - 1;
+    const progress = earlier.progress ? continued(earlier.progress, update) : update;
+    yield { isRunning: update.end === null, records, parts, matches, progress };
+  }
+}
+
+function continued(earlier: ScanUpdate, update: ScanUpdate): ScanUpdate {
+  // A partition that never reported its offsets has no range to continue, and so stays unread.
+  const unread = earlier.failures.filter(
+    (failure) => !earlier.remaining.some((it) => it.partition === failure.partition),
+  );
+  return {
+    ...update,
+    total_offsets: earlier.total_offsets,
+    unstable_offsets: earlier.unstable_offsets,
+    undecoded_records: earlier.undecoded_records + update.undecoded_records,
+    failures: [...unread, ...update.failures],
+    end: update.end === "complete" && unread.length > 0 ? "incomplete" : update.end,
+  };
+}
+
+async function* updates(request: ScanRequest, signal: AbortSignal): AsyncGenerator<ScanUpdate> {
+  const response = await send("POST", "records/scan", request, signal);
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let partial = ""; ;) {
+    const chunk = await reader?.read().catch(() => null);
+    if (!chunk || chunk.done) throw new ApiError(0, "The connection was lost before the scan ended.");
+    const lines = chunk.value.split("\n");
+    lines[0] = partial + lines[0];
+    partial = lines.pop() ?? "";
+    for (const line of lines) {
+      const update = JSON.parse(line) as ScanUpdate;
+      yield update;
+      if (update.end) return;
+    }
+  }
+}

@@ -1,0 +1,29 @@
+import { Dialog } from "../ui/dialog";
+
+const EXAMPLES = {
+  "green tea": "This text is in the key, the value or a header.",
+  "key = order-7": "The key is exactly this.",
+  'value ~ "green tea"': "The value contains this text.",
+  "value.items.0.price >= 10": "A field of a JSON, Avro or Protobuf value.",
+  "header.source != web": "No header named source has this value.",
+  "value = null": "Tombstones. An absent field is also null.",
+  "key ~ eu- and value.total < 5": "Both conditions hold.",
+};
+
+/** Explains filters by example. */
+export function SyntaxDialog() {
+  return (
+    <Dialog title="Filter syntax" isWide>
+      <dl class="record-pairs">
+        {Object.entries(EXAMPLES).map(([filter, meaning]) => (
+          <div>
+            <dt>
+              <code>{filter}</code>
+            </dt>
+            <dd>{meaning}</dd>
+          </div>
+        ))}
+      </dl>
+    </Dialog>
+  );
+}

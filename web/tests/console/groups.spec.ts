@@ -1,0 +1,54 @@
+import { applyChange, clientOf, expect, follow, rowOf, test } from "../harness/console";
+
+test("a group shows one owner per partition, and its lag in records and time", async ({ page }) => {
+  await page.goto("groups");
+  await follow(page, "billing");
+  await expect(rowOf(page, /orders-\d/)).toHaveText(Array(3).fill(/billing-\d.*\d m?s/));
+  await expect(page.getByRole("figure", { name: "Time lag" }).locator("canvas")).toBeVisible();
+  await follow(page, "Members");
+  await expect(rowOf(page, /orders: \d$/)).toHaveCount(3);
+  await page.getByRole("button", { name: "Reset offsets" }).click();
+  await expect(page.getByRole("dialog")).toContainText("The group has 3 members. Stop its consumers first");
+});
+
+test("a stopped group is explained, replays its last ten minutes, and the reset is undone", async ({
+  page,
+  cluster,
+}) => {
+  const group = "eu/replay <b>";
+  const records = [30, 20, 8, 6, 4].map((age) =>
+    JSON.stringify({ value: `age ${age}`, timestamp: Date.now() - age * 60_000 }),
+  );
+  await cluster.ottla(["topic", "create", "replayed", "-p", "1"]);
+  await cluster.ottla(["produce", "replayed", "--json"], records.join("\n"));
+  await cluster.ottla(["group", "seek", group, "--create", "--offsets", "replayed-0=4", "--yes"]);
+  await page.goto("groups");
+  await follow(page, group);
+  await expect(page.getByText("The group has no members")).toBeVisible();
+  await expect(page.getByRole("link", { name: "See it in the simulator" })).toHaveAttribute("href", /consumer-crash/);
+  await follow(page, "Open the next record to consume");
+  await expect(page.getByRole("region", { name: "Value" })).toContainText("age 4");
+  await page.goBack();
+
+  await page.getByRole("button", { name: "Reset offsets" }).click();
+  await expect(rowOf(page, "replayed-0", "Preview").getByRole("cell")).toHaveText(["replayed-0", "4", "2", "2", "0"]);
+  await expect(page.getByRole("dialog")).toContainText(`ottla group seek '${group}'`);
+  await applyChange(page, "Reset offsets", group);
+  await expect(page.getByText("The group is 3 records")).toBeVisible();
+  await page.reload();
+  await page.getByRole("button", { name: "Undo reset" }).click();
+  await applyChange(page, "Restore offsets", group);
+  await expect(page.getByText("The group is 1 record ")).toBeVisible();
+});
+
+test("the timeline names the member that left and the duration of the rebalance", async ({ page, cluster }) => {
+  const consumer = clientOf(cluster).consumer({ groupId: "departing", maxWaitTimeInMs: 50 });
+  await consumer.subscribe({ topic: "orders" });
+  await new Promise((committed) => {
+    consumer.on(consumer.events.COMMIT_OFFSETS, committed);
+    void consumer.run({ eachMessage: () => Promise.resolve() });
+  });
+  await consumer.disconnect();
+  await page.goto("groups/departing/rebalances");
+  await expect(rowOf(page, "kafkajs-")).toHaveText([/A member left.*\d m?s/, /A member joined.*\d m?s/]);
+});
