@@ -25,6 +25,8 @@ export default defineConfig({
   projects: [
     { name: "checks", testMatch: "*.spec.ts" },
     { name: "speed", testMatch: "*.speed.ts" },
+    { name: "scale", testMatch: "*.scale.ts" },
+    { name: "kafka", testMatch: "*.kafka.ts" },
     { name: "site", testMatch: "*.site.ts" },
   ],
 });

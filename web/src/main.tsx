@@ -15,7 +15,11 @@ if (IS_SITE && !PAGES_WITHOUT_ENGINE.includes(route.page)) startWorker();
 const pages = import.meta.glob<ComponentType<PageProps>>("./pages/*/page.tsx", { import: "default" });
 
 async function load() {
-  const Page = await pages[`./pages/${route.page}/page.tsx`]?.();
+  // `MODE` is replaced at build time, which leaves the console's code out of the static site.
+  const Page: ComponentType<PageProps> | undefined =
+    import.meta.env.MODE !== "site" && route.page === "console"
+      ? (await import("./console/app")).default
+      : await pages[`./pages/${route.page}/page.tsx`]?.();
   if (!Page)
     return <ErrorPage text={["There is no page at this address.", "Choose a page from the navigation bar."]} />;
   return (

@@ -8,7 +8,7 @@ import { choose, open, waitForIdle, narration, entity } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test("a new node shows the landing page, which opens the configured sandbox", async ({ page }) => {
-  await open(page, "./");
+  await open(page, "topology");
   await expect(page.getByText("Your cluster is running. It has 1 broker and no topics yet.")).toBeVisible();
   for (const name of ["Metrics", "Health", "Readiness"]) {
     await expect(await page.request.get((await page.getByRole("link", { name }).getAttribute("href")) ?? "")).toBeOK();
@@ -33,7 +33,7 @@ test("a hidden page stops polling", async ({ page }) => {
   page.on("request", (request) => request.url().endsWith("api/v1/state") && polls++);
   await page.clock.install();
   await page.addInitScript(setHidden, true);
-  await open(page, "./");
+  await open(page, "topology");
   await page.clock.runFor(10_000);
   expect(polls).toBe(1);
   await page.evaluate(setHidden, false);
@@ -60,7 +60,7 @@ test.describe.serial("three nodes with a real client", () => {
     clients.push(admin);
   });
   test.afterAll(() => leave().finally(() => cluster.stop()));
-  test.beforeEach(({ page }) => open(page, cluster.url));
+  test.beforeEach(({ page }) => open(page, `${cluster.url}topology`));
 
   /**
    * Produces 12 records to the topic `orders`. The group `billing` commits all of them, and `analytics` commits five.

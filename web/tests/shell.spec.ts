@@ -23,7 +23,7 @@ test("every page works under a proxy prefix and makes no requests outside it", a
     "Sandbox",
     "Legend",
     "Guide",
-    "Live cluster",
+    "Console",
   ]) {
     const link = page.getByRole("banner").getByRole("link", { name, exact: true });
     await link.click();

@@ -27,7 +27,11 @@ export function Bar({ children }: { children?: ComponentChildren }) {
         ottla
       </a>
       <nav class="sections" aria-label="Sections">
-        {!IS_SITE && <PageLink page="live" href="./" name="Live cluster" />}
+        {!IS_SITE && (
+          <a href="./" aria-current={route.page === "console" || route.page === "live" || undefined}>
+            Console
+          </a>
+        )}
         <a href="explore" aria-current={isInSimulator || undefined}>
           Simulator
         </a>

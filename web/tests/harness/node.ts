@@ -1,13 +1,15 @@
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { freePorts } from "./ports";
 
 export const OTTLA = process.env.OTTLA_BINARY ?? "../target/debug/ottla";
 
-export interface Node {
+/** A running `ottla` process that serves the page. */
+export interface Server {
   /** The page's URL, with a trailing slash. */
   url: string;
   /** Writes a line to the process's standard input. */
@@ -16,19 +18,55 @@ export interface Node {
   stop(): Promise<void>;
 }
 
+export interface Node extends Server {
+  /** The Kafka address of the first node. */
+  bootstrap: string;
+  /** The directory with the files of `--secure`. */
+  secureDir: string;
+  /** Runs a client command, as the admin if the cluster is secured. Returns its output, and throws if it fails. */
+  ottla(args: string[], stdin?: string | Buffer): Promise<string>;
+}
+
 /** Runs `ottla start` with free ports and a temporary data directory. */
 export async function startNode(...args: string[]): Promise<Node> {
-  const data = mkdtempSync(join(tmpdir(), "ottla-web-"));
+  const dir = mkdtempSync(join(tmpdir(), "ottla-web-"));
   const port = await freePorts();
+  const [bootstrap, secureDir, isSecure] = [`localhost:${port}`, join(dir, "security"), args.includes("--secure")];
   const ports = ["--port", `${port}`, "--http-port", `${port + 3}`, "--registry-port", `${port + 6}`];
-  const child = spawn(OTTLA, ["start", "--data", data, ...ports, ...args]);
-  const exited = once(child, "exit").finally(() => rmSync(data, { recursive: true, force: true }));
+  if (!args.includes("--demo")) args.push("--data", dir);
+  if (isSecure) args.push("--secure-dir", secureDir);
+  const login = isSecure ? ["--config", join(secureDir, "client.properties")] : [];
+  const env = { ...process.env, OTTLA_REGISTRY: `${isSecure ? "https" : "http"}://localhost:${port + 6}` };
+  return {
+    ...(await serve(["start", ...ports, ...args], dir)),
+    bootstrap,
+    secureDir,
+    async ottla(args, stdin) {
+      const command = promisify(execFile)(OTTLA, [...args, "-b", bootstrap, ...login], { env });
+      command.child.stdin?.end(stdin);
+      return (await command).stdout;
+    },
+  };
+}
+
+/** Runs `ottla console` on a free port. */
+export async function startConsole(bootstrap: string, ...args: string[]): Promise<Server> {
+  const dir = mkdtempSync(join(tmpdir(), "ottla-web-"));
+  return serve(["console", "-b", bootstrap, "--listen", `127.0.0.1:${await freePorts()}`, ...args], dir);
+}
+
+/** Starts `ottla`, and waits for its URL. `dir` takes its temporary files, and is removed when it exits. */
+async function serve(args: string[], dir: string): Promise<Server> {
+  const child = spawn(OTTLA, args, { env: { ...process.env, TMPDIR: dir } });
+  const exited = once(child, "exit").finally(() => rmSync(dir, { recursive: true, force: true }));
   const origin = await new Promise<string>((resolve, reject) => {
     let output = "";
+    let address: string | undefined;
     const read = (chunk: Buffer) => {
+      if (address) return;
       output += chunk;
-      const address = /http:\/\/[\w.]+:\d+(?=\D)/.exec(output);
-      if (address) resolve(address[0]);
+      address = /https?:\/\/[\w.]+:\d+(?=\D)/.exec(output)?.[0];
+      if (address) resolve(address);
     };
     child.stdout.on("data", read);
     child.stderr.on("data", read);

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 // Test nodes listen below the ephemeral port range, because the kernel could give a stopped node's ephemeral port to
 // another socket before the node restarts. The Rust tests use the ports from 10000 to 18999, and the conformance tests
 // use the ports from 20000 upward.
-const FIRST_PORT = 19_100;
+const FIRST_PORT = Number(process.env.OTTLA_TEST_FIRST_PORT ?? 19_100);
 const PORTS_PER_WORKER = 108;
 /** The number of ports that three nodes need: one each for Kafka, HTTP and the schema registry. */
 const BLOCK_SIZE = 9;

@@ -11,12 +11,12 @@ export async function startProxy(target: string, prefix: string) {
     if (!url.startsWith(prefix)) strays.push(url);
     return `/${url.slice(prefix.length)}`;
   };
-  const server = createServer(({ url, headers }, response) => {
-    request({ host, port, path: inner(url), headers }, (upstreamResponse) =>
+  const server = createServer((incoming, response) => {
+    const { method, url, headers } = incoming;
+    const upstream = request({ host, port, method, path: inner(url), headers }, (upstreamResponse) =>
       upstreamResponse.pipe(response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers)),
-    )
-      .on("error", () => response.destroy())
-      .end();
+    ).on("error", () => response.destroy());
+    incoming.pipe(upstream);
   });
   server.on("upgrade", ({ url, headers }, socket) => {
     const upstream = connect(Number(port), host);

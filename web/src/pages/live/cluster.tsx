@@ -34,7 +34,7 @@ export function LiveCluster({ live, health, loss }: { live: Live; health: Health
   return (
     <div class={loss ? "live stale" : "live"}>
       <Layout
-        title="Live cluster"
+        title="Topology"
         text={loss ? ["Your cluster is unreachable.", "This is its last known state."] : health.text}
         selected={selected}
         notice={loss && <FeedLost loss={loss} />}

@@ -16,7 +16,7 @@ if (!IS_SITE) void feed.run();
  * section.
  */
 export default function Page() {
-  useTitle(IS_SITE ? "Watch a Kafka cluster work" : "Live cluster");
+  useTitle(IS_SITE ? "Watch a Kafka cluster work" : "Topology");
   const [live, loss] = [feed.live.value, feed.loss.value];
   const health = live && assessHealth(live);
   if (live && health && (live.state.topics.length > 0 || !health.isHealthy)) {

@@ -1,0 +1,81 @@
+// Requests to the console's JSON API. `schema.ts` is generated from the API's OpenAPI description by `npm run types`.
+
+import { capitalize, messageOf } from "../../text/format";
+import type { paths } from "./schema";
+
+/** A failed request. `status` is the HTTP status, or 0 if there was no response. */
+export class ApiError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+
+  /** Converts a thrown value. */
+  static from(thrown: unknown): ApiError {
+    return thrown instanceof ApiError ? thrown : new ApiError(0, sentence(messageOf(thrown)));
+  }
+
+  /** Whether the cluster lacks the feature, such as an authorizer or a schema registry. */
+  get isUnsupported(): boolean {
+    return this.status === 501;
+  }
+
+  /** Whether the same request may succeed later. */
+  get isTransient(): boolean {
+    return this.status === 0 || this.status === 429 || (this.status >= 500 && !this.isUnsupported);
+  }
+}
+
+/** A list. `warnings` name what it lacks, such as the data of a broker that is down. */
+export interface List<Item> {
+  items: Item[];
+  warnings: string[];
+}
+
+/** The body of a POST request to `Path`, according to the OpenAPI description. */
+export type Body<Path extends keyof paths> = paths[Path] extends {
+  post: { requestBody: { content: { "application/json": infer Json } } };
+}
+  ? Json
+  : never;
+
+/** Sends a request to `api/v1/console/<path>`, and returns its JSON response. Throws an `ApiError` if it fails. */
+export async function request<T>(...args: Parameters<typeof send>): Promise<T> {
+  return (await send(...args)).json() as Promise<T>;
+}
+
+/** Like `request`, but leaves the body of a successful response unread, for streaming. */
+export async function send(method: "GET" | "POST", path: string, body?: unknown, signal?: AbortSignal) {
+  const target = new URL(`api/v1/console/${path}`, document.baseURI);
+  // `fetch` rejects credentials in a URL. The browser already has them if the page was opened with them.
+  target.username = target.password = "";
+  // Another origin cannot set a custom header, so this one protects against cross-site request forgery.
+  const headers = { "Content-Type": "application/json", "X-Ottla-Console": "1" };
+  const response = await fetch(target, {
+    method,
+    headers,
+    signal,
+    cache: "no-store",
+    body: JSON.stringify(body),
+  }).catch(() => Promise.reject(new ApiError(0, "Connection lost. The server is not responding.")));
+  if (!response.ok) throw new ApiError(response.status, await errorMessage(response));
+  return response;
+}
+
+/** Turns a message from the API into a sentence. A leading name, such as `retention.ms`, keeps its case. */
+export function sentence(message: string): string {
+  const text = /^[a-z]+ /.test(message) ? capitalize(message.trim()) : message.trim();
+  return /[.?!]$/.test(text) ? text : `${text}.`;
+}
+
+async function errorMessage(response: Response): Promise<string> {
+  const type = response.headers.get("Content-Type") ?? "";
+  if (type.startsWith("text/plain")) return sentence(await response.text());
+  if (type.startsWith("application/json")) {
+    const { error } = (await response.json()) as { error?: { message?: string; hints?: string[] } };
+    if (error?.message) return [error.message, ...(error.hints ?? [])].map(sentence).join(" ");
+  }
+  return `The server returned HTTP status ${response.status}.`;
+}

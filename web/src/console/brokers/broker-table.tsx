@@ -1,0 +1,53 @@
+import { capitalize } from "../../text/format";
+import type { BrokerSummary } from "../api/schema";
+import { bytes } from "../format";
+import { url } from "../router";
+import { numberColumn, textColumn } from "../ui/columns";
+import { Name } from "../ui/name";
+import { Meter, Status } from "../ui/status";
+import { Table, type Column } from "../ui/table";
+
+/** From this fraction of the space available to its logs, a broker's disk is marked as nearly full. */
+const NEARLY_FULL = 0.9;
+
+const COLUMNS: Column<BrokerSummary>[] = [
+  {
+    name: "Broker",
+    width: 110,
+    cell: ({ id }) => <Name name={`Broker ${id}`} href={url`brokers/${id}`} />,
+    sortBy: ({ id }) => id,
+  },
+  { name: "Status", width: 140, cell: (broker) => <BrokerStatus {...broker} />, sortBy: ({ state }) => state },
+  textColumn("Address", undefined, ({ address }) => address),
+  textColumn("Rack", 90, ({ rack }) => rack),
+  numberColumn("Leaders", 90, ({ leaders }) => leaders),
+  numberColumn("Replicas", 92, ({ replicas }) => replicas),
+  numberColumn("Log size", 100, ({ size_bytes }) => size_bytes, bytes),
+  {
+    name: "Disk",
+    width: 230,
+    hint: "The bar shows the logs' share of the space available to them.",
+    cell: (broker) => <Disk {...broker} />,
+    sortBy: ({ free_bytes }) => free_bytes,
+  },
+];
+
+/** The brokers with their state, load and disk use. */
+export function BrokerTable({ brokers }: { brokers: BrokerSummary[] }) {
+  return <Table name="Brokers" rows={brokers} rowKey={({ id }) => id} columns={COLUMNS} />;
+}
+
+function BrokerStatus({ state, offline_log_dirs }: BrokerSummary) {
+  if (state !== "up") return <Status tone="bad">{capitalize(state)}</Status>;
+  return offline_log_dirs.length > 0 ? <Status tone="bad">Disk failed</Status> : <Status tone="ok">Up</Status>;
+}
+
+function Disk({ size_bytes, free_bytes }: BrokerSummary) {
+  if (size_bytes === null || free_bytes === null) return <>—</>;
+  const fraction = size_bytes / (size_bytes + free_bytes);
+  return (
+    <Meter fraction={fraction} isBad={fraction >= NEARLY_FULL}>
+      {bytes(free_bytes)} free
+    </Meter>
+  );
+}

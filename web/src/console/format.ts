@@ -1,0 +1,53 @@
+// Formats the measurements of a real cluster. Each function shows an unknown value as a dash, never as zero.
+
+import { number } from "../text/format";
+
+type Measured = number | null | undefined;
+
+const UNKNOWN = "—";
+const COMPACT = new Intl.NumberFormat("en-US", { notation: "compact", maximumFractionDigits: 1 });
+const BYTE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
+const TIME_UNITS_MS = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 });
+
+/** Formats an integer exactly, including a 64-bit one that the API sends as a string: `9,007,199,254,740,993`. */
+export const integer = (value: Measured | string | bigint) =>
+  value == null ? UNKNOWN : String(value).replace(/\B(?=(\d{3})+$)/g, ",");
+
+/** Formats a number in a few characters: `12.4K`. */
+export const compact = (value: Measured) => (value == null ? UNKNOWN : COMPACT.format(value));
+
+/** Formats a size: `212 B`, `1.5 GiB`. */
+export function bytes(value: Measured): string {
+  if (value == null) return UNKNOWN;
+  const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), BYTE_UNITS.length - 1);
+  return `${number(value / 1024 ** power)} ${BYTE_UNITS[power]}`;
+}
+
+/** Formats a duration in its largest unit: `250 ms`, `42 s`, `1.5 h`, `7 d`. */
+export function timeSpan(ms: Measured): string {
+  if (ms == null) return UNKNOWN;
+  const [unit, unit_ms] = TIME_UNITS_MS.find(([, unit_ms]) => ms >= unit_ms) ?? ["ms", 1];
+  const value = ms / unit_ms;
+  return `${number(value < 10 ? value : Math.round(value))} ${unit}`;
+}
+
+/** Formats the age of a Unix timestamp: `42 s ago`. */
+export function ago(time_ms: Measured): string {
+  if (time_ms == null) return UNKNOWN;
+  const age_ms = Date.now() - time_ms;
+  return age_ms < 1000 ? "just now" : `${timeSpan(age_ms - (age_ms % 1000))} ago`;
+}
+
+/** Formats a Unix timestamp in local time: `2026-03-01 12:03:11.204`. One outside the calendar stays a number. */
+export function dateTime(time_ms: Measured, precision: "s" | "ms" = "s"): string {
+  if (time_ms == null) return UNKNOWN;
+  const local = new Date(time_ms - new Date(time_ms).getTimezoneOffset() * 60_000);
+  if (Number.isNaN(local.getTime())) return String(time_ms);
+  return local
+    .toISOString()
+    .replace("T", " ")
+    .slice(0, precision === "ms" ? -1 : -5);
+}
+
+/** Formats a fraction of one: `42%`. */
+export const percent = (fraction: Measured) => (fraction == null ? UNKNOWN : `${Math.round(fraction * 100)}%`);

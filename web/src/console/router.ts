@@ -1,0 +1,67 @@
+// Client-side navigation. The URL holds the page, its filters and its sort order, so links, reload and Back work.
+
+import { computed, signal } from "@preact/signals";
+import { parseRoute } from "../shell/route";
+
+const BASE = new URL(document.baseURI);
+const address = signal(new URL(location.href));
+const relativePath = computed(() => address.value.pathname.slice(BASE.pathname.length));
+
+/** The decoded segments of the current path, relative to `<base>`. */
+export const segments = computed(() => relativePath.value.split("/").filter(Boolean).map(decode));
+
+/** Query parameters. Absent and empty values are left out of a URL. */
+export type Query = Record<string, string | number | boolean | null | undefined>;
+
+/** A template tag that percent-encodes each value: url`groups/${id}`. For both page links and API paths. */
+export const url = (parts: TemplateStringsArray, ...values: (string | number | bigint)[]) =>
+  String.raw(parts, ...values.map((value) => encodeURIComponent(String(value))));
+
+/** Returns `path` with the given query parameters set or removed. Its other parameters are kept. */
+export function withQuery(path: string, query: Query): string {
+  const [pathname = "", ...search] = path.split("?");
+  const parameters = new URLSearchParams(search.join("?"));
+  for (const [name, value] of Object.entries(query)) {
+    if (value == null || value === "") parameters.delete(name);
+    else parameters.set(name, String(value));
+  }
+  return parameters.size > 0 ? `${pathname}?${parameters}` : pathname;
+}
+
+/** Returns a query parameter, or "" if it is absent. A component that calls this renders again when the URL changes. */
+export const queryParam = (name: string) => address.value.searchParams.get(name) ?? "";
+
+/** Changes query parameters of the current history entry. */
+export const setQuery = (query: Query) => navigate(withQuery(location.pathname + location.search, query), "replace");
+
+/** Opens a console page without reloading the document. `href` is relative to `<base>`. */
+export function navigate(href: string, entry: "push" | "replace" = "push") {
+  const target = new URL(href, BASE);
+  history[entry === "push" && target.href !== location.href ? "pushState" : "replaceState"](null, "", target);
+  address.value = target;
+}
+
+/** Handles Back, Forward and clicks on links to console pages for the lifetime of the document. */
+export function startRouter() {
+  // The server sends a relative base, which would be wrong after navigating to a path of a different depth.
+  document.querySelector("base")?.setAttribute("href", BASE.href);
+  addEventListener("popstate", () => (address.value = new URL(location.href)));
+  addEventListener("click", (event) => {
+    const link = event.target instanceof Element ? event.target.closest("a") : null;
+    const isModified = event.metaKey || event.ctrlKey || event.shiftKey || event.altKey;
+    if (!link || isModified || event.defaultPrevented || link.target || link.hasAttribute("download")) return;
+    if (!link.href.startsWith(BASE.href)) return;
+    if (parseRoute(link.pathname.slice(BASE.pathname.length)).page !== "console") return;
+    event.preventDefault();
+    navigate(link.href);
+  });
+}
+
+/** A hand-typed segment such as `100%` is not valid percent-encoding, and is taken literally. */
+function decode(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    return segment;
+  }
+}

@@ -1,0 +1,19 @@
+import { NotFound, Page, Tabs } from "../ui/page";
+import { Acls } from "./acls";
+import { Denials } from "./denials";
+import { Users } from "./users";
+
+const TABS = { "": "Users", acls: "ACLs", denials: "Recent denials" };
+
+/** Serves `security/<tab>`. */
+export default function SecurityPage({ path: [tab = ""] }: { path: string[] }) {
+  return (
+    <Page title="Users and ACLs">
+      <Tabs base="security" tabs={TABS} current={tab} />
+      {tab === "" && <Users />}
+      {tab === "acls" && <Acls />}
+      {tab === "denials" && <Denials />}
+      {!Object.hasOwn(TABS, tab) && <NotFound />}
+    </Page>
+  );
+}

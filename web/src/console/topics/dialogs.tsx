@@ -1,0 +1,123 @@
+import { useState } from "preact/hooks";
+import { count } from "../../text/format";
+import type { Body } from "../api/client";
+import type { CreatedTopic, Topic } from "../api/schema";
+import { bytes } from "../format";
+import { navigate } from "../router";
+import { ChangeDialog } from "../ui/change";
+import { SelectField, TextField } from "../ui/fields";
+import { Problem } from "../ui/status";
+
+const DEFAULT = "Broker default";
+
+/** Creates a topic. The broker chooses the value of each empty field. */
+export function CreateTopic() {
+  const [name, setName] = useState("");
+  const [partitions, setPartitions] = useState("");
+  const [replicas, setReplicas] = useState("");
+  const [retention, setRetention] = useState("");
+  const [policy, setPolicy] = useState("");
+  const body: Body<"/topics/create"> = {
+    name: name.trim(),
+    partitions: partitions ? Number(partitions) : undefined,
+    replication_factor: replicas ? Number(replicas) : undefined,
+    configs: { ...(retention && { "retention.ms": retention }), ...(policy && { "cleanup.policy": policy }) },
+  };
+  return (
+    <ChangeDialog<CreatedTopic>
+      title="Create a topic"
+      action="Create"
+      path="topics/create"
+      body={body.name ? body : null}
+      preview={({ partitions, replication_factor }) =>
+        partitions !== null && (
+          <p>
+            The topic will have {count(partitions, "partition")} and replication factor {replication_factor}.
+          </p>
+        )
+      }
+      done={() => `Created the topic ${body.name}.`}
+    >
+      <TextField label="Name" value={name} onChange={setName} />
+      <div class="field-row">
+        <TextField
+          label="Partitions"
+          type="number"
+          min={1}
+          placeholder={DEFAULT}
+          value={partitions}
+          onChange={setPartitions}
+        />
+        <TextField
+          label="Replication factor"
+          type="number"
+          min={1}
+          placeholder={DEFAULT}
+          value={replicas}
+          onChange={setReplicas}
+        />
+      </div>
+      <div class="field-row">
+        <TextField
+          label="Retention"
+          hint="Such as 12h or 7d, or -1 for no limit"
+          placeholder={DEFAULT}
+          value={retention}
+          onChange={setRetention}
+        />
+        <SelectField<string>
+          label="Cleanup policy"
+          options={[["", DEFAULT], "delete", "compact", "compact,delete"]}
+          value={policy}
+          onChange={setPolicy}
+        />
+      </div>
+    </ChangeDialog>
+  );
+}
+
+/** Raises a topic's partition count from `current`. */
+export function AddPartitions({ name, current }: { name: string; current: number }) {
+  const [total, setTotal] = useState(String(current + 1));
+  return (
+    <ChangeDialog
+      title="Add partitions"
+      action="Add partitions"
+      path="topics/add-partitions"
+      body={total ? ({ name, total: Number(total) } satisfies Body<"/topics/add-partitions">) : null}
+      done={() => `The topic ${name} now has ${total} partitions.`}
+    >
+      <TextField
+        label="Total partitions"
+        hint={`The topic has ${current} now.`}
+        type="number"
+        min={current + 1}
+        value={total}
+        onChange={setTotal}
+      />
+      <Problem scenario="add-partitions">
+        Partitions cannot be removed. Keys will map to other partitions, so records with the same key can be processed
+        out of order.
+      </Problem>
+    </ChangeDialog>
+  );
+}
+
+/** Deletes a topic, and returns to the list. */
+export function DeleteTopic({ topic: { name, partition_count, size_bytes } }: { topic: Topic }) {
+  return (
+    <ChangeDialog
+      title="Delete the topic"
+      action="Delete"
+      path="topics/delete"
+      body={{ name } satisfies Body<"/topics/delete">}
+      done={() => `Deleted the topic ${name}.`}
+      onApplied={() => navigate("topics")}
+    >
+      <p>
+        This deletes {count(partition_count, "partition")} and all records{size_bytes ? ` (${bytes(size_bytes)})` : ""}.
+        It cannot be undone.
+      </p>
+    </ChangeDialog>
+  );
+}

@@ -1,0 +1,30 @@
+import { useSession } from "../api/session";
+import { ChangeButton } from "../ui/change";
+import { Command } from "../ui/command";
+import { Empty } from "../ui/page";
+import { CreateTopic } from "./dialogs";
+
+/** The first steps in a cluster without topics. */
+export function NoTopics() {
+  const { bootstrap, principal } = useSession();
+  return (
+    <Empty title={principal ? `No topics that ${principal} may describe` : "No topics yet"}>
+      <p>A topic is a named log of records. Create one here, or produce a first record from a terminal.</p>
+      <Command text={`ottla produce orders hi --create -b ${bootstrap}${principal ? " --profile PROFILE" : ""}`} />
+      <ChangeButton appearance="primary" dialog={<CreateTopic />}>
+        Create topic
+      </ChangeButton>
+      <p>
+        New to Kafka?{" "}
+        <a class="link" href="explore/walkthrough">
+          Start with the walkthrough
+        </a>
+        , or{" "}
+        <a class="link" href="explore">
+          break a simulated cluster
+        </a>
+        .
+      </p>
+    </Empty>
+  );
+}

@@ -1,0 +1,72 @@
+import { count, number } from "../../text/format";
+import type { Partition, Topic } from "../api/schema";
+import { bytes, integer } from "../format";
+import { numberColumn } from "../ui/columns";
+import { Stats } from "../ui/page";
+import { Meter, Problem } from "../ui/status";
+import { Table } from "../ui/table";
+import { REPLICATION_COLUMNS } from "./replication";
+
+/** Skew is reported as a problem from this ratio, but not in a topic so small that chance explains it. */
+const HOT_PARTITION = { skew: 1.8, records: 1000 };
+
+/** A topic's partitions: their replicas, offsets and share of the records. */
+export function Partitions({ topic }: { topic: Topic }) {
+  const { partitions, skew } = topic;
+  const most = partitions.reduce((most, { records }) => Math.max(most, Number(records)), 0);
+  const isSkewed = skew !== null && skew >= HOT_PARTITION.skew && most >= HOT_PARTITION.records;
+  return (
+    <>
+      <Stats
+        items={[
+          { name: "Partitions", value: number(topic.partition_count) },
+          { name: "Replication factor", value: number(topic.replication_factor) },
+          { name: "Records", value: integer(topic.records) },
+          { name: "Size", value: bytes(topic.size_bytes) },
+          {
+            name: "Skew",
+            value: skew === null ? "—" : `${skew.toFixed(2)}×`,
+            note: "largest ÷ mean",
+            isBad: isSkewed,
+          },
+        ]}
+      />
+      {topic.offline_partitions > 0 && (
+        <Problem scenario="unclean-election">
+          {count(topic.offline_partitions, "partition has", "partitions have")} no leader, and cannot be read or
+          written.
+        </Problem>
+      )}
+      {topic.under_replicated_partitions > 0 && (
+        <Problem scenario="broker-crash">
+          {count(topic.under_replicated_partitions, "partition has", "partitions have")} a replica that is out of sync.
+        </Problem>
+      )}
+      {isSkewed && (
+        <Problem scenario="hot-partition">
+          Partition {partitions.find(({ records }) => Number(records) === most)?.partition} has {number(skew)} times the
+          mean number of records. A frequent key or recently added partitions can cause this.
+        </Problem>
+      )}
+      <Table<Partition>
+        name="Partitions"
+        rows={partitions}
+        rowKey={({ partition }) => partition}
+        sort="Partition"
+        sortParam="sort"
+        columns={[
+          ...REPLICATION_COLUMNS,
+          { name: "Start offset", width: 124, isNumeric: true, cell: (row) => integer(row.log_start_offset) },
+          { name: "High watermark", width: 128, isNumeric: true, cell: (row) => integer(row.high_watermark) },
+          numberColumn("Size", 94, (row) => row.size_bytes, bytes),
+          {
+            name: "Records",
+            hint: "The number of offsets. Compacted records and transaction markers count too.",
+            cell: ({ records }) => <Meter fraction={Number(records) / most}>{integer(records)}</Meter>,
+            sortBy: ({ records }) => (records === null ? null : Number(records)),
+          },
+        ]}
+      />
+    </>
+  );
+}

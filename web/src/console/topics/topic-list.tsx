@@ -1,0 +1,92 @@
+import { count, number } from "../../text/format";
+import type { List } from "../api/client";
+import type { Throughput, TopicRow } from "../api/schema";
+import { useApi } from "../api/use-api";
+import { bytes, compact } from "../format";
+import { queryParam, url } from "../router";
+import { ChangeButton } from "../ui/change";
+import { nameColumn, numberColumn } from "../ui/columns";
+import { QueryCheckbox, Search, searched } from "../ui/fields";
+import { Loaded } from "../ui/loaded";
+import { Page } from "../ui/page";
+import { Table } from "../ui/table";
+import { CreateTopic } from "./dialogs";
+import { NoTopics } from "./no-topics";
+import { TopicStatus } from "./replication";
+
+const POLL_MS = 5000;
+
+/** All topics that the user may describe. */
+export function TopicList() {
+  const topics = useApi<List<TopicRow>>("topics", POLL_MS);
+  const create = (
+    <ChangeButton appearance="primary" dialog={<CreateTopic />}>
+      Create topic
+    </ChangeButton>
+  );
+  return (
+    <Page title="Topics" actions={topics.data?.items.length !== 0 && create}>
+      <Loaded resource={topics}>
+        {({ items }) => (items.length > 0 ? <TopicTable topics={items} /> : <NoTopics />)}
+      </Loaded>
+    </Page>
+  );
+}
+
+function TopicTable({ topics }: { topics: TopicRow[] }) {
+  const rateOf = useRates();
+  const [showsInternal, hidesHealthy] = [queryParam("internal"), queryParam("unhealthy")];
+  const rows = searched(topics, ({ name }) => name).filter(
+    (topic) => (showsInternal || !topic.is_internal) && (!hidesHealthy || severity(topic) > 0),
+  );
+  return (
+    <>
+      <div class="toolbar">
+        <Search label="Search topics" />
+        <QueryCheckbox label="Show internal" param="internal" />
+        <QueryCheckbox label="Only with problems" param="unhealthy" />
+        <span class="actions">
+          {rows.length < topics.length && `${number(rows.length)} of `}
+          {count(topics.length, "topic")}
+        </span>
+      </div>
+      <Table<TopicRow>
+        name="Topics"
+        rows={rows}
+        rowKey={({ name }) => name}
+        sort="Name"
+        sortParam="sort"
+        empty="No topic matches the filters."
+        columns={[
+          nameColumn(
+            "Name",
+            ({ name }) => name,
+            (name) => url`topics/${name}`,
+          ),
+          {
+            name: "Status",
+            width: 190,
+            cell: (topic) => <TopicStatus {...topic} />,
+            sortBy: (topic) => -severity(topic),
+          },
+          numberColumn("Partitions", 104, (topic) => topic.partition_count),
+          numberColumn("Replicas", 96, (topic) => topic.replication_factor),
+          numberColumn("Records/s", 104, ({ name, is_internal }) => (is_internal ? null : rateOf(name)), compact),
+          numberColumn("Size", 110, (topic) => topic.size_bytes, bytes),
+        ]}
+      />
+    </>
+  );
+}
+
+/** The API lists only active topics. The others have a rate of zero, provided that the measurement is complete. */
+function useRates(): (topic: string) => number | null {
+  const { data, error } = useApi<Throughput>("throughput", POLL_MS);
+  if (!data || error) return () => null;
+  const rates = new Map(data.topics.map((topic) => [topic.name, topic.records_per_second]));
+  const isComplete = data.warnings.length === 0 && data.samples.at(-1)?.records_per_second != null;
+  return (topic) => rates.get(topic) ?? (isComplete ? 0 : null);
+}
+
+const severity = (topic: TopicRow) =>
+  topic.offline_partitions > 0 ? 2 : topic.under_replicated_partitions > 0 ? 1 : 0;

@@ -1,0 +1,50 @@
+import type { Topic } from "../api/schema";
+import { useApi } from "../api/use-api";
+import { ConfigTable } from "../configs/config-table";
+import { LagTable } from "../groups/lag-table";
+import { url } from "../router";
+import { ChangeButton } from "../ui/change";
+import { lazy } from "../ui/lazy";
+import { Loaded } from "../ui/loaded";
+import { NotFound, Page, Tabs } from "../ui/page";
+import { AddPartitions, DeleteTopic } from "./dialogs";
+import { Partitions } from "./partitions";
+import { TopicStatus } from "./replication";
+
+const TABS = { records: "Records", partitions: "Partitions", consumers: "Consumers", config: "Configuration" };
+const Records = lazy(() => import("../records/page"));
+
+/** One topic. `path` has the segments after the tab. */
+export function TopicPage({ name, tab, path }: { name: string; tab: string; path: string[] }) {
+  const topic = useApi<Topic>(url`topic?name=${name}`);
+  const { data, error } = topic;
+  const actions = data && (
+    <>
+      <ChangeButton dialog={<AddPartitions name={name} current={data.partition_count} />}>Add partitions</ChangeButton>
+      <ChangeButton appearance="danger" dialog={<DeleteTopic topic={data} />}>
+        Delete topic
+      </ChangeButton>
+    </>
+  );
+  return (
+    <Page
+      title={name}
+      parent={{ name: "Topics", href: "topics" }}
+      status={data && !error && <TopicStatus {...data} />}
+      actions={actions}
+    >
+      {error && !error.isTransient ? (
+        <Loaded resource={topic} />
+      ) : (
+        <>
+          <Tabs base={url`topics/${name}`} tabs={TABS} current={tab} />
+          {tab === "records" && <Records topic={name} path={path} />}
+          {tab === "partitions" && <Loaded resource={topic}>{(data) => <Partitions topic={data} />}</Loaded>}
+          {tab === "consumers" && <LagTable topic={name} />}
+          {tab === "config" && <ConfigTable kind="topic" name={name} />}
+          {!Object.hasOwn(TABS, tab) && <NotFound />}
+        </>
+      )}
+    </Page>
+  );
+}

@@ -1,0 +1,167 @@
+// Every change to the cluster goes through `ChangeDialog`, which previews it with a dry run before it can be applied.
+
+import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { ApiError, request } from "../api/client";
+import { useSession } from "../api/session";
+import { refresh } from "../api/use-api";
+import { withQuery } from "../router";
+import { Command } from "./command";
+import { Dialog, closeDialog, openDialog } from "./dialog";
+import { TextField } from "./fields";
+import { ErrorMessage } from "./status";
+import { toast } from "./toast";
+
+/** The pause in typing after which the dry run starts. */
+const DEBOUNCE_MS = 250;
+
+interface ChangeResponse<Result> {
+  command: string;
+  /** The name that the user must type, if the change is destructive. */
+  confirm: string | null;
+  result: Result;
+}
+
+interface ChangeDialogProps<Result> {
+  title: string;
+  /** The label of the button that applies the change. */
+  action: string;
+  path: string;
+  /** The request, or null while the form is incomplete. */
+  body: object | null;
+  /** Shows the result of the dry run. */
+  preview?(result: Result): ComponentChildren;
+  /** Returns the sentence that confirms the applied change. */
+  done(result: Result): string;
+  onApplied?(result: Result): void;
+  /** Says why a confirmation is needed, if the rest of the dialog does not. */
+  risk?: string;
+  isWide?: boolean;
+  /** The form's fields and explanations. */
+  children?: ComponentChildren;
+}
+
+/** A form with the effect of its change, the equivalent command and, if the server asks for it, a confirmation. */
+export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
+  const { title, action, path, body, preview, isWide, children } = props;
+  const dryRun = useDryRun<Result>(path, body);
+  const [typed, setTyped] = useState("");
+  const [isApplying, setApplying] = useState(false);
+  const [failure, setFailure] = useState<string | null>(null);
+  const confirm = dryRun.response?.confirm ?? null;
+  const isReady = dryRun.isCurrent && dryRun.response && (confirm === null || typed === confirm) && !isApplying;
+  useEffect(() => setFailure(null), [dryRun.isCurrent]);
+
+  const apply = async (event: Event) => {
+    event.preventDefault();
+    if (!isReady) return;
+    setApplying(true);
+    try {
+      const { result } = await request<ChangeResponse<Result>>("POST", withQuery(path, { confirm }), body);
+      closeDialog();
+      toast(props.done(result));
+      props.onApplied?.(result);
+    } catch (thrown) {
+      const { message, isTransient } = ApiError.from(thrown);
+      setFailure(isTransient ? `${message} The change may have been applied. Check before you retry.` : message);
+    }
+    setApplying(false);
+    refresh();
+  };
+
+  return (
+    <Dialog title={title} isWide={isWide} isLocked={isApplying}>
+      <form class="form" onSubmit={apply} aria-busy={isApplying || (body !== null && !dryRun.isCurrent)}>
+        {children}
+        {dryRun.response && (
+          <>
+            {preview?.(dryRun.response.result)}
+            <div class="labeled">
+              <span>Equivalent command</span>
+              <Command text={dryRun.response.command} />
+            </div>
+          </>
+        )}
+        {confirm !== null && (
+          <TextField
+            label={
+              <>
+                Type <code>{confirm}</code> to confirm
+              </>
+            }
+            hint={props.risk}
+            value={typed}
+            onChange={setTyped}
+          />
+        )}
+        {dryRun.error && (
+          <ErrorMessage>
+            {dryRun.error.message}{" "}
+            <button type="button" class="link" onClick={dryRun.retry}>
+              Check again
+            </button>
+          </ErrorMessage>
+        )}
+        {failure && <ErrorMessage>{failure}</ErrorMessage>}
+        <footer>
+          <button type="button" class="button" disabled={isApplying} onClick={closeDialog}>
+            Cancel
+          </button>
+          <button class={confirm === null ? "button primary" : "button primary danger"} disabled={!isReady}>
+            {action}
+          </button>
+        </footer>
+      </form>
+    </Dialog>
+  );
+}
+
+interface ChangeButtonProps {
+  dialog: ComponentChildren;
+  /** Any of `primary`, `danger` and `small`. */
+  appearance?: string;
+  /** The accessible name, if the text alone does not say what is changed. */
+  label?: string;
+  children: ComponentChildren;
+}
+
+/** Opens a `ChangeDialog`. In a read-only console it is disabled, and its tooltip gives the reason. */
+export function ChangeButton({ dialog, appearance = "", label, children }: ChangeButtonProps) {
+  const { can_change, restriction } = useSession();
+  return (
+    <button
+      type="button"
+      class={`button ${appearance}`}
+      aria-label={label}
+      disabled={!can_change}
+      title={can_change ? undefined : (restriction ?? undefined)}
+      onClick={() => openDialog(dialog)}
+    >
+      {children}
+    </button>
+  );
+}
+
+/** Keeps the previous outcome while the next dry run is pending, so that the dialog does not flicker during typing. */
+function useDryRun<Result>(path: string, body: object | null) {
+  const [attempt, setAttempt] = useState(0);
+  const key = JSON.stringify([path, body, attempt]);
+  const [outcome, setOutcome] = useState<{ key?: string; response?: ChangeResponse<Result>; error?: ApiError }>({});
+  useEffect(() => {
+    if (body === null) return setOutcome({});
+    const superseded = new AbortController();
+    const timer = setTimeout(async () => {
+      const target = withQuery(path, { dry_run: true });
+      const next = await request<ChangeResponse<Result>>("POST", target, body, superseded.signal).then(
+        (response) => ({ key, response }),
+        (thrown) => ({ key, error: ApiError.from(thrown) }),
+      );
+      if (!superseded.signal.aborted) setOutcome(next);
+    }, DEBOUNCE_MS);
+    return () => {
+      clearTimeout(timer);
+      superseded.abort();
+    };
+  }, [key]);
+  return { ...outcome, isCurrent: outcome.key === key, retry: () => setAttempt(attempt + 1) };
+}

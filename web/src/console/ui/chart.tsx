@@ -1,0 +1,61 @@
+import { useEffect, useRef, useState } from "preact/hooks";
+import type uPlot from "uplot";
+import { isDark } from "../../shell/preferences";
+import { compact, dateTime } from "../format";
+
+/** One line of a `Chart`. A null value is a gap. */
+export interface Series {
+  name: string;
+  values: (number | null)[];
+}
+
+export interface ChartProps {
+  title: string;
+  /** Ascending Unix timestamps, one for each value of a series. */
+  times_ms: number[];
+  /** One or two series. The second is dashed. */
+  series: Series[];
+  format?(value: number): string;
+  /** Places the ticks at powers of two, which are round numbers of KiB and MiB. */
+  isBinary?: boolean;
+}
+
+/** A time series chart. Its legend shows the values under the pointer, or else the latest ones. */
+export function Chart(props: ChartProps) {
+  const { title, times_ms, series, format = compact } = props;
+  const box = useRef<HTMLDivElement>(null);
+  const [plot, setPlot] = useState<uPlot | null>(null);
+  const [hovered, setHovered] = useState<number | null>(null);
+  const [hasFailed, setFailed] = useState(false);
+  const hasLine = times_ms.length > 1;
+  useEffect(() => {
+    if (!hasLine) return;
+    // The chart library is larger than the rest of the page, so the page does not wait for it.
+    const created = import("./plot").then(
+      ({ createPlot }) => box.current && createPlot(box.current, { ...props, format }, setHovered),
+      () => (setFailed(true), null),
+    );
+    void created.then(setPlot);
+    return () => void created.then((plot) => plot?.destroy());
+  }, [isDark.value, title, series.length, hasLine]);
+  useEffect(() => plot?.setData([times_ms, ...series.map(({ values }) => values)]), [plot, times_ms, series]);
+  return (
+    <figure class="time-chart" aria-label={title}>
+      <figcaption>
+        <b>{title}</b>
+        {hovered !== null && <time>{dateTime(times_ms[hovered]).slice(-8)}</time>}
+        {series.map(({ name, values }) => {
+          const value = values.at(hovered ?? -1);
+          return (
+            <span>
+              {name} <b>{value == null ? "—" : format(value)}</b>
+            </span>
+          );
+        })}
+      </figcaption>
+      <div ref={box} aria-hidden="true" />
+      {!hasLine && <p>Collecting measurements…</p>}
+      {hasFailed && <p>The chart did not load. Reload the page.</p>}
+    </figure>
+  );
+}

@@ -1,0 +1,33 @@
+// The common kinds of table column.
+
+import { number } from "../../text/format";
+import { Name } from "./name";
+import type { Column } from "./table";
+
+/** A sortable column of numbers. */
+export function numberColumn<Row>(
+  name: string,
+  width: number | undefined,
+  valueOf: (row: Row) => number | null | undefined,
+  format: (value: number | null | undefined) => string = number,
+): Column<Row> {
+  return { name, width, isNumeric: true, sortBy: valueOf, cell: (row) => format(valueOf(row)) };
+}
+
+/** A sortable column of short texts. */
+export function textColumn<Row>(
+  name: string,
+  width: number | undefined,
+  textOf: (row: Row) => string | null | undefined,
+): Column<Row> {
+  return { name, width, sortBy: textOf, cell: (row) => textOf(row) ?? "—" };
+}
+
+/** A sortable column of names, which may be long. It takes the remaining width. */
+export function nameColumn<Row>(
+  name: string,
+  nameOf: (row: Row) => string,
+  hrefOf?: (name: string) => string,
+): Column<Row> {
+  return { name, sortBy: nameOf, cell: (row) => <Name name={nameOf(row)} href={hrefOf?.(nameOf(row))} /> };
+}

@@ -1,0 +1,55 @@
+import type { ComponentChildren } from "preact";
+import { Icon } from "./icon";
+
+/** `busy` is a transition that needs no action, and `idle` is a deliberate stop. */
+export type Tone = "ok" | "busy" | "idle" | "bad";
+
+/** A state as an icon and a word, so that color is never the only signal. */
+export function Status({ tone, children }: { tone: Tone; children: ComponentChildren }) {
+  return (
+    <span class={`status ${tone}`}>
+      <Icon name={tone} />
+      {children}
+    </span>
+  );
+}
+
+/** A problem in the cluster, with a link to the simulator scenario that explains it. */
+export function Problem({ scenario, children }: { scenario?: string | null; children: ComponentChildren }) {
+  return (
+    <div class="callout problem">
+      <Icon name="bad" />
+      <div>{children}</div>
+      {scenario && <ScenarioLink scenario={scenario} />}
+    </div>
+  );
+}
+
+/** A link to a simulator scenario, by its slug in `shell/themes.ts`. */
+export function ScenarioLink({ scenario, children }: { scenario: string; children?: ComponentChildren }) {
+  return (
+    <a class="link scenario-link" href={`explore/run/${scenario}`}>
+      {children ?? "See it in the simulator"}
+    </a>
+  );
+}
+
+/** The message of a failed request or of invalid input. */
+export function ErrorMessage({ children }: { children: ComponentChildren }) {
+  return (
+    <div class="callout problem" role="alert">
+      <Icon name="bad" />
+      <div>{children}</div>
+    </div>
+  );
+}
+
+/** A bar filled to `fraction` of one. `children` give the same value as text. */
+export function Meter(props: { fraction: number; isBad?: boolean; children: ComponentChildren }) {
+  return (
+    <span class={props.isBad ? "meter bad" : "meter"}>
+      <progress value={props.fraction || 0} aria-hidden="true" />
+      {props.children}
+    </span>
+  );
+}

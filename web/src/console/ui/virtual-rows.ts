@@ -1,0 +1,31 @@
+import { Virtualizer, elementScroll, observeElementOffset, observeElementRect } from "@tanstack/virtual-core";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+
+/** The height of every table row. It must match `table.css`. */
+export const ROW_HEIGHT_PX = 36;
+/** Smaller tables are rendered in full, so that the browser's search and screen readers see every row. */
+const MAX_UNVIRTUALIZED_ROWS = 100;
+
+/** Returns the half-open range of rows to render, and the ref for the element that scrolls them. */
+export function useVirtualRows(count: number) {
+  const scroller = useRef<HTMLDivElement>(null);
+  const [, rerender] = useState({});
+  const options = {
+    count,
+    overscan: 12,
+    estimateSize: () => ROW_HEIGHT_PX,
+    getScrollElement: () => scroller.current,
+    onChange: () => rerender({}),
+    scrollToFn: elementScroll,
+    observeElementOffset,
+    observeElementRect,
+  };
+  const [virtualizer] = useState(() => new Virtualizer<HTMLDivElement, Element>(options));
+  virtualizer.setOptions(options);
+  // TanStack Virtual has no Preact adapter. Its other adapters call these two methods in the same way.
+  useLayoutEffect(() => virtualizer._didMount(), []);
+  useLayoutEffect(() => virtualizer._willUpdate());
+  if (count <= MAX_UNVIRTUALIZED_ROWS) return { scroller, start: 0, end: count };
+  const items = virtualizer.getVirtualItems();
+  return { scroller, start: items[0]?.index ?? 0, end: (items.at(-1)?.index ?? 0) + 1 };
+}

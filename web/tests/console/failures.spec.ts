@@ -1,0 +1,59 @@
+import { randomBytes } from "node:crypto";
+import { clientOf, expect, expectAccessibleInBothThemes, follow, rowOf, test } from "../harness/console";
+
+// These flags also give the test a cluster of its own.
+test.use({ clusterFlags: "--set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500" });
+
+test("the pages show what a killed broker affects and what is unknown, until it restarts", async ({
+  page,
+  cluster,
+}) => {
+  const admin = clientOf(cluster).admin();
+  await admin.createTopics({
+    topics: [
+      { topic: "fragile", replicaAssignment: [{ partition: 0, replicas: [2] }] },
+      { topic: "unaffected", replicaAssignment: [{ partition: 0, replicas: [1, 3] }] },
+      { topic: "moving", replicaAssignment: [{ partition: 0, replicas: [1] }] },
+    ],
+    waitForLeaders: false,
+  });
+  await admin.disconnect();
+  await page.goto("./");
+  await expect(page.getByText("Healthy", { exact: true })).toBeVisible();
+
+  // The throttle keeps this move in progress until it is cancelled.
+  await cluster.ottla(
+    ["produce", "moving"],
+    randomBytes(4_000_000)
+      .toString("base64")
+      .replace(/.{1000}/g, "$&\n"),
+  );
+  await cluster.ottla("partition move moving -p 0 --to 1,2 --throttle 1KiB --no-wait --yes".split(" "));
+
+  cluster.writeLine("kill 2");
+  const problems = page.getByRole("region", { name: "Problems" });
+  await expect(problems).toContainText("Broker 2 is down.");
+  await expect(problems.locator('a[href="explore/run/broker-crash"]').first()).toBeVisible();
+  await expect(rowOf(page, "fragile", "Affected partitions")).toContainText("Offline");
+  await expect(rowOf(page, /orders.*Under-replicated/, "Affected partitions")).toHaveCount(3);
+  await expectAccessibleInBothThemes(page);
+
+  await follow(page, "Affected topics");
+  await expect(rowOf(page, "orders")).toContainText("3 under-replicated");
+  await expect(rowOf(page, "unaffected")).toBeHidden();
+  await page.goto("topics/fragile/partitions");
+  await expect(rowOf(page, "Offline")).toContainText("—");
+  await expect(page.getByText("1 partition has no leader")).toBeVisible();
+
+  await follow(page, "Brokers");
+  await expect(rowOf(page, "Broker 2", "Brokers")).toContainText("Down");
+  await expect(rowOf(page, "Active controller", "Quorum")).toContainText(/Node [13]/);
+  await expect(rowOf(page, "moving", "Reassignments")).toContainText("1, 2");
+  await expect(page.getByText("A reassignment is waiting for broker 2")).toBeVisible();
+
+  await cluster.ottla(["partition", "cancel", "--yes"]);
+  cluster.writeLine("start 2");
+  await follow(page, "Overview");
+  await expect(page.getByText("Healthy", { exact: true })).toBeVisible();
+  await expect(page.getByRole("table", { name: "Affected partitions" })).toBeHidden();
+});

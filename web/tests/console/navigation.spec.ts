@@ -1,0 +1,76 @@
+import { expect, expectAccessibleInBothThemes, expectLoaded, follow, rowOf, test } from "../harness/console";
+import { expectAccessible } from "../harness/layout";
+import { startProxy } from "../harness/proxy";
+
+const TOUR = [
+  "Topics",
+  "orders",
+  "Partitions",
+  "Configuration",
+  "Consumer groups",
+  "billing",
+  "Brokers",
+  "Schemas",
+  "orders-value",
+];
+
+test("the overview shows health, throughput, lag and brokers", async ({ page }) => {
+  await page.goto("./");
+  await expect(page.getByText("Healthy", { exact: true })).toBeVisible();
+  await expect(rowOf(page, /Up.*free/, "Brokers")).toHaveCount(3);
+  await expect(rowOf(page, "billing")).toBeVisible();
+  const chart = page.getByRole("figure", { name: "Records per second" });
+  await expect(chart).toContainText(/Produced [1-9]/);
+  await expect(chart.locator("canvas")).toBeVisible();
+  await expectAccessibleInBothThemes(page);
+});
+
+test("the pages are accessible, and work under a proxy prefix", async ({ page, cluster }) => {
+  const proxy = await startProxy(cluster.url, "/tools/ottla/");
+  await page.goto(`${proxy.url}brokers/1`);
+  for (const name of TOUR) {
+    await follow(page, name);
+    await expectLoaded(page);
+    await expectAccessible(page);
+  }
+  await page.reload();
+  await expect(page.getByRole("main")).toContainText("OrderEvent");
+  expect(proxy.strays).toEqual([]);
+  proxy.stop();
+});
+
+test("the pages fit a phone", async ({ page }) => {
+  await page.setViewportSize({ width: 390, height: 844 });
+  await page.goto("./");
+  for (const name of ["Overview", ...TOUR, "Transactions", "Users and ACLs", "ACLs", "Connect"]) {
+    await follow(page, name);
+    await expectLoaded(page);
+  }
+});
+
+test("a lost connection leaves the data on the page until it recovers", async ({ page }) => {
+  await page.goto("topics/orders/partitions");
+  await expect(rowOf(page, "In sync")).toHaveCount(3);
+  await page.context().setOffline(true);
+  await expect(page.getByRole("alert")).toContainText(/Connection lost.*Last updated/);
+  await expect(rowOf(page, "In sync")).toHaveCount(3);
+  await page.context().setOffline(false);
+  await expect(page.getByRole("alert")).toBeHidden();
+});
+
+test("an empty cluster offers the first steps", async ({ page, node }) => {
+  for (const path of ["", "topics"]) {
+    await page.goto(node.url + path);
+    await expect(page.getByRole("button", { name: "Create topic" })).toBeEnabled();
+    await expect(page.getByText("ottla produce orders hi --create")).toBeVisible();
+    await expect(page.getByRole("link", { name: "Start with the walkthrough" })).toBeInViewport();
+  }
+});
+
+test("a remote visitor of an open cluster gets a read-only console, with the reason", async ({ page }) => {
+  await page.setExtraHTTPHeaders({ "X-Forwarded-For": "203.0.113.7" });
+  await page.goto("topics/orders/partitions");
+  await expect(page.getByRole("button", { name: "Delete topic" })).toBeDisabled();
+  await page.getByText("Read-only", { exact: true }).click();
+  await expect(page.getByText("ottla.console.anonymous.access")).toBeVisible();
+});

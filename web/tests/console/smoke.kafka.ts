@@ -1,0 +1,56 @@
+// Runs `ottla console` against the Apache Kafka cluster at KAFKA_BOOTSTRAP, which must not require a login.
+
+import { execFileSync } from "node:child_process";
+import { applyChange, expect, expectLoaded, follow, rowOf, test } from "../harness/console";
+import { OTTLA, startConsole } from "../harness/node";
+
+const BOOTSTRAP = process.env.KAFKA_BOOTSTRAP ?? "localhost:9092";
+const ottla = (...args: string[]) => execFileSync(OTTLA, [...args, "-b", BOOTSTRAP], { stdio: "pipe" });
+
+test.use({
+  baseURL: async ({}, use) => {
+    const server = await startConsole(BOOTSTRAP);
+    await use(server.url);
+    await server.stop();
+  },
+});
+
+test("the console operates Apache Kafka", async ({ page }) => {
+  const [topic, group] = [`smoke-${Date.now()}`, `readers-${Date.now()}`];
+  await page.goto("./");
+  await expect(page.getByText("Healthy", { exact: true })).toBeVisible();
+  await follow(page, "Topics");
+  await expectLoaded(page);
+  await page.getByRole("button", { name: "Create topic" }).click();
+  await page.getByLabel("Name").fill(topic);
+  await applyChange(page, "Create");
+  ottla("produce", topic, "green tea", "scones");
+  ottla("group", "seek", group, "--create", "--to", "@earliest", "--topic", topic, "--yes");
+
+  await follow(page, topic);
+  await expect(rowOf(page, "green tea")).toBeVisible();
+  await follow(page, "Configuration");
+  await page.getByRole("button", { name: "Edit retention.ms" }).click();
+  await page.getByRole("dialog").getByLabel("Value").fill("3d");
+  await applyChange(page, "Save", topic);
+  await expect(rowOf(page, /^retention\.ms/)).toContainText("259200000");
+  for (const name of [
+    "Partitions",
+    "Consumers",
+    group,
+    "Transactions",
+    "Users and ACLs",
+    "ACLs",
+    "Recent denials",
+    "Brokers",
+  ]) {
+    await follow(page, name);
+    await expectLoaded(page);
+  }
+  await expect(rowOf(page, "Active controller")).toBeVisible();
+
+  ottla("group", "delete", group, "--yes");
+  await page.goto(`topics/${topic}`);
+  await page.getByRole("button", { name: "Delete topic" }).click();
+  await applyChange(page, "Delete", topic);
+});

@@ -1,0 +1,77 @@
+import { applyChange, expect, expectAccessibleInBothThemes, follow, rowOf, test } from "../harness/console";
+
+test("a topic is created, extended and deleted, each time with the equivalent command", async ({ page, cluster }) => {
+  const dialog = page.getByRole("dialog");
+  await page.goto("topics");
+  await page.getByRole("button", { name: "Create topic" }).click();
+  await dialog.getByLabel("Name").fill("orders");
+  await expect(dialog.getByRole("alert")).toContainText("exists");
+  await dialog.getByLabel("Name").fill("payments.eu");
+  await dialog.getByLabel("Partitions").fill("4");
+  await expect(dialog).toContainText("ottla topic create payments.eu --partitions 4");
+  expect(await cluster.ottla(["topic", "list"])).not.toContain("payments.eu");
+  await applyChange(page, "Create");
+
+  await follow(page, "payments.eu");
+  await follow(page, "Partitions");
+  await expect(rowOf(page, "In sync")).toHaveCount(4);
+  await page.getByRole("button", { name: "Add partitions" }).click();
+  await expect(dialog).toContainText("ottla topic add-partitions payments.eu --total 5");
+  await applyChange(page, "Add partitions", "payments.eu");
+  await expect(rowOf(page, "In sync")).toHaveCount(5);
+
+  const remove = page.getByRole("button", { name: "Delete topic" });
+  await remove.click();
+  await dialog.press("Escape");
+  await expect(remove).toBeFocused();
+  await remove.click();
+  await expect(dialog).toContainText("ottla topic delete payments.eu");
+  await applyChange(page, "Delete", "payments.eu");
+  await expect(page).toHaveURL(/topics$/);
+  await page.goBack();
+  await expect(page.getByRole("alert")).toContainText("payments.eu");
+});
+
+test("retention is changed after a diff", async ({ page, cluster }) => {
+  const dialog = page.getByRole("dialog");
+  await cluster.ottla(["topic", "create", "retained"]);
+  await page.goto("topics/retained/config");
+  await page.getByRole("button", { name: "Edit retention.ms" }).click();
+  await dialog.getByLabel("Value").fill("soon");
+  await expect(dialog.getByRole("alert")).toContainText("expected a duration");
+  await dialog.getByLabel("Value").fill("3d");
+  await expect(dialog.getByRole("deletion")).toHaveText("retention.ms=604800000 (7 d)");
+  await expect(dialog.getByRole("insertion")).toHaveText("retention.ms=259200000 (3 d)");
+  await expectAccessibleInBothThemes(page);
+  await applyChange(page, "Save", "retained");
+  await expect(rowOf(page, /^retention\.ms/)).toContainText("259200000");
+  expect(await cluster.ottla(["config", "get", "--topic", "retained", "-o", "json"])).toContain("259200000");
+});
+
+test("the search and the sort order survive Back and reload", async ({ page, cluster }) => {
+  await cluster.ottla(["topic", "create", "sorted-9", "-p", "1"]);
+  await cluster.ottla(["topic", "create", "sorted-10", "-p", "2"]);
+  const names = page.getByRole("table").getByRole("link");
+  await page.goto("topics");
+  await page.getByRole("searchbox").fill("SORTED");
+  await expect(names).toHaveText(["sorted-9", "sorted-10"]);
+  await page.getByRole("button", { name: "Partitions" }).click();
+  await follow(page, "sorted-9");
+  await page.goBack();
+  await expect(names).toHaveText(["sorted-10", "sorted-9"]);
+  await page.reload();
+  await expect(names).toHaveText(["sorted-10", "sorted-9"]);
+});
+
+test("a long table renders only the rows in view, and skew links to its scenario", async ({ page, cluster }) => {
+  await cluster.ottla(["topic", "create", "skewed", "-p", "120", "-r", "1"]);
+  await cluster.ottla(["produce", "skewed", "--key", "hot"], "tea\n".repeat(1000));
+  await page.goto("topics/skewed/partitions");
+  await expect(page.getByRole("table")).toHaveAttribute("aria-rowcount", "121");
+  await page.locator(".data-table").press("End");
+  await expect(rowOf(page, /^119/)).toBeInViewport();
+  expect(await page.getByRole("row").count()).toBeLessThan(60);
+  await follow(page, "See it in the simulator");
+  await expect(page).toHaveTitle(/Hot partition/);
+  await cluster.ottla(["topic", "delete", "skewed", "--yes"]);
+});
