@@ -5,7 +5,7 @@
 //! - Shrink, if a member has not caught up for `replica.lag.time.max.ms`.
 //! - Expand, if an eligible follower outside the ISR has caught up. The follower must have fetched up to both the high
 //!   watermark and the start of the leader epoch. Its log start offset must also have reached the leader's log start
-//!   offset.
+//!   offset. Below `min.insync.replicas`, it must have caught up with the log end offset too.
 //!
 //! Only the controller changes the ISR. While a proposal is in flight, the high watermark waits for the union of the
 //! committed and proposed ISR (Kafka's maximal ISR).
@@ -45,6 +45,15 @@ pub(crate) struct IdleFetch {
     pub(crate) log_end_offset: Offset,
     /// When the request arrived.
     pub(crate) at: Mono,
+}
+
+/// What a follower needs to join the ISR.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct JoinCondition {
+    /// The offset that its log end offset must have reached.
+    pub(super) min_end_offset: Offset,
+    /// Whether it must also meet the condition for staying in the ISR.
+    pub(super) must_be_caught_up: bool,
 }
 
 /// The leader's state for one follower.
@@ -121,6 +130,10 @@ impl Leadership {
     /// Records a follower's fetch. Returns whether its log end offset or its eligibility has changed.
     pub(super) fn on_fetch(&mut self, position: FollowerPosition, leader_end: Offset, now: Mono) -> bool {
         let Some(follower) = self.followers.get_mut(&position.node) else { return false };
+        if follower.broker_epoch != position.broker_epoch && !self.isr.contains(&position.node) {
+            // A restarted follower has to catch up again, however recently it was in sync.
+            (follower.caught_up_at, follower.last_fetch) = (None, None);
+        }
         let caught_up_at = match follower.last_fetch {
             _ if position.log_end_offset >= leader_end => Some(now),
             Some((at, end)) if position.log_end_offset >= end => Some(at),
@@ -207,13 +220,13 @@ impl Leadership {
     /// Returns a new ISR, with each member's broker epoch, if the committed ISR should change and no proposal is in
     /// flight.
     ///
-    /// To join, a follower's log end offset must have reached `min_end_offset`, and its log start offset must have
-    /// reached the leader's. A follower with a lower log start offset would serve deleted records if it were elected.
+    /// To join, a follower must meet `join`, and its log start offset must have reached the leader's. A follower with
+    /// a lower log start offset would serve deleted records if it were elected.
     pub(super) fn propose(
         &mut self,
         leader: (NodeId, BrokerEpoch),
         leader_log: Range<Offset>,
-        min_end_offset: Offset,
+        join: JoinCondition,
         now: Mono,
         lag_max_ms: i64,
     ) -> Option<Vec<(NodeId, Option<BrokerEpoch>)>> {
@@ -230,7 +243,8 @@ impl Leadership {
                 // Require a recent fetch. While the ISR is smaller than `min.insync.replicas`, the high watermark does
                 // not advance, so a stalled follower could still satisfy `min_end_offset`.
                 let fetches = follower.last_fetch.is_some_and(|(at, _)| now <= at.plus_ms(lag_max_ms));
-                let has_enough = follower.log_end_offset.is_some_and(|end| end >= min_end_offset);
+                let has_enough = follower.log_end_offset.is_some_and(|end| end >= join.min_end_offset)
+                    && (!join.must_be_caught_up || stays(node));
                 let has_deleted = follower.log_start_offset >= leader_log.start;
                 !self.isr.contains(node) && follower.is_eligible && fetches && has_enough && has_deleted
             };

@@ -7,7 +7,7 @@ use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpo
 use ottla_protocol::log::LogId;
 
 use super::acks::Completion;
-use super::leadership::FollowerPosition;
+use super::leadership::{FollowerPosition, JoinCondition};
 use super::progress::Advance;
 use super::{Leadership, Replica};
 use crate::effect::Effects;
@@ -89,9 +89,11 @@ impl Replica {
         }
         // An ISR member can be elected, so it needs all committed records and all records from earlier epochs.
         let min_end_offset = self.high_watermark.max(self.leader_epoch_start);
+        // Below the minimum ISR, the high watermark stands still while `acks=1` writes continue. A follower that joined
+        // at the high watermark would report its node as ready, and the leader's restart would then lose those writes.
+        let join = JoinCondition { min_end_offset, must_be_caught_up: !self.has_min_isr() };
         let (leader, end, lag_ms) = ((self.node, broker_epoch), self.log_end_offset, self.lag_time_max_ms);
-        let isr =
-            self.leadership.as_mut()?.propose(leader, self.log_start_offset..end, min_end_offset, now.mono, lag_ms)?;
+        let isr = self.leadership.as_mut()?.propose(leader, self.log_start_offset..end, join, now.mono, lag_ms)?;
         let (log, leader_epoch, partition_epoch) = (self.log, self.leader_epoch, self.partition_epoch);
         Some(IsrProposal { log, leader_epoch, partition_epoch, isr })
     }

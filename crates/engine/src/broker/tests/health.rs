@@ -38,8 +38,10 @@ fn every_node_counts_elections_but_only_the_leader_counts_isr_changes() {
     cluster.heartbeat(2, |request| request.want_fence = true);
     assert_eq!(changes(&cluster), PartitionChanges { elections: 1, isr_shrinks: 1, ..Default::default() });
     // The only replica of `single` may have lost records in a crash.
-    cluster.node.advance_with_ticks(9000);
-    cluster.send_heartbeat(3);
+    for _ in 0..10 {
+        cluster.node.advance_with_ticks(1000);
+        cluster.send_heartbeat(3);
+    }
     cluster.start(2);
     assert_eq!((changes(&cluster).elections, changes(&cluster).unclean_elections), (2, 1));
 }

@@ -6,7 +6,7 @@ use ottla_protocol::ids::{PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
 
-use super::{follower_request, produce};
+use super::{fetch_as, follower_request, produce};
 use crate::controller::tests::cluster::Cluster;
 
 /// `replica.lag.time.max.ms`, in seconds.
@@ -89,4 +89,19 @@ fn leader_reports_an_idle_follower_as_caught_up_at_its_last_request() {
     let before = caught_up_at(&session);
     session.run(5, Session::fetch);
     assert!(caught_up_at(&session) >= before.plus_ms(5000));
+}
+
+#[test]
+fn restarted_follower_needs_the_records_written_below_min_isr() {
+    let mut cluster = Cluster::new(&[2]);
+    let topic_id = cluster.create("orders", &[&[1, 2]]);
+    fetch_as(&mut cluster, 2, topic_id, 0);
+    cluster.node.advance_with_ticks(10_000);
+    (0..3).for_each(|_| produce(&mut cluster));
+    cluster.start(2);
+    for (fetch_offset, isr) in [(0, &[1][..]), (2, &[1]), (3, &[1, 2])] {
+        let request = follower_request(&cluster, 2, topic_id, 0..fetch_offset);
+        cluster.node.send(17, request);
+        assert_eq!(cluster.state("orders", 0).1, isr, "at offset {fetch_offset}");
+    }
 }
