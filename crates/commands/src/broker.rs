@@ -1,11 +1,15 @@
 //! `ottla broker`.
 
+use std::collections::BTreeSet;
+
 use clap::{Args, Subcommand};
 use ottla_operations::brokers::{self, BrokerState, BrokerSummary};
+use ottla_operations::reassign::Plan;
 
 use crate::context::Context;
-use crate::error::Result;
+use crate::error::{Error, Exit, Result};
 use crate::help::examples;
+use crate::outcome::abbreviate;
 use crate::output::{Cell, Report, Table};
 use crate::partition::{Execution, read_layout};
 use crate::watch::Watch;
@@ -43,9 +47,27 @@ pub(crate) async fn run(args: BrokerArgs, cx: &Context) -> Result<()> {
         Command::List(watch) => watch.run(cx, async || list(cx).await).await,
         Command::Drain(args) => {
             let plan = read_layout(cx, None).await?.plan_drain(&args.brokers)?;
-            args.execution.run(cx, &plan, "There are no replicas to move.").await
+            args.execution.run(cx, &plan, "There are no replicas to move.").await?;
+            if args.execution.is_dry_run() { Ok(()) } else { check_no_new_replicas(cx, &args.brokers, &plan).await }
         }
     }
+}
+
+/// Fails if the brokers have replicas that `plan` does not cover. A script may remove the brokers after a success.
+async fn check_no_new_replicas(cx: &Context, brokers: &[i32], plan: &Plan) -> Result<()> {
+    let planned: BTreeSet<_> = plan.moves.iter().map(|it| (&it.topic, it.partition)).collect();
+    let mut new = Vec::new();
+    for topic in cx.admin().await?.metadata().await?.topics {
+        let hosted = topic.partitions.iter().filter(|it| it.replicas.iter().any(|id| brokers.contains(&id.get())));
+        let unplanned = hosted.map(|it| it.id.get()).filter(|index| !planned.contains(&(&topic.name, *index)));
+        new.extend(unplanned.map(|index| format!("{}-{index}", topic.name)));
+    }
+    if new.is_empty() {
+        return Ok(());
+    }
+    Err(Error::new(Exit::Partial, format!("the brokers still have replicas of {}", abbreviate(&new)))
+        .why("these replicas were created during the drain")
+        .hint("run the command again"))
 }
 
 async fn list(cx: &Context) -> Result<Report> {

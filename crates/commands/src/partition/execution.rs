@@ -41,7 +41,7 @@ pub(crate) struct Execution {
 }
 
 impl Execution {
-    pub(super) fn is_dry_run(self) -> bool {
+    pub(crate) fn is_dry_run(self) -> bool {
         self.confirm.dry_run.is_set()
     }
 

@@ -144,3 +144,15 @@ async fn throttled_move_is_held_back_until_its_rate_is_raised() {
     cluster.run("partition throttle off").success();
     assert_eq!([of_topic(&slow).await.len(), of_broker(2).await.len(), of_broker(3).await.len()], [0, 0, 0]);
 }
+
+#[tokio::test]
+async fn drain_fails_if_a_topic_is_created_meanwhile() {
+    let cluster = Cluster::own(3);
+    large_topic(&cluster).await;
+    let draining = cluster.spawn(&["broker", "drain", "1", "--throttle", "100", "--yes"]);
+    eventually(|| cluster.items("partition status").get(0).cloned());
+    let late = cluster.topic_with("-p 1 -r 3");
+    cluster.await_metadata();
+    cluster.run("partition throttle 1GiB/s").success();
+    assert!(draining.wait().failure(9).contains(&late));
+}
