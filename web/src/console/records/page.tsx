@@ -39,7 +39,9 @@ function Browser({ topic }: { topic: string }) {
   const show = ({ partition, offset }: RecordView) =>
     openDialog(
       <Dialog title="Record" isWide>
-        <RecordDetails topic={topic} partition={partition} offset={offset} />
+        <div>
+          <RecordDetails topic={topic} partition={partition} offset={offset} />
+        </div>
       </Dialog>,
     );
   return (
