@@ -50,7 +50,12 @@ export function useApi<T>(path: string | null, interval_ms: number | null = POLL
 }
 
 /** Sends one request, and returns its error if it fails. */
-async function load<T>(path: string, signal: AbortSignal, overdue_ms: number, update: (next: (last: Resource<T>) => Resource<T>) => void) {
+async function load<T>(
+  path: string,
+  signal: AbortSignal,
+  overdue_ms: number,
+  update: (next: (last: Resource<T>) => Resource<T>) => void,
+) {
   const slow = new ApiError(0, "Waiting for a response.");
   const overdue = setTimeout(() => update((last) => (last.data ? { error: slow, ...last } : last)), overdue_ms);
   try {

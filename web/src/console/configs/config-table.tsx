@@ -46,7 +46,8 @@ export function ConfigTable(resource: ConfigResource) {
             empty="No config matches the filters."
             columns={[
               {
-                name: "Name", width: 460,
+                name: "Name",
+                width: 460,
                 cell: ({ name, documentation }) => <code title={`${name}\n${documentation ?? ""}`}>{name}</code>,
                 sortBy: ({ name }) => name,
               },

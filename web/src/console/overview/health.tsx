@@ -55,7 +55,9 @@ function describe({ check, status, problem, subjects, subject_count }: HealthChe
     case "connections":
       return `${names} ${is} ${problem}.`;
     case "quorum":
-      return status === "failing" ? "No active controller responds, so the leaders and ISRs shown may be out of date." : `${names} ${is} ${problem}.`;
+      return status === "failing"
+        ? "No active controller responds, so the leaders and ISRs shown may be out of date."
+        : `${names} ${is} ${problem}.`;
     case "offline_partitions":
       return `${partitions} ${has} ${problem}.`;
     case "min_isr":

@@ -12,7 +12,12 @@ import { ErrorMessage } from "./status";
  */
 export function Loaded<T extends object>(props: { resource: Resource<T>; children?(data: T): ComponentChildren }) {
   const { data, error, updated_ms } = props.resource;
-  if (!data && !error) return <div class="skeleton" role="status" aria-busy="true"><p>Waiting for the cluster…</p></div>;
+  if (!data && !error)
+    return (
+      <div class="skeleton" role="status" aria-busy="true">
+        <p>Waiting for the cluster…</p>
+      </div>
+    );
   if (error?.isUnsupported)
     return (
       <Empty title="Not available on this cluster">
