@@ -5,7 +5,7 @@ use std::fmt;
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use ottla_client::{Error as ClientError, ProduceError};
+use ottla_client::{Error as ClientError, ErrorCode, ProduceError};
 use ottla_operations::failure::Failure;
 use ottla_operations::{connect, registry};
 use schemars::JsonSchema;
@@ -135,6 +135,8 @@ impl From<ClientError> for ApiError {
             | ClientError::Produce { cause: ProduceError::Expired { .. } | ProduceError::MetadataTimeout, .. } => {
                 Code::TimedOut
             }
+            // No ACL would help, so this must not be explained as a missing permission.
+            other if other.code() == Some(ErrorCode::PolicyViolation) => Code::Invalid,
             other => other.code().map_or(Failure::Other, Failure::from).into(),
         };
         Self::new(code, error.to_string())

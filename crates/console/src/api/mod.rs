@@ -49,8 +49,10 @@ pub(crate) struct Api {
     backend: Backend,
     settings: Settings,
     sessions: Arc<Sessions>,
-    /// One permit per request with a body.
+    /// One permit per POST request whose body has arrived.
     posts: Semaphore,
+    /// One permit per large body that is being read.
+    large_bodies: Semaphore,
     groups: Arc<groups::GroupMonitor>,
     scans: records::ScanPool,
 }
@@ -65,6 +67,7 @@ impl Api {
             settings,
             sessions: Sessions::start(),
             posts: Semaphore::new(routes::MAX_POSTS),
+            large_bodies: Semaphore::new(routes::MAX_POSTS),
         })
     }
 

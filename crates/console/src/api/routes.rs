@@ -5,7 +5,7 @@
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use axum::body::{Body, to_bytes};
+use axum::body::{Body, HttpBody as _, to_bytes};
 use axum::extract::Request;
 use axum::http::header;
 use axum::response::{IntoResponse as _, Response};
@@ -17,17 +17,20 @@ use ottla_server::http::CONSOLE_API;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tracing::Instrument as _;
 
 use super::change::{self, Options, Outcome};
 use super::openapi::{self, JSON, Operation};
 use super::{Api, ApiError, Change, Code, NoQuery, Result, User, policy};
 
-/// With [`MAX_BODY_BYTES`], this bounds the memory for request bodies.
+/// The most POST requests that run at a time, and the most large bodies that are read at a time.
 pub(super) const MAX_POSTS: usize = 8;
-const MAX_BODY_BYTES: usize = 16 << 20;
-/// The limit for users who cannot make changes, and so cannot produce large records.
-const MAX_READER_BODY_BYTES: usize = 1 << 20;
+/// Fits a record of the producer's `max.request.size`, with escapes. A body is parsed before any ACL is checked, and
+/// can then take many times its size.
+const MAX_BODY_BYTES: usize = 2 << 20;
+/// A body up to this size is read without a permit, so that stalled uploads cannot block other users' changes.
+const SMALL_BODY_BYTES: u64 = 64 << 10;
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Receives the query string and the body. It is boxed so that axum's generic code is compiled only once.
@@ -133,9 +136,8 @@ async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<R
     }
     policy::check_csrf_header(&head.headers)?;
     let post = async move {
-        let busy = |_| ApiError::new(Code::Busy, "the console is handling too many requests").hint("try again");
-        let _permit = api.posts.try_acquire().map_err(busy)?;
-        let body = read(body, &user).await?;
+        let body = read(body, &api.large_bodies).await?;
+        let _permit = admit(&api.posts)?;
         handler(user, &query, &body)?.await
     };
     // In a task, so that a client cannot interrupt a change, or keep it out of the audit log, by disconnecting.
@@ -143,12 +145,18 @@ async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<R
     result.map_err(|error| ApiError::new(Code::Unavailable, format!("the request was aborted: {error}")))?
 }
 
-async fn read(body: Body, user: &User) -> Result<Bytes> {
-    let limit = if user.require_changes().is_ok() { MAX_BODY_BYTES } else { MAX_READER_BODY_BYTES };
-    tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, limit))
+fn admit(permits: &Semaphore) -> Result<SemaphorePermit<'_>> {
+    let busy = |_| ApiError::new(Code::Busy, "the console is handling too many requests").hint("try again");
+    permits.try_acquire().map_err(busy)
+}
+
+async fn read(body: Body, large_bodies: &Semaphore) -> Result<Bytes> {
+    let is_large = body.size_hint().upper().is_none_or(|size_bytes| size_bytes > SMALL_BODY_BYTES);
+    let _permit = is_large.then(|| admit(large_bodies)).transpose()?;
+    tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, MAX_BODY_BYTES))
         .await
         .map_err(|_| ApiError::invalid("the request body did not arrive in time"))?
-        .map_err(|error| ApiError::invalid(format!("cannot read a request body of at most {limit} bytes: {error}")))
+        .map_err(|error| ApiError::invalid(format!("cannot read a body of at most {MAX_BODY_BYTES} bytes: {error}")))
 }
 
 fn parse_query<Q: DeserializeOwned>(query: &str) -> Result<Q> {

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use bytes::Bytes;
-use ottla_client::{Admin, ConsumerRecord, ErrorCode, Header, IsolationLevel};
+use ottla_client::{Admin, ConsumerRecord, ErrorCode, Header, IsolationLevel, PartitionId, TopicPartition};
 use ottla_lag::LogBounds;
 use ottla_protocol::records::{BatchHeader, BatchView, Record, RecordIter};
 
@@ -68,6 +68,12 @@ impl Cursor {
             matches: VecDeque::new(),
             matches_bytes: 0,
         }
+    }
+
+    /// Returns a cursor for a partition that did not exist when the scan started, so that all its records are new.
+    pub(super) fn for_added_partition(&self, partition: PartitionId) -> Self {
+        let reader = Reader::new(TopicPartition { partition, ..self.reader.partition.clone() }, None);
+        Self { range: Some(0..0), ..Self::new(reader, self.order, self.isolation) }
     }
 
     /// Starts over with the readable part of `wanted`.

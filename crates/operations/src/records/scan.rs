@@ -66,6 +66,7 @@ pub struct Scan {
     cursors: Vec<Cursor>,
     /// The priority and index of each cursor that has not finished.
     queue: BinaryHeap<(i64, usize)>,
+    is_whole_topic: bool,
     is_following: bool,
 }
 
@@ -91,8 +92,8 @@ impl Scan {
             cursors.push(Cursor::new(reader, order, isolation));
         }
         let matcher = Matcher::new(Arc::clone(&topic.name), filter, decoder);
-        let mut scan =
-            Self { admin, topic: topic.name, matcher, cursors, queue: BinaryHeap::new(), is_following: false };
+        let (queue, is_whole_topic) = (BinaryHeap::new(), matches!(origin, Origin::Position { partition: None, .. }));
+        let mut scan = Self { admin, topic: topic.name, matcher, cursors, queue, is_whole_topic, is_following: false };
         let wanted = |before: Coverage, located: Located| {
             let offset = located.offset(Some(located.bounds.high_watermark)).map_or(0, Offset::get);
             match (&origin, order) {
@@ -130,12 +131,17 @@ impl Scan {
     }
 
     /// Moves on to the records that have arrived since the offsets were last looked up, and retries failed partitions.
-    /// The offsets that have not been covered yet are skipped.
+    /// The offsets that have not been covered yet are skipped. A scan of a whole topic includes added partitions.
     ///
     /// # Errors
     /// Fails if the topic cannot be described.
     pub async fn follow(&mut self) -> Result<()> {
         let topic = self.admin.describe_topic(&self.topic).await?;
+        if let Some(last) = self.cursors.last().filter(|_| self.is_whole_topic) {
+            let added = topic.partitions.iter().filter(|it| it.id > last.reader.partition.partition);
+            let added = Vec::from_iter(added.map(|it| last.for_added_partition(it.id)));
+            self.cursors.extend(added);
+        }
         for Cursor { reader, .. } in &mut self.cursors {
             reader.leader = topic.partition(reader.partition.partition).and_then(|it| it.leader);
         }

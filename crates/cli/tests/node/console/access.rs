@@ -1,9 +1,12 @@
 //! Who may make changes, and what is recorded about them.
 
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpStream;
+
 use serde_json::json;
 
 use super::harness::{CSRF, Console};
-use crate::process::{Node, TempDir};
+use crate::process::{Node, TEST_TIMEOUT, TempDir};
 
 const PROXIED: &str = "X-Forwarded-For: 203.0.113.7";
 
@@ -41,6 +44,41 @@ fn anonymous_access_can_be_extended_to_remote_visitors() {
         assert_eq!(console.send("session", &[PROXIED], None).1["can_read_records"], can_read, "{level}");
         assert_eq!(console.send("topics/create", &[CSRF, PROXIED], Some(&json!({ "name": "a" }))).0, status, "{level}");
     }
+}
+
+#[test]
+fn stalled_uploads_do_not_block_changes() {
+    let dir = TempDir::new("console");
+    let node = Node::start_on(&dir.join("data"), &[]);
+    // The node responds with 100 when it starts to read the body.
+    let stall = |size_bytes: usize| {
+        let (mut stream, mut status) = (TcpStream::connect(node.http).unwrap(), String::new());
+        let head = format!("POST /api/v1/console/topics/create HTTP/1.1\r\nHost: localhost\r\n{CSRF}\r\n{PROXIED}");
+        write!(stream, "{head}\r\nExpect: 100-continue\r\nContent-Length: {size_bytes}\r\n\r\n").unwrap();
+        stream.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();
+        BufReader::new(&stream).read_line(&mut status).unwrap();
+        status.contains(" 100 ").then_some(stream)
+    };
+    let _stalled = [10, 1 << 20].map(|size_bytes| [size_bytes; 8].map(|it| stall(it).unwrap()));
+    assert!(stall(1 << 20).is_none());
+    Console(node.http).post("topics/create", &json!({ "name": "a" }));
+}
+
+#[test]
+fn policy_violation_is_not_reported_as_a_missing_permission() {
+    let dir = TempDir::new("console");
+    let node = Node::start_on(&dir.join("data"), &[]);
+    let topic = json!({ "name": "a", "partitions": i32::MAX });
+    assert_eq!(Console(node.http).rejection("topics/create?dry_run=true", &topic), "invalid");
+}
+
+#[test]
+fn oversized_body_is_not_parsed() {
+    let dir = TempDir::new("console");
+    let node = Node::start_on(&dir.join("data"), &[]);
+    // With its quotes, the body is one byte too large. So the node reads all of it, and does not reset the connection.
+    let (_, response) = Console(node.http).send("records/produce", &[CSRF], Some(&json!("x".repeat((2 << 20) - 1))));
+    assert!(response.to_string().contains("at most 2097152 bytes"));
 }
 
 #[test]

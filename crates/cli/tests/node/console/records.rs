@@ -2,6 +2,7 @@
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
+use std::time::Instant;
 
 use serde_json::json;
 
@@ -41,6 +42,18 @@ fn scans_are_limited_and_end_when_their_client_disconnects() {
     assert_eq!(console.rejection("records/scan", &json!({ "topic": "t" })), "busy");
     tails.pop();
     console.until(RECORD, |it| it["offset"] == "0");
+}
+
+#[test]
+fn live_tail_includes_added_partitions() {
+    let dir = TempDir::new("console");
+    let (_node, console) = start_with_record(&dir);
+    let updates = BufReader::new(tail(console)).lines();
+    console.post("topics/add-partitions?confirm=t", &json!({ "name": "t", "total": 2 }));
+    console.until("topic?name=t", |it| it["partition_count"] == 2);
+    console.post("records/produce", &json!({ "topic": "t", "partition": 1, "value": "newcomer" }));
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    assert!(updates.take_while(|_| Instant::now() < deadline).any(|line| line.unwrap().contains("newcomer")));
 }
 
 #[test]
