@@ -56,6 +56,7 @@ fn try_run(args: ConsoleArgs) -> anyhow::Result<ExitCode> {
         writeln!(stdout(), "{:#}", ottla_console::openapi())?;
         return Ok(ExitCode::SUCCESS);
     }
+    ClientArgs::exit_on_signal().context("cannot handle signals")?;
     let runtime = tokio::runtime::Runtime::new().context("cannot start worker threads")?;
     let found = match runtime.block_on(args.client.connect()) {
         Ok(found) => found,

@@ -1,13 +1,17 @@
 //! The connection flags, for a command that is defined outside this crate.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::Args;
+use indicatif::MultiProgress;
 use ottla_client::{AdminBuilder, Builder, ProducerBuilder};
 
 use crate::connection::{ClientKind, ConnectionArgs, connector};
 use crate::error::Result;
+use crate::interrupt::Signals;
 use crate::output::Format;
 
 // No doc comment, because clap would make it the description of the command.
@@ -34,6 +38,15 @@ pub struct Clients {
 }
 
 impl ClientArgs {
+    /// Makes Ctrl-C and SIGTERM end the process, even if it is the first process of a container. Call this outside of a
+    /// runtime.
+    ///
+    /// # Errors
+    /// Fails if the handlers cannot be installed.
+    pub fn exit_on_signal() -> io::Result<()> {
+        Signals::default().listen(Duration::ZERO, MultiProgress::new(), true)
+    }
+
     /// Reads the settings, and checks that a broker accepts them.
     ///
     /// # Errors
