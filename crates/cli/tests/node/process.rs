@@ -209,7 +209,7 @@ impl Node {
             .collect()
     }
 
-    /// Returns the peak resident set size, in MiB.
+    /// Returns the peak resident set size, in MiB. On Linux, this excludes the pages of the executable.
     pub(crate) fn peak_memory_mib(&self) -> u64 {
         if !cfg!(target_os = "linux") {
             // Only Linux reports the peak of a running process, so use the current size on other systems.
@@ -217,8 +217,11 @@ impl Node {
             return String::from_utf8_lossy(&ps.stdout).trim().parse::<u64>().unwrap() / 1024;
         }
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid())).unwrap();
-        let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
-        line.split_whitespace().nth(1).unwrap().parse::<u64>().unwrap() / 1024
+        let kib = |field: &str| {
+            let line = status.lines().find(|line| line.starts_with(field)).unwrap();
+            line.split_whitespace().nth(1).unwrap().parse::<u64>().unwrap()
+        };
+        (kib("VmHWM:") - kib("RssFile:")) / 1024
     }
 }
 

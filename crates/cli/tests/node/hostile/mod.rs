@@ -14,7 +14,8 @@ use super::client::{Client, batch};
 use super::process::{Node, TempDir};
 
 /// The memory allowed in addition to request memory: the process itself, its responses, and allocator overhead.
-const BASE_MIB: u64 = 96;
+/// Only Linux can leave out the executable, which is large in a debug build.
+const BASE_MIB: u64 = if cfg!(target_os = "linux") { 72 } else { 128 };
 
 /// A node with a healthy client that produces and fetches continuously.
 struct Harness {
