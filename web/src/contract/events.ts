@@ -218,7 +218,7 @@ export interface Details {
   /** The leader of `_schemas` changed. */
   "registry.leader_moved": { to: number | null };
   "registry.configured": { compatibility: Compatibility };
-  /** A serializer requests the id of `schema`, or a deserializer requests the schema with `id`. `node` is the client. */
+  /** A serializer requests the id of `schema`, or a deserializer the schema with `id`. `node` is the client. */
   "schema.requested": { subject: string | null; schema: OrderSchema | null; id: number | null };
   /** The registry stored a new version in `_schemas`. */
   "schema.registered": { subject: string; version: number; id: number; schema: OrderSchema };

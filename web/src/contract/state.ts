@@ -112,7 +112,7 @@ export interface Partition {
   lso: number;
   /** The key that was appended most often, and how often. `null` without keys, and for the live cluster. */
   top_key: { key: string; records: number } | null;
-  /** The number of records, excluding markers. For the live cluster this is the number of offsets, including compacted ones. */
+  /** The number of records, excluding markers. The live cluster counts offsets, including compacted ones. */
   records: number;
   /** The preferred leader comes first. */
   replicas: Replica[];
@@ -213,7 +213,7 @@ export interface Producer {
   batches: Batch[];
   sent: number;
   acked: number;
-  /** The name of the last error: a code of `producer.retry` or `producer.failed`. Cleared by the next acknowledgement. */
+  /** The name of the last error: a code of `producer.retry` or `producer.failed`. Cleared by the next ack. */
   error: string | null;
 }
 
