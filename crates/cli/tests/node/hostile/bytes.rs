@@ -9,7 +9,7 @@ use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::{ApiKey, ApiVersionsRequest, MetadataRequest, RequestBody, ResponseBody};
 use ottla_protocol::wire::{Reader, Writer};
 
-use super::{BASE_MIB, Harness, Random};
+use super::{BASE_MIB, CREATED_TOPICS_MIB, Harness, Random};
 use crate::client::{Client, PRODUCE_VERSION, batch, fetch_request, produce_request, request_frame, supported_apis};
 use crate::process::Node;
 
@@ -242,5 +242,5 @@ fn requests_pipelined_behind_an_expensive_request_get_responses() {
             }
         }
     }
-    harness.finish("requests behind an expensive one", BASE_MIB);
+    harness.finish("requests behind an expensive one", BASE_MIB + CREATED_TOPICS_MIB);
 }

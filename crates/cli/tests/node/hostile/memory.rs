@@ -15,7 +15,7 @@ use ottla_protocol::messages::{MetadataRequest, MetadataResponse, ProduceRequest
 use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, Records};
 use ottla_protocol::wire::{Message as _, Reader};
 
-use super::{BASE_MIB, Harness};
+use super::{BASE_MIB, CREATED_TOPICS_MIB, Harness};
 use crate::client::{Client, FETCH_VERSION, batch, fetch_request, produce_request, request_frame};
 use crate::process::{Node, TempDir};
 
@@ -246,7 +246,7 @@ fn waiting_large_fetch_does_not_block_other_large_requests() {
     for client in &mut clients {
         client.read_frame().unwrap();
     }
-    harness.finish("a waiting large fetch", BASE_MIB + 64);
+    harness.finish("a waiting large fetch", BASE_MIB + CREATED_TOPICS_MIB + 64);
 }
 
 #[test]
