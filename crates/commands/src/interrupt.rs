@@ -93,7 +93,8 @@ impl Signals {
     /// Installs the handlers. A caught signal ends the process after `limit`, unless the command has ended by then.
     /// Call this outside of a runtime.
     pub(crate) fn listen(&self, limit: Duration, display: MultiProgress, is_quiet: bool) -> io::Result<()> {
-        // The listener has its own runtime, because writes to standard error can block all workers of the command's.
+        // The listener has its own runtime, because writes to standard error can block all worker threads of the
+        // command's runtime.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let (mut interrupt, mut terminate) = {
             let _guard = runtime.enter();

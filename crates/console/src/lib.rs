@@ -7,7 +7,7 @@
 //! | `/api/v1/sim` | one simulation per WebSocket |
 //! | `/api/v1/state` | the live cluster, in the same format as a simulation's state |
 //!
-//! The node decides who may use each route; one that it does not know needs DESCRIBE on the cluster.
+//! The node decides who may use each route. Routes unknown to the node require DESCRIBE on the cluster.
 //!
 //! The console reads and changes the cluster as a Kafka client with the identity of its user (ADR 0018).
 #![forbid(unsafe_code)]

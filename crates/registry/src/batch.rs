@@ -88,8 +88,9 @@ impl<'a> Batch<'a> {
                 "The change needs {size_bytes} bytes of records, but the limit is {MAX_RECORDS_BYTES}. {remedy}"
             )));
         };
-        // Another registry can leave the highest id unrecorded, or a removed key alive under a second spelling. The
-        // repairs come first, so that they cannot undo this write. Those that do not fit wait for the next write.
+        // Another registry may have left two problems to repair: the highest id is unrecorded, or a removed key still
+        // has a value under a different serialization. The repairs come first, so that they cannot undo this write.
+        // Those that do not fit wait for the next write.
         let unrecorded = state.unrecorded_max_ids().iter().map(String::as_str);
         let markers = unrecorded.filter(|context| !needs_marker.contains(*context)).map(marker);
         for repair in markers.chain(state.orphans().iter().flat_map(|key| tombstones(state, key))) {

@@ -37,7 +37,7 @@ impl Metadata {
         (merged != Self::default()).then_some(merged)
     }
 
-    /// Returns whether a request for this metadata finds `stored`. The request may omit [`VERSION_PROPERTY`].
+    /// Returns whether a request with this metadata matches `stored`. The request may omit [`VERSION_PROPERTY`].
     pub(crate) fn finds(&self, stored: &Self) -> bool {
         let has_version = self.properties.contains_key(VERSION_PROPERTY);
         let properties = stored.properties.iter().filter(|(name, _)| has_version || *name != VERSION_PROPERTY);

@@ -48,8 +48,8 @@ impl Change {
         Ok(Self(Some(Update { key, spelling, value, timestamp_ms })))
     }
 
-    /// Returns why the value cannot be decoded, if so. The change must still be applied: it ends the key's earlier
-    /// value, as compaction will, and keeps a schema's id and version from being issued again.
+    /// Returns the error if the value cannot be decoded. The change must still be applied, because it supersedes the
+    /// key's earlier value, which compaction will remove. It also keeps a schema's id and version from being reused.
     #[must_use]
     pub fn defect(&self) -> Option<&DecodeError> {
         if let Value::Unreadable { error, .. } = self.0.as_ref()?.value.as_ref()? { Some(error) } else { None }

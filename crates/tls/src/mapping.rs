@@ -107,7 +107,7 @@ fn parse_template(template: &str, pattern: &Regex) -> Option<Vec<Piece>> {
                 let name: String = characters.by_ref().take_while(|character| *character != '}').collect();
                 Piece::Group(pattern.capture_names().position(|group| group == Some(&name))?)
             }
-            // Kafka keeps a reference to a group that does not exist as text.
+            // If the referenced group does not exist, Kafka treats the reference as literal text.
             '$' if characters.peek().and_then(digit)? >= pattern.captures_len() => Piece::Literal('$'),
             '$' => {
                 // The reference is the longest run of digits that names a group.

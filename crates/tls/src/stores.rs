@@ -99,7 +99,7 @@ impl Stores {
 }
 
 impl Source {
-    /// Reads the one of the `alternatives` that is set.
+    /// Reads whichever of the `alternatives` is set.
     fn read(properties: &Properties, alternatives: &[&'static str]) -> Result<Option<Self>, TlsError> {
         let mut set = alternatives.iter().filter_map(|key| Some((*key, get(properties, key)?)));
         let Some((property, value)) = set.next() else { return Ok(None) };

@@ -23,7 +23,7 @@ const BACKDATING: Duration = Duration::from_secs(60 * 60);
 
 /// Issues a certificate for `names` if the one in `dir` is missing, unusable, about to expire or lacks one of them.
 pub(super) fn renew(dir: &Path, authority: &Authority, mut names: BTreeSet<String>) -> anyhow::Result<()> {
-    // No client can verify a name that is not a DNS name, and a machine's host name need not be one.
+    // A machine's host name may not be a valid DNS name, in which case no client could verify it.
     names.retain(|name| server_name(name).is_ok());
     let (path, now) = (dir.join(KEY_STORE), SystemTime::now());
     if has_names(&path, &names) && expiry(dir).is_some_and(|expiry| expiry > now + RENEWAL_PERIOD) {

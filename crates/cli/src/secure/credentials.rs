@@ -25,7 +25,8 @@ impl Credentials {
 
     /// Loads the credentials in `dir`. If there are none, takes them from `bundle`, or else generates them.
     ///
-    /// They exist once [`CLUSTER_SECRETS`] is written. After an earlier crash, the next start begins again.
+    /// The credentials count as created once [`CLUSTER_SECRETS`] is written. If the process crashes before that, the
+    /// next start creates them again.
     pub(super) fn load_or_create(dir: &Path, bundle: Option<&Path>) -> anyhow::Result<Self> {
         let stored = Self::read(&dir.join(CLUSTER_SECRETS))?;
         ensure!(

@@ -55,7 +55,8 @@ pub(super) fn write(dir: &Path, name: &str, text: &str) -> anyhow::Result<()> {
         return Ok(());
     }
     let replace = || -> io::Result<()> {
-        // A file that is left from a crash would keep its permissions. If it remains, the next step fails.
+        // Remove any file left by a crash, because it would keep its old permissions. If the removal fails, so does the
+        // next step.
         let _ = fs::remove_file(&temporary);
         let mut file = File::options().write(true).create_new(true).mode(0o600).open(&temporary)?;
         file.write_all(text.as_bytes())?;

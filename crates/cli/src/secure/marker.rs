@@ -1,4 +1,4 @@
-//! The file that records that a data directory was secured, so that a forgotten flag cannot expose its data.
+//! A marker file for secured data directories. It keeps a forgotten `--secure` flag from exposing the data.
 //!
 //! The security directory cannot serve this purpose, because `--secure-dir` may be anywhere.
 
@@ -12,7 +12,7 @@ use super::files;
 const NAME: &str = "ottla.secure";
 const TEXT: &str = "While this file exists, ottla start requires --secure for this data directory.\n";
 
-/// Fails if the node's data was secured. For a start without `--secure`.
+/// Fails if the node's data was secured. Called when the node starts without `--secure`.
 pub(crate) fn check_absent(node: &NodeConfig) -> anyhow::Result<()> {
     let Some(marker) = find(node) else { return Ok(()) };
     bail!(

@@ -89,8 +89,8 @@ impl Secure {
         certificate::renew(&self.dir, &self.credentials.authority, names)
     }
 
-    /// Writes the admin's client settings for the addresses that `nodes` have bound. Returns `None` on a node that has
-    /// joined, which does not know the admin's password, and on a node without a client listener.
+    /// Writes the admin's client settings for the addresses that `nodes` have bound. Returns `None` if the node has no
+    /// client listener, or if it joined the cluster and therefore does not know the admin's password.
     ///
     /// # Errors
     /// Fails if a file cannot be written.

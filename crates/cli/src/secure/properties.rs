@@ -100,7 +100,8 @@ pub(super) fn add_credentials(sources: &mut Sources, dir: &Path, credentials: &C
     for prefix in LISTENER_PREFIXES {
         sources.put(&format!("{prefix}plain.sasl.jaas.config"), &jaas, FLAG);
     }
-    // A node without the admin's password sets an empty value, so that as a controller it protects the last user.
+    // A node without the admin's password still sets the property, to an empty value. A controller rejects the deletion
+    // of the last SCRAM user only while the property is set.
     let entries = credentials.admin_password.iter().flat_map(|password| {
         [512, 256].map(|bits| format!("SCRAM-SHA-{bits}=[name={ADMIN_USER},password={password}]"))
     });

@@ -35,8 +35,8 @@ enum Need {
 struct Demand {
     due: BTreeMap<(Peer, ApiKey), Vec<Slot>>,
     /// The brokers with a partition that is about to become fetchable. The next fetch from such a broker waits for that
-    /// partition. A fetch that omits the partition could block at the broker, and only one fetch per broker can be in
-    /// flight, so the partition would be delayed.
+    /// partition. Otherwise the partition could be delayed by a long poll that omits it, because only one fetch per
+    /// broker can be in flight.
     held_back: BTreeSet<Peer>,
     /// For each broker, the ids of the fetches whose records are still buffered.
     buffered: BTreeMap<Peer, BTreeSet<u64>>,

@@ -74,8 +74,8 @@ impl Consumer {
         if revocation == Revocation::Announced && partitions != self.member.announced {
             self.member.announced.clone_from(&partitions);
             if !partitions.is_empty() {
-                // Restart any revocation in progress, so that the next poll auto-commits the positions as they are
-                // after the application has handled this event.
+                // Restart any revocation in progress, so that the next poll auto-commits again. The application may
+                // move its positions while it handles this event.
                 self.member.is_revoking = false;
                 self.events.push_back(ConsumerEvent::Revoking { partitions });
                 return false;

@@ -2,8 +2,8 @@
 //!
 //! A batch that fails permanently may leave a sequence gap, so the producer then obtains a new id. Batches already sent
 //! under the old id keep it, because the broker may have stored them. Such a batch gets the new id and new sequence
-//! numbers only if it was sent with no earlier batch of its partition outstanding, and the broker rejects that attempt
-//! with `OUT_OF_ORDER_SEQUENCE_NUMBER` or `UNKNOWN_PRODUCER_ID`.
+//! numbers only if two conditions hold: no earlier batch of its partition was outstanding when it was sent, and the
+//! broker rejected that attempt with `OUT_OF_ORDER_SEQUENCE_NUMBER` or `UNKNOWN_PRODUCER_ID`.
 //!
 //! Despite that rejection, an earlier attempt of the same batch may still end up in the log. The earlier attempt may
 //! still be in transit, or the broker may have stored it and lost track of it in a restart. If the outcome of an

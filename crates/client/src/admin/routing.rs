@@ -45,7 +45,7 @@ impl Operation<'_> {
             async move {
                 let mut results = response.await?;
                 // The leader may not know a new partition yet, even though the broker that served the metadata does. So
-                // replace UNKNOWN_TOPIC_OR_PARTITION, which is not retried, with an error that is.
+                // replace UNKNOWN_TOPIC_OR_PARTITION, which is not retried, with a retriable error.
                 for error in results.values_mut().filter_map(|result| result.as_mut().err()) {
                     if error.code() == Some(ErrorCode::UnknownTopicOrPartition) {
                         *error = ErrorCode::NotLeaderOrFollower.into();

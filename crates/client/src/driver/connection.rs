@@ -33,7 +33,7 @@ pub(super) struct Connection {
     connector: Connector,
     socket: Socket,
     reader: FrameReader,
-    /// The numbers of the client's requests and responses. They do not include those of SASL.
+    /// Request and response counts, excluding SASL messages.
     request_count: u64,
     response_count: u64,
     reauthentication: Option<Reauthentication>,
@@ -132,7 +132,7 @@ impl Connection {
             if self.poll_write_in_time(cx)?.is_ready() && self.is_closing {
                 return Poll::Ready(Ok(()));
             }
-            // A closing connection reads only to finish a re-authentication that its last requests wait for.
+            // A closing connection reads only if its last requests are waiting for a re-authentication.
             if self.is_closing && self.held.is_empty() {
                 return Poll::Pending;
             }
@@ -154,7 +154,8 @@ impl Connection {
         stream.session.as_deref().filter(|session| session.is_due())
     }
 
-    /// Starts a re-authentication if requests wait for one, and queues its next request behind all earlier frames.
+    /// Starts a re-authentication if requests are waiting for one. Queues the next SASL request behind all earlier
+    /// frames.
     fn advance_reauthentication(&mut self, cx: &mut Context<'_>) -> Result<()> {
         if self.reauthentication.is_none() && !self.held.is_empty() {
             self.reauthentication = self.due_session().map(Reauthentication::start);

@@ -14,7 +14,7 @@ pub(crate) struct Status {
     /// How often Produce requests were dropped, because their connection ended before they were written.
     pub(crate) dropped_count: u64,
     bootstrap_servers: Vec<Address>,
-    /// Whether a broker has responded, and has not turned out to require authentication that the client lacks.
+    /// Whether a broker has responded. A broker does not count if it requires SASL and the client does not use it.
     pub(super) is_admitted: bool,
     failure_count: u64,
     /// The last failure of each address that has not responded since, oldest first. Each is paired with the number of

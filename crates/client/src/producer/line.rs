@@ -24,7 +24,7 @@ impl Line {
         self.length.load(Ordering::Relaxed) == 0
     }
 
-    /// Joins the line, and waits until all earlier places are dropped. Cancel-safe.
+    /// Joins the queue, and waits until all earlier places are dropped. Cancel-safe.
     pub(super) async fn reach_front(&self) -> Place<'_> {
         self.length.fetch_add(1, Ordering::Relaxed);
         let mut place = Place { line: self, front: None };

@@ -149,7 +149,8 @@ impl Producer {
     }
 
     /// Repeats a call while it would block, for at most `max.block.ms`. Then it calls `give_up`. If `blocked_by` is
-    /// set, the call starts as blocked by that cause, so that it does not overtake the calls in the line.
+    /// set, the call starts as blocked by that cause, so that it does not overtake the calls that are already queued
+    /// for memory.
     async fn retry<T>(
         &self,
         blocked_by: Option<ProduceError>,
@@ -168,7 +169,7 @@ impl Producer {
         };
         let attempts = async {
             loop {
-                // A call that waits for metadata leaves the line, so that it does not hold up other topics.
+                // A call that waits for metadata leaves the queue, so that it does not hold up other topics.
                 let needs_memory = blocked_by == ProduceError::BufferExhausted;
                 let _place = if needs_memory { Some(self.line.reach_front().await) } else { None };
                 let changed = self.driver.until(|state, now| {

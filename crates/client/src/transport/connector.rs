@@ -26,7 +26,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct Connector {
     tls: Option<Arc<ClientTls>>,
     login: Option<Arc<Login>>,
-    /// An address that is not looked up, and where it leads.
+    /// An advertised address, and the socket address to use for it instead of a DNS lookup.
     resolved: Option<Arc<(Address, SocketAddr)>>,
     /// If set, every connection fails with this error.
     defect: Option<Arc<SecurityConfigError>>,
@@ -77,8 +77,8 @@ impl Connector {
         Self { login: Some(Arc::new(Login::new(login))), ..self }
     }
 
-    /// Returns a connector that reaches the broker which advertises `address` at `socket` instead. The broker's
-    /// certificate must still name the advertised host. A later call replaces an earlier one.
+    /// Returns a connector that connects to `socket` in place of the advertised `address`. The broker's certificate
+    /// must still name the advertised host. A later call replaces an earlier one.
     #[must_use]
     pub fn with_resolved(self, address: Address, socket: SocketAddr) -> Self {
         Self { resolved: Some(Arc::new((address, socket))), ..self }
@@ -164,7 +164,8 @@ impl Connector {
     }
 
     /// Finds out whether a broker has closed a connection after ApiVersions because it requires SASL. The protocol has
-    /// no error for that, but a SASL listener responds to a handshake for an unknown mechanism with its own mechanisms.
+    /// no error for that, so this sends a handshake for an unknown mechanism. A SASL listener responds with the
+    /// mechanisms that it supports.
     pub(crate) async fn explain_early_close(&self, error: ConnectionError) -> ConnectionError {
         let address = &error.address;
         let probe = async {

@@ -179,7 +179,7 @@ async fn remove(args: &RemoveArgs, cx: &Context) -> Result<()> {
     if !args.confirm.ask(cx, format!("Remove {}?", plural(acls.len(), "ACL")))? {
         return Ok(());
     }
-    // Name each ACL exactly, so that one that was added during the prompt is kept.
+    // Use one exact filter per ACL, so that ACLs added during the prompt are not removed.
     let removed = cx.admin().await?.delete_acls(&Vec::from_iter(acls.iter().map(exactly))).await;
     let removed = removed.map_err(|error| Error::from(error).context("cannot remove the ACLs"))?;
     cx.note(format!("Removed {}.", plural(removed.len(), "ACL")));

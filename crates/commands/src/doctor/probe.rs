@@ -80,8 +80,8 @@ pub(super) struct Reached {
 #[derive(Debug)]
 pub(super) struct Probe {
     builder: AdminBuilder,
-    /// A connector for each layer that the client uses, which includes the layers before it. The layers are tried one
-    /// by one, because the admin client reports the same timeout for all of them.
+    /// One connector per protocol layer that the client uses. Each connector includes the lower layers. The layers are
+    /// tried one by one, because the admin client reports the same timeout for all of them.
     layers: Vec<(Step, Connector)>,
     /// The limit for each step.
     timeout: Duration,

@@ -9,7 +9,7 @@ use super::{Error, Exit};
 impl From<ClientError> for Error {
     #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors have nothing to add to their message")]
     fn from(error: ClientError) -> Self {
-        // A timeout is only the symptom if the broker and the client do not accept each other.
+        // If the TLS handshake or the login failed, report that failure. The timeout is only its symptom.
         if let Some(connection) = error.connection_error().filter(|it| is_security_failure(it)) {
             return connection.into();
         }

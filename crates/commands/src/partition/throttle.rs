@@ -74,7 +74,7 @@ pub(super) async fn set(cx: &Context, moves: &[Move], bytes_per_second: u64) -> 
     result.map_err(|error| Error::from(error).context("cannot set the throttle"))
 }
 
-/// Removes the throttles of those of `moves` that are not running. A failure is only a warning, because it does not
+/// Removes the throttle of each move in `moves` that is not running. A failure is only a warning, because it does not
 /// change the outcome of the moves.
 pub(super) async fn remove_ended(cx: &Context, moves: &[Move]) {
     let removed: Result<usize> = async { Ok(throttle::remove_ended(&cx.admin().await?, moves).await?) }.await;

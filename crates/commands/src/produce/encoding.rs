@@ -95,7 +95,7 @@ impl Encoder {
         Ok(Self { id: entry.id.ok_or_else(unexpected_response)?, schema: registry::Encoder::new(schema, message)? })
     }
 
-    /// Registers last, so that a mistyped message name changes nothing.
+    /// Registration is the last step, so that a mistyped message name changes nothing.
     async fn register(
         definition: &Definition,
         message: Option<&str>,

@@ -48,7 +48,7 @@ pub(super) async fn run(args: DeleteArgs, registry: &mut Registry, cx: &Context)
     if !args.confirm.ask(cx, question)? {
         return Ok(());
     }
-    // A number, because `latest` may mean another version by the time of the request.
+    // Send the version number, because `latest` may mean another version by the time of the request.
     let version = args.subject.version.and(versions.first()).map(|number| format!("/versions/{number}"));
     let path = format!("/subjects/{}{}", escape(subject), version.unwrap_or_default());
     // The registry deletes permanently only what has been soft-deleted.
@@ -63,7 +63,7 @@ pub(super) async fn run(args: DeleteArgs, registry: &mut Registry, cx: &Context)
     Ok(())
 }
 
-/// Returns the versions to delete, which are never none. Only `--permanent` applies to soft-deleted versions.
+/// Returns the versions to delete. The list is never empty. Only `--permanent` applies to soft-deleted versions.
 async fn select(args: &DeleteArgs, live: &[i32], registry: &mut Registry) -> Result<Vec<i32>> {
     let SubjectVersion { subject, version } = &args.subject;
     let mut versions = live.to_vec();

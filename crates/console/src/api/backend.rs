@@ -47,7 +47,8 @@ pub struct Clients {
 pub struct Settings {
     /// What visitors may do without authentication.
     pub anonymous_access: AnonymousAccess,
-    /// The Kafka Connect worker, or why the configured one is unusable. That is no reason to stop a broker.
+    /// The Kafka Connect worker, or why the configured one is unusable. An unusable worker does not keep the broker
+    /// from starting.
     pub connect: Option<Result<Worker, String>>,
 }
 

@@ -20,7 +20,8 @@ pub(super) fn routes(routes: &mut Routes) {
 async fn list(user: User, _: NoQuery) -> Result<List<Connector>> {
     user.require_on_cluster(Operation::Describe)?;
     let mut list = List::from_iter(worker(&user)?.connectors(CALL_TIMEOUT).await?);
-    // A trace can quote the records of any topic. A user with ALTER on the cluster could grant themselves those.
+    // A stack trace can quote records from any topic. Showing it to a user with ALTER on the cluster is safe, because
+    // that user could grant themselves access to every topic.
     if user.require_records().is_err() || !user.may_on_cluster(Operation::Alter) {
         let statuses = list
             .items

@@ -44,8 +44,8 @@ impl FromStr for AnonymousAccess {
     }
 }
 
-/// Rejects a request from a page of another origin, to which the browser would have added the user's credentials. That
-/// page could not read the response to a GET, but it could start scans and time them.
+/// Rejects cross-origin requests, because the browser adds the user's credentials to them. A hostile page could not
+/// read the response to a GET, but it could start scans and time them.
 pub(super) fn check_origin(headers: &HeaderMap) -> Result<()> {
     // Prefer the browser's own verdict, which remains correct behind a proxy that rewrites `Host`.
     let site = headers.get("sec-fetch-site");

@@ -140,7 +140,8 @@ async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<R
         let _permit = admit(&api.posts)?;
         handler(user, &query, &body)?.await
     };
-    // In a task, so that a client cannot interrupt a change, or keep it out of the audit log, by disconnecting.
+    // Run the change in a separate task, so that a client disconnect neither interrupts it nor keeps it out of the
+    // audit log.
     let result = tokio::spawn(post.in_current_span()).await;
     result.map_err(|error| ApiError::new(Code::Unavailable, format!("the request was aborted: {error}")))?
 }

@@ -30,7 +30,7 @@ pub(crate) struct ScenarioRunner {
     work: u64,
 }
 
-/// A step whose trigger has fired. The caller executes its commands, and then lets it narrate the result.
+/// A step whose trigger has fired. The caller executes the step's commands, and then starts its narration.
 pub(crate) struct StartedStep {
     step: Step,
     trigger: Scope,

@@ -1,4 +1,4 @@
-//! Keeps a step's narration true of the state on screen.
+//! Keeps a step's narration consistent with the state on screen.
 //!
 //! The user can change a run at any time, so the sentences are filled in again for every frame, and are withheld while
 //! their preconditions do not hold.
@@ -49,7 +49,7 @@ pub(crate) fn refresh(state: &mut State, t_us: u64) {
 
 fn fill_in(script: &Script, highlight: Option<&str>, scope: &Scope, state: &State) -> Option<[String; 2]> {
     let mut paths = script.text.iter().flat_map(|sentence| placeholders(sentence));
-    // No script can anticipate what a fault by the user does to its claims.
+    // Hide the narration while a user-injected fault is active, because the fault may make it false.
     let holds = state.faults().all(|(_, fault)| fault.by == Author::Scenario)
         && highlight.and_then(Id::parse).is_none_or(|id| state.has(&id))
         && paths.all(|path| scope.get(path).is_some_and(|value| !value.is_null()))

@@ -85,8 +85,8 @@ impl Workload {
         (self.spec.source.is_some() && stored.sent != self.cursor.sent).then_some(at + STORE_INTERVAL_US)
     }
 
-    /// Stores the position that was current when the store became due, once the records before it are acknowledged.
-    /// Returns the stored number of rows if it has changed.
+    /// Captures the current position when a store is due, and stores it once all earlier records are acknowledged.
+    /// Returns the stored row count if it has changed.
     pub(super) fn store(&mut self, now: u64, unacknowledged: &BTreeSet<Rec>) -> Option<u32> {
         if self.storing.is_none() && self.store_due()? <= now {
             self.storing = Some((self.cursor.clone(), unacknowledged.last().copied()));

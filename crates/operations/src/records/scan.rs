@@ -151,7 +151,7 @@ impl Scan {
             before.range.map_or(located.bounds.high_watermark.get(), |range| range.end)..i64::MAX
         };
         self.select(Position::Latest, wanted).await;
-        // The records from before the scan started are not an omission of the tail.
+        // A live tail does not count records from before the start of the scan as skipped.
         if std::mem::replace(&mut self.is_following, true) {
             self.matcher.omissions.skipped_offsets += skipped;
         }

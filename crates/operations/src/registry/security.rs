@@ -1,4 +1,4 @@
-//! How the client authenticates a registry, and itself to the registry. The properties have Confluent's names.
+//! TLS and authentication settings for connections to a registry. The properties have Confluent's names.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -116,8 +116,9 @@ fn source(urls: &[Url], location: Location, properties: &BTreeMap<String, String
     }
 }
 
-/// Returns the registry's own `ssl.*` properties or, if it has none, those of the Kafka connection. A client
-/// certificate is a credential, so a registry that is not entitled to those shares only the trusted certificates.
+/// Returns the registry's own `ssl.*` properties or, if it has none, those of the Kafka connection. If the registry
+/// must not receive the Kafka credentials, only the trusted certificates are inherited, because a client certificate is
+/// a credential too.
 fn tls_properties(all: &BTreeMap<String, String>, location: Location, source: &Source) -> BTreeMap<String, String> {
     let own = all.iter().filter_map(|(key, value)| Some((key.strip_prefix(PREFIX)?.to_owned(), value.clone())));
     let own: BTreeMap<_, _> = own.filter(|(key, _)| key.starts_with("ssl.")).collect();

@@ -19,7 +19,7 @@ pub(super) struct Candidate<'a> {
     state: &'a State,
     allowance: &'a Allowance,
     subject: SubjectName,
-    /// The schema in our printing if it can be parsed, with only the metadata and rules of the request.
+    /// The schema as Ottla formats it if it can be parsed, with only the metadata and rules of the request.
     submitted: Content,
     /// The same with the inherited and configured metadata and rules. This is what a registration stores.
     pub(super) content: Content,
@@ -99,7 +99,7 @@ impl<'a> Candidate<'a> {
         by_hash.or_else(|| subject.versions(Visibility::All).rfind(|&it| is_eligible(it) && self.is_same_as(it)))
     }
 
-    /// Returns whether a version has this schema, possibly in another printing.
+    /// Returns whether a version has this schema, possibly formatted differently.
     pub(super) fn is_same_as(&self, version: &Version) -> bool {
         let (wanted, stored) = (&self.submitted, &version.schema.content);
         if wanted.format != stored.format

@@ -91,7 +91,7 @@ pub(super) fn require_unreferenced(
 }
 
 fn soft_delete_subject(state: &State, batch: &mut Batch<'_>, subject: &SubjectName, live: &[&Version]) {
-    // An earlier `CLEAR_SUBJECT` record would purge these versions, unless their records move behind it.
+    // An earlier `CLEAR_SUBJECT` record would purge these versions, so write their records again after it.
     for version in live.iter().filter(|version| state.precedes_clear(version)) {
         batch.soft_delete_version(version);
     }

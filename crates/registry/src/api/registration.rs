@@ -86,7 +86,7 @@ fn find_identical<'a>(call: &Call<'a>, content: &Content) -> Option<&'a Version>
     context.versions_with_guid(content.guid()).find(|version| version.schema.content == *content)
 }
 
-/// Returns a soft-deleted version that differs from `content` only in its printing.
+/// Returns a soft-deleted version that differs from `content` only in formatting.
 fn find_deleted<'a>(candidate: &Candidate<'a>, content: &Content) -> Option<&'a Version> {
     candidate.find(|version| {
         let stored = &version.schema.content;

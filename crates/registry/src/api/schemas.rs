@@ -32,7 +32,7 @@ pub(super) fn get_immediately(
     respond(state, key, version, view, query, guard).ok()
 }
 
-/// A schema counts only through the subjects that the client can see. Any other schema is reported as missing.
+/// A schema is returned only if the client can see one of its subjects. Any other schema is reported as missing.
 pub(super) fn get(
     state: &State,
     key: SchemaKey,
@@ -44,7 +44,7 @@ pub(super) fn get(
         .or_else(|| find_in_other_contexts(state, key, query, guard));
     let version = found.ok_or_else(|| {
         if let Some(hidden) = find_in_requested_context(state, key, query, Guard(None)) {
-            // Only the audit log learns of the denial.
+            // The denial is audited, but not revealed to the client.
             drop(guard.check_read(&hidden.subject));
         }
         Code::SchemaNotFound.with(match key {
@@ -67,7 +67,8 @@ fn find_in_requested_context<'a>(
     find_in_subject(context, &subject.name, key, guard).or_else(|| find_in_context(context, key, guard))
 }
 
-/// A GUID means the same in every context. An id does not, so it counts only where the subject has it.
+/// A GUID identifies the same schema in every context. Ids are per context, so an id matches only if the requested
+/// subject has a version with that id.
 fn find_in_other_contexts<'a>(
     state: &'a State,
     key: SchemaKey,

@@ -1,7 +1,8 @@
 //! Applies records to the state.
 //!
-//! `DELETE_SUBJECT` and `CLEAR_SUBJECT` are not executed once, because compaction may remove the record that gave a
-//! version its status. Instead, [`State::derive`] computes a version's status from the records that are current.
+//! `DELETE_SUBJECT` and `CLEAR_SUBJECT` are not applied as one-time updates, because compaction may remove the record
+//! that gave a version its status. Instead, [`State::derive`] computes a version's status from the records that are
+//! current.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -149,7 +150,8 @@ impl State {
         if !record.is_deleted && !is_covered {
             return Some(Arc::clone(record));
         }
-        // The deletion may follow the `CLEAR_SUBJECT` record, because it may have superseded one that preceded it.
+        // The version is purged even if its `DELETE_SUBJECT` record comes after `CLEAR_SUBJECT`. That record may have
+        // superseded another `DELETE_SUBJECT` from before the clear.
         (!self.precedes_clear(record)).then(|| Arc::new(Version { is_deleted: true, ..Version::clone(record) }))
     }
 

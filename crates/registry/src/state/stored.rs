@@ -56,7 +56,7 @@ impl Version {
         state.parse(&self.subject.context, &self.schema.content, Strictness::Stored, allowance)
     }
 
-    /// Returns the hashes of our printing of the schema, or `None` if it cannot be parsed.
+    /// Returns the hashes of the schema as Ottla formats it, or `None` if it cannot be parsed.
     pub(crate) fn fingerprints(&self, state: &State, allowance: &Allowance) -> Option<Fingerprints> {
         self.forms(state, allowance).map(|forms| forms.own)
     }

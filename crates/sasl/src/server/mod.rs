@@ -36,7 +36,8 @@ pub struct Environment<'a> {
     /// Milliseconds since the Unix epoch.
     pub now_ms: i64,
     /// Determines the salts of unknown SCRAM users. It must be the same on all nodes, survive restarts, and be unknown
-    /// to strangers. It must not depend on a password, because the salts would let anyone test guesses offline.
+    /// to unauthenticated clients. It must not depend on a password, because the salts would let anyone test guesses
+    /// offline.
     pub decoy_secret: &'a [u8],
     /// Looks up a user's current credential for a mechanism.
     pub credential: &'a dyn Fn(&str, ScramMechanism) -> Option<ScramCredential>,

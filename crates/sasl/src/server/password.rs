@@ -1,4 +1,4 @@
-//! Checks of a password that the client sends as it is: PLAIN (RFC 4616) and HTTP Basic.
+//! Verification of plaintext passwords: PLAIN (RFC 4616) and HTTP Basic.
 
 use std::collections::BTreeSet;
 
@@ -77,7 +77,7 @@ impl Passwords {
 
     fn remember(&self, key: Vec<u8>) {
         let mut verified = self.verified.lock();
-        // Starting over also drops the entries of replaced credentials, which no check can find.
+        // Clearing the cache also drops the stale entries of replaced credentials.
         if verified.len() >= MAX_CACHED_CHECKS {
             verified.clear();
         }

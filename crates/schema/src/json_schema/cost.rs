@@ -91,7 +91,8 @@ impl Walk<'_> {
             if pattern.linear_expression().is_some() {
                 self.spend(pattern.steps(text), visit)?;
             } else {
-                // Only a search reveals its cost, so it runs once more than the library runs it.
+                // The cost of a backtracking search is known only after running it. Charge for this run as well as for
+                // the library's runs.
                 let runs = visit.repeats.saturating_add(1);
                 let outcome = pattern.search(text, |steps| self.budget.spend(steps.saturating_mul(runs)))?;
                 outcome.ok_or_else(|| unsupported(pattern))?;
@@ -185,7 +186,7 @@ fn uniqueness_steps(elements: &[Value]) -> usize {
     steps.fold(0, usize::saturating_add)
 }
 
-/// Hashes a value so that values which the library's hash cannot tell apart collide here too.
+/// Hashes a value coarsely: if two values collide in the library's hash, they also collide here.
 fn hash_coarsely(value: &Value, hasher: &mut DefaultHasher) {
     match value {
         Value::Null | Value::Bool(_) => hasher.write_u64(0),

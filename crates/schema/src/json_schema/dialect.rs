@@ -41,10 +41,11 @@ pub(super) fn translate(source: &str) -> Translation {
         translator.term(character);
     }
     let mut output = translator.output;
-    // The library drops optional repetitions at the edges, so the second copy shows the size. Only the first shows a
-    // parenthesis that closes too early.
+    // The outline appears twice. The bare copy exposes an unmatched closing parenthesis. The copy between two `x`
+    // literals exposes the full size, because the library drops optional repetitions at the edges of a pattern.
     output.outline = format!("{0}|x(?:{0})x", output.outline);
-    // A comment could hide repetitions from the outline, which is all that bounds them in the backtracking engine.
+    // A comment could hide repetitions from the outline. In the backtracking engine, only the outline's size limits
+    // repetitions.
     output.is_misread |= output.needs_backtracking && has_flag(source, 'x');
     output
 }

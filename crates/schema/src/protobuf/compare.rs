@@ -137,7 +137,7 @@ impl<'a> Comparer<'a> {
         Ok(())
     }
 
-    /// Reports the reader's oneofs of which the writer can set several members at once.
+    /// Reports a oneof in the reader if the writer can set several of its members at once.
     fn moves_into_oneofs(&mut self, messages: Pair<&'a Message>) {
         let (mut moved, mut with_older_members) = (BTreeMap::<usize, Vec<u32>>::new(), BTreeSet::new());
         for field in &messages.reader.fields {

@@ -122,7 +122,8 @@ fn rewrite_options(
     Ok(())
 }
 
-/// Sets the fields that the written options name. An unknown or ill-typed option has no encoding, and is omitted.
+/// Converts uninterpreted options to the corresponding descriptor fields. An unknown or ill-typed option has no
+/// encoding, and is omitted.
 fn interpret(message: &mut DynamicMessage) -> Result<(), DecodeError> {
     for text in take_written(message)?.iter().filter_map(text_format) {
         if let Ok(parsed) = DynamicMessage::parse_text_format(message.descriptor(), &text) {
@@ -150,7 +151,7 @@ fn text_format(option: &UninterpretedOption) -> Option<String> {
     }
 }
 
-/// Replaces the fields that are set with the written options that would set them.
+/// Converts each option field that is set back to an uninterpreted option.
 fn uninterpret(message: &mut DynamicMessage) -> Result<(), DecodeError> {
     let mut written = take_written(message)?;
     let standard = message.fields().map(|(it, value)| (it.name().to_owned(), false, it.kind(), value));

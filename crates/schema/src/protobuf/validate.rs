@@ -102,8 +102,8 @@ impl Validator<'_> {
         }
     }
 
-    /// Adds a field to the path of an error. `preceding` is its message up to the failing value, in which the earlier
-    /// elements are counted only now, so that valid payloads need no counters.
+    /// Adds a field to the path of an error. `preceding` holds the message's bytes before the failing value. The index
+    /// of a repeated element is computed from those bytes, so that valid payloads need no counters.
     fn locate(&mut self, error: PayloadError, field: &Field, mut preceding: &[u8], depth: usize) -> PayloadError {
         if field.label != Some(Label::Repeated) || is_packable(field) {
             return error.in_field(&field.name);

@@ -21,8 +21,8 @@ pub(super) struct Pools {
     pub(super) jobs: Pool,
     /// Flushes partition logs.
     pub(super) flush: Pool,
-    /// Runs the jobs and flushes of the metadata log. Behind the partitions' jobs on a saturated disk, they could wait
-    /// long enough to cause an election.
+    /// Runs the jobs and flushes of the metadata log. If they queued behind partition jobs on a saturated disk, they
+    /// could wait long enough to cause an election.
     pub(super) quorum: Pool,
     /// Runs compaction, which takes much longer than other disk jobs. This pool has no limit of its own, because the
     /// core limits the number of concurrent compaction rounds.

@@ -39,8 +39,9 @@ impl Strangers {
         strangers.push(Stranger { network: network_of(address), peer, task });
     }
 
-    /// Closes the oldest connection of the address that has the most. A lone connection is spared, because on a port
-    /// that is full of users, each newcomer would otherwise displace the previous one before it can log in.
+    /// Finds the address with the most unauthenticated connections, and closes the oldest of them. Does nothing if the
+    /// port has only one such connection. Otherwise, on a full port, each new connection would evict the previous one
+    /// before it could log in.
     pub(super) fn evict(&self) {
         let mut strangers = self.0.lock();
         strangers.retain(Stranger::is_pending);

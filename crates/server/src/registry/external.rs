@@ -28,7 +28,7 @@ pub(super) struct ExternalCheck {
 }
 
 impl ExternalCheck {
-    /// Returns whether this registry may write, or else the reason for the client.
+    /// Checks whether this registry may write. If it may not, the inner error is the message for the client.
     ///
     /// # Errors
     /// A coordinator is unavailable.

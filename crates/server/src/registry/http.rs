@@ -73,7 +73,7 @@ impl Port {
     async fn respond(&self, mut parts: Parts, body: Body) -> Result<Response, Response> {
         self.allowed_hosts.check_for_services(&parts.headers).map_err(|advice| Response::error(403, advice))?;
         check_origin(&parts)?;
-        // Authenticate first, so that a stranger cannot make the node read or parse a body.
+        // Authenticate first, so that an unauthenticated client cannot make the node read or parse a body.
         let peer = parts.extensions.remove::<Arc<Peer>>().expect("serve_router adds the peer to every request");
         let client = peer.authenticate(&parts.headers).await;
         let client =

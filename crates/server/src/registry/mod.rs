@@ -158,7 +158,8 @@ impl Registry {
     ) -> Result<Response, Response> {
         let request = Arc::new((request, client));
         self.catch_up(deadline).await.map_err(|reason| Response::error(NO_LEADER, &reason))?;
-        // Serializers register their schema whenever they start. That rarely writes, so it must not wait for its turn.
+        // Serializers register their schema whenever they start. Such a request rarely needs a write, so try it first
+        // without the writer lock.
         let (mut basis, mut decision) = self.decide(&request, deadline).await?;
         if decision.records.is_empty() {
             return Ok(decision.response);

@@ -152,7 +152,7 @@ impl Topic {
         match self.send_create(client, true).await? {
             (ErrorCode::TopicAlreadyExists, _) => Ok(true),
             (code, message) if code.is_retriable() => Err(message),
-            // Any other objection to creating the topic means that it does not exist.
+            // Any other CreateTopics error means that the topic does not exist.
             _ => Ok(false),
         }
     }

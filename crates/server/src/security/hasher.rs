@@ -1,4 +1,4 @@
-//! Limits password hashing to one thread, which the clients' addresses share in turns.
+//! Limits password hashing to one thread, shared round-robin between client addresses.
 
 use std::collections::HashMap;
 use std::net::IpAddr;

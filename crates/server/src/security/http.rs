@@ -1,7 +1,8 @@
 //! Authenticates HTTP requests as the users of the Kafka listeners, and authorizes them with the same ACLs.
 //!
-//! A port asks for what a Kafka listener with its protocol would. With SASL, the `Authorization` header determines the
-//! principal, and a required client certificate is needed in addition. Without SASL, the certificate determines it.
+//! A port requires the same credentials as a Kafka listener with the same security protocol. With SASL, the
+//! `Authorization` header determines the principal, and a required client certificate is needed in addition. Without
+//! SASL, the certificate determines it.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -188,8 +189,8 @@ impl Peer {
         Some(identity.principal)
     }
 
-    /// Any other header discards the last login. Clients that share a proxy's connection could otherwise test guesses
-    /// against it, without the limit on failures.
+    /// A different `Authorization` header discards the cached login. Otherwise clients that share a proxy's connection
+    /// could test guesses against the cache, and bypass the limit on failed logins.
     fn reuse_login(&self, digest: &[u8], now_ms: i64) -> Option<Principal> {
         let mut last = self.last_login.lock();
         *last = last.take().filter(|login| login.digest == digest && now_ms < login.valid_until_ms);

@@ -58,7 +58,8 @@ impl Drop for Waiting<'_> {
 
 impl Logins {
     /// Verifies an attempt and audits the outcome. A failure is returned only after
-    /// `connection.failed.authentication.delay.ms`, and may come without the attempt.
+    /// `connection.failed.authentication.delay.ms`. The attempt is handed back, unless a timeout or a shutdown
+    /// prevented its verification.
     pub(super) async fn check<A: Attempt>(self: &Arc<Self>, attempt: A, peer: IpAddr) -> (Option<A>, Step) {
         let users = self.shared.metadata().unwrap_or_default();
         let Inspection { user, needs_new_keys, .. } = self.with_environment(&users, |it| attempt.inspect(it));
@@ -103,15 +104,15 @@ impl Logins {
         if let Some(user) = user {
             failures.charge(peer, user, *clock).await;
         }
-        // Ask only now, because a parallel login may have cached the password.
+        // Inspect the attempt after the wait, because a parallel login may have cached the password meanwhile.
         let needs_hashing = self.with_environment(users, |it| attempt.inspect(it)).needs_hashing;
         let turn = if needs_hashing { Some(hasher.wait_for_turn(peer).await) } else { None };
         waiting.is_admitted = true;
         turn
     }
 
-    /// Shortens a session that rests on a bootstrap credential, which may have been replaced in metadata that is not
-    /// loaded yet, or on a credential that has changed since `users` was read.
+    /// Shortens the session if its credential may be stale. A bootstrap credential may have been replaced in metadata
+    /// that is not loaded yet, and a stored credential may have changed since `users` was read.
     fn limit_if_provisional(&self, identity: &mut Identity, users: &SecurityMetadata) {
         let (user, current) = (identity.principal.name(), self.shared.metadata().unwrap_or_default());
         if ScramMechanism::ALL.iter().any(|it| self.credential(users, user, *it) != current.credential(user, *it)) {

@@ -78,7 +78,8 @@ struct Shared {
     clock: Clock,
     /// Weak, because the driver reports denials to the audit log, and because it holds the lock on the log directories.
     driver: OnceLock<Weak<Driver>>,
-    /// Keys the salts of unknown users. All nodes share it, it never changes, and clients learn it only after a login.
+    /// The secret from which the decoy salts of unknown users are derived. All nodes share it, it never changes, and
+    /// clients learn it only after a login.
     cluster_id: OnceLock<String>,
     audit: Audit,
     hasher: Hasher,
@@ -195,7 +196,7 @@ impl Shared {
     }
 }
 
-/// Returns the address that limits count a client under. An IPv6 host can use any address of its /64 network.
+/// Returns the key for a client's per-address limits. An IPv6 host can use any address of its /64 network.
 pub(crate) fn network_of(peer: IpAddr) -> IpAddr {
     match peer.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),

@@ -66,7 +66,7 @@ fn mutate(body: &mut [u8], mut seed: u64) {
         body[at] ^= 1_u8 << below(8);
     } else {
         let (at, value) = (starts[below(starts.len())], [-1, 0, i64::MIN, i64::MAX][below(4)]);
-        // The leading bytes of each value are the same extreme of a narrower type.
+        // A prefix of each value is the corresponding extreme value of a narrower integer type.
         body[at..at + width].copy_from_slice(&value.to_be_bytes()[..width]);
     }
 }

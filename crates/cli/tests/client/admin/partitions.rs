@@ -137,7 +137,7 @@ async fn throttled_move_is_held_back_until_its_rate_is_raised() {
     assert_eq!([of_topic(&slow).await.len(), of_broker(1).await.len(), of_broker(2).await.len()], [0, 0, 0]);
     eventually(|| (cluster.partitions(&slow, "records") == json!([10])).then_some(()));
 
-    // Without a command that waits, the throttle outlives its move.
+    // If no command waits for the move, its throttle remains after it completes.
     cluster.run(&format!("partition move {slow} -p 0 --to 3 --throttle 1GiB --no-wait --yes")).success();
     eventually(|| (cluster.items("partition status") == json!([])).then_some(()));
     assert_eq!(of_topic(&slow).await, ["0:3", "0:2"]);

@@ -21,7 +21,7 @@ use crate::client::{Client, batch};
 use crate::ports::free_port;
 use crate::process::{KillOnDrop, LogLines, TEST_TIMEOUT, TempDir, spawn};
 
-/// The SASL_SSL listener, which the HTTP port and the registry mirror.
+/// The SASL_SSL listener, whose security settings also apply to the HTTP port and the registry.
 pub(super) const CLIENT: &str = "CLIENT";
 /// The inter-broker listener, which requires a client certificate.
 pub(super) const MUTUAL: &str = "MUTUAL";

@@ -82,7 +82,7 @@ fn replica_fetch_does_not_expand_the_isr(cluster: &Cluster) {
     succeed(&mut admin, 0, AlterPartitionReassignmentsRequest { topics, ..Default::default() });
     cluster.allow("mallory", Operation::All, "growing");
     assert_eq!(fetch_as_broker_2(&mut mallory, FETCH_VERSION, "growing", 0), [TOPIC_DENIED]);
-    // An ISR change that the fetch caused would reach the metadata log before this ACL.
+    // If the fetch had changed the ISR, that change would reach the metadata log before this ACL.
     cluster.allow("mallory", Operation::Read, "growing");
     let mut isr = || describe(&mut mallory, "growing").unwrap().partitions.remove(0).isr_nodes;
     assert_eq!(isr(), [1]);

@@ -1,7 +1,7 @@
 //! Measures all groups periodically, because verdicts and charts need a history from before a page was opened.
 //!
 //! A node already has a lag monitor, whose measurements are shared by all users and must be redacted for each of them.
-//! `ottla console` has only one identity, and measures as a client from the first request on.
+//! `ottla console` has only one identity, and measures lag as a Kafka client, starting at the first request.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
@@ -49,7 +49,8 @@ impl GroupMonitor {
     /// Measures the groups and topics that `user` may describe, or only one of those groups.
     pub(super) async fn measure(self: &Arc<Self>, user: &User, only: Option<String>) -> Result<Listing<GroupLag>> {
         let (this, user) = (Arc::clone(self), user.clone());
-        // In a separate task, a client cannot cancel measurements by disconnecting, and so bypass their rate limit.
+        // Measure in a separate task. Otherwise a client could bypass the rate limit by disconnecting, which would
+        // cancel the measurement.
         let task = tokio::spawn(async move {
             if let Some(node) = user.node() {
                 return Ok(node::redact(this.measure_on_node(node, only).await?, &user));

@@ -186,7 +186,7 @@ impl From<Seek> for PartitionReset {
     }
 }
 
-/// A commit can fail for only some topics. The error then has the previous offsets of the others.
+/// A commit can partially fail. The error then lists the previous offsets of the partitions that were reset.
 async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> Result<()> {
     let changes: Vec<_> = plan.iter().filter_map(Seek::change).collect();
     let results = admin.alter_group_offsets(group, changes).await;

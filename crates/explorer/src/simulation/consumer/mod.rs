@@ -305,7 +305,7 @@ impl ConsumerApp {
 
     /// Commits or schedules a commit if the position has moved. Returns whether it has.
     fn finish_poll(&mut self, has_records: bool, cx: &mut Context<'_>) -> bool {
-        // Committing the position behind a marker lets the lag reach 0, but is not worth a transaction of its own.
+        // Committing the position after a marker lets the lag reach 0, but is not worth a transaction of its own.
         let has_moved = (self.record_advances(cx) && self.transaction_state().is_none()) || has_records;
         match self.mode {
             CommitMode::Sync if has_moved => self.must_commit = true,

@@ -13,8 +13,8 @@ use crate::simulation::writer::{Outgoing, Provenance};
 const REGISTRY_BACKOFF_US: u64 = 1_000_000;
 
 impl ConsumerApp {
-    /// Deserializes the first unprocessed record. Returns whether it can be processed, which it cannot while the
-    /// deserializer waits for the registry.
+    /// Deserializes the first unprocessed record. Returns whether the record is ready to be processed. The result is
+    /// false while the deserializer waits for the registry.
     pub(super) fn deserialize(&mut self, cx: &mut Context<'_>) -> bool {
         let (node, now) = (self.id(), cx.now.mono_us);
         let Some((record, reader)) = self.unprocessed.front_mut().zip(self.schema) else { return true };

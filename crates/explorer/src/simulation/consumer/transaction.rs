@@ -13,8 +13,8 @@ use crate::simulation::writer::Writer;
 const VALID_CALL: &str = "the producer's state is checked before each call";
 
 impl ConsumerApp {
-    /// Returns whether the application can write output and commit, which it cannot while it is closing or waits for
-    /// the transaction coordinator.
+    /// Returns whether the application can write output and commit. The result is false while the application is
+    /// closing or waiting for the transaction coordinator.
     pub(in crate::simulation) fn can_write(&self) -> bool {
         !self.is_closing
             && matches!(

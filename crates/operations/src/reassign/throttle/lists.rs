@@ -1,4 +1,4 @@
-//! The lists of throttled replicas of some topics, and the config changes that add moves to them or remove moves.
+//! Per-topic lists of throttled replicas, and the config changes that add or remove the entries for a move.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -84,7 +84,7 @@ impl Lists {
         Side::BOTH.into_iter().any(|side| self.listed(it, side).is_some() || is_expected(side))
     }
 
-    /// Reconstructs the moves that the lists were written for, as far as their throttles are concerned.
+    /// Reconstructs moves from the list entries. Only the fields that affect throttles are meaningful.
     pub(super) fn listed_moves(&self) -> Vec<Move> {
         let partitions = self.pairs.iter().flat_map(|((topic, _), list)| list.keys().map(move |index| (topic, *index)));
         let moves = BTreeSet::from_iter(partitions).into_iter().map(|(topic, partition)| {

@@ -21,8 +21,8 @@ use super::Move;
 /// How many resources are changed at a time.
 const CONCURRENT_CHANGES: usize = 32;
 
-/// Throttles those of `moves` that copy data, whether or not they have started. Other moves stay throttled, but the new
-/// rate applies to them too on the brokers that they share with `moves`.
+/// Throttles each move in `moves` that copies data, whether or not it has started. Other moves stay throttled, but the
+/// new rate applies to them too on the brokers that they share with `moves`.
 ///
 /// # Errors
 /// Fails if a config cannot be read or changed. Some changes may have been made.
@@ -33,7 +33,7 @@ pub async fn set(admin: &Admin, moves: &[Move], bytes_per_second: u64) -> Result
     apply(admin, rate_changes(live_brokers(admin, &copying).await?, Some(bytes_per_second))).await
 }
 
-/// Removes the throttles of those of `moves` that are not running. Returns how many moves had one.
+/// Removes the throttles of the given moves, except for moves that are running. Returns how many moves had a throttle.
 ///
 /// # Errors
 /// Fails if a config cannot be read or changed. Some changes may have been made.

@@ -20,7 +20,7 @@ const FILTER_BYTES_MAX: usize = 4096;
 const CONDITIONS_MAX: usize = 16;
 /// Each name in a path takes one pass over the JSON.
 const PATH_NAMES_MAX: usize = 16;
-/// An operator precedes those that are a prefix of it.
+/// If one operator is a prefix of another, the longer one comes first.
 const OPERATORS: [(&str, Operator); 8] = [
     ("==", Operator::Equal),
     ("=", Operator::Equal),

@@ -53,7 +53,8 @@ impl Connection {
         if let Some((mechanism, principal)) = authenticated {
             if mechanism != Mechanism::OAuthBearer {
                 self.registration.peer.password_login.get_or_init(|| principal.clone());
-                // The user may have been deleted after its password was checked. If not, the client reconnects.
+                // Close the connection if any user was deleted during the password check, because it may have been this
+                // user. If it was a different user, the client just reconnects.
                 if self.net.deleted_users.load(Ordering::SeqCst) != deleted_users {
                     self.registration.peer.finish();
                 }

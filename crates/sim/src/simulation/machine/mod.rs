@@ -438,7 +438,7 @@ impl Machine {
             Now { mono: Mono::from_micros(now - process.started_at), wall: Timestamp::new(wall(now, epoch_ms)) };
         let mut effects = Vec::new();
         let mut events: Vec<Event> = Vec::new();
-        // A missed change stays missed until the partition changes again, so it is enough to scan after some steps.
+        // A lost wakeup remains detectable until the partition changes again, so not every step needs a scan.
         let scans = matches!(input, Input::Tick | Input::Request(_));
         process.node.step(clock, input, &mut effects, &mut events);
         if let Some(detail) = scans.then(|| process.node.find_lost_wakeup()).flatten() {
