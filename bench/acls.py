@@ -29,12 +29,12 @@ def generate(count):
         *(acl(f"service-{n}", DESCRIBE, "*") for n in range(50)),
         *(acl(f"service-{n}", WRITE, "team-50.", PREFIXED) for n in range(20)),
         *(acl(USER, READ, f"team-{n}.reports") for n in range(TEAMS)),
-        # These match the user and the topic, but do not decide its requests.
+        # These match the user and the topic, but do not affect whether the user's requests are allowed.
         acl("*", DESCRIBE, "team-", PREFIXED),
         acl("*", DELETE, "*", permission=DENY),
         acl(USER, WRITE, "*", host="192.0.2.1", permission=DENY),
         acl(USER, DESCRIBE, USED_TOPIC),
-        # These do.
+        # These allow or deny the user's requests.
         acl(USER, READ, USED_TOPIC),
         acl(USER, WRITE, "team-50.orders.", PREFIXED),
         acl(USER, WRITE, DENIED_TOPIC, permission=DENY),

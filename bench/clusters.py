@@ -90,7 +90,7 @@ class Cluster:
         return max(self.elections().items())[1]
 
     def fencings(self, node):
-        """Returns how often a broker was fenced. `node` must not have restarted, which would repeat log lines."""
+        """Counts the fencings in `node`'s log. The node must not have restarted, or it would log them again."""
         return len(search_log(node, self.fencing_pattern))
 
     def delete_topics(self):

@@ -60,7 +60,7 @@ def avro_payload(fields):
 
 
 def avro_datum(kind, datum):
-    """Doubling a number is its zigzag encoding, because none is negative."""
+    """No number is negative, so zigzag encoding is just doubling."""
     match kind:
         case "string":
             return varint(2 * len(datum)) + datum.encode()

@@ -61,7 +61,7 @@
         </dependency>
       </dependencies>
     </profile>
-    <!-- Apart from the flink profile, because the format's jar bundles its own versions of that profile's libraries. -->
+    <!-- Separate from the flink profile, because this jar bundles other versions of the same libraries. -->
     <profile>
       <id>flink-avro</id>
       <dependencies>

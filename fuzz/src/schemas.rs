@@ -19,7 +19,7 @@ pub fn run(input: &[u8]) {
     let [first, second, payload] = [(); 3].map(|()| parts.next().unwrap_or_default());
     let (Ok(first), Ok(second)) = (str::from_utf8(first), str::from_utf8(second)) else { return };
 
-    // Stored text skips some validation, so it reaches the other operations in more shapes.
+    // `Strictness::Stored` skips some validation, so a wider range of schemas reaches the operations below.
     let reference = Reference { name: "other", text: second };
     if let Ok(stored) = Schema::parse(format, first, &[reference], Strictness::Stored) {
         let _ = (stored.normalized(), stored.resolved(), stored.serialized(), stored.record_name(FIRST_MESSAGE));

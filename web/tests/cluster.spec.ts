@@ -113,7 +113,7 @@ test("the drawing fits small windows, and no line crosses a word or leads to a c
   }
 });
 
-/** Runs in the browser. Returns the words and the stopped brokers that a connection line touches. */
+/** Runs in the browser. Returns the labels and the stopped brokers that a connection line touches. */
 function findCrossings(drawing: Element): string[] {
   const points = [...drawing.querySelectorAll<SVGPathElement>("path:is(.thread, .bracket, .highlight)")].flatMap(
     (path) => Array.from({ length: path.getTotalLength() / 3 }, (_, index) => path.getPointAtLength(3 * index)),

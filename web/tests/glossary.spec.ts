@@ -3,7 +3,7 @@ import { GLOSSARY, GLOSSARY_TERMS } from "../src/text/glossary";
 import { narration, open } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
-/** The terms that an introduction to Kafka uses, as such introductions spell them. */
+/** Common terms from introductions to Kafka, in their usual spelling. */
 const EXPECTED = `
   event, message, record, append-only log, producer, producer.send(), broker, cluster, consumer, topic, partition,
   offset, segment, retention, replay, backfill, compacted topic, partition key, murmur2, serializer, partitioner,

@@ -34,7 +34,7 @@ The first node is never restarted. Its memory, file descriptors and disk space m
 TRANSACTIONS = {"topic": "transactions", "partitions": 3}
 TRANSACTION_TOPIC_CONFIGS = [f"segment.bytes={usage.MIB}", f"retention.bytes={2 * usage.MIB}"]
 PLAN = {"pause_ms": 200, "burst": 1, "churn": TRANSACTIONS}
-# State that is meant to expire does so within the warm-up, so that any growth afterwards is a leak.
+# These settings make temporary state expire within the warm-up, so any later growth is a leak.
 SETTINGS = {
     "log.retention.check.interval.ms": 2000,
     "log.segment.delete.delay.ms": 1000,
@@ -172,7 +172,7 @@ class Endurance(Runner):
         return leaks
 
     def check_coverage(self):
-        """A part of the load that stalls cannot reveal a leak, so each must succeed every ten seconds on average."""
+        """Requires each workload to succeed every 10 s on average, because a stalled one cannot reveal a leak."""
         events = self.load.history.counts
         counts = {
             "committed transactions": events["committed transactions"],
@@ -185,7 +185,7 @@ class Endurance(Runner):
 
 
 def visit(node):
-    """Opens short-lived connections, of which one ends within a request, and scrapes the HTTP endpoints."""
+    """Opens short-lived connections, closes one of them mid-request, and scrapes the HTTP endpoints."""
     for _ in range(5):
         topics.metadata(node.host, node.port)
     with socket.create_connection((node.host, node.port), timeout=5) as connection:

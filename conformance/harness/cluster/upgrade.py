@@ -90,7 +90,7 @@ class Upgrade(Runner):
         return self.finish()
 
     def create_state(self):
-        """Creates state that no client rewrites, so that its loss cannot be hidden."""
+        """Creates state that no client rewrites, because a rewrite would hide its loss."""
         for entity, config in {**CONFIGS, "--entity-type topics --entity-name compacted": COMPACTION_CONFIG}.items():
             self.tool("kafka-configs", "--alter", *entity.split(), "--add-config", config)
         reset = ["--reset-offsets", "--topic", "plain", "--to-latest", "--execute"]
@@ -130,7 +130,7 @@ class Upgrade(Runner):
         self.wait(lambda: [str(node) for node in before if checkpoint(node) <= before[node]], "waiting for compaction")
 
     def run_transactions(self):
-        """The oldest version has no transactions, so they must become available through the upgrade alone."""
+        """Checks that the upgrade alone enables transactions, which the oldest version lacks."""
         self.tool("kafka-topics", "--create", "--topic", "transactions", "--partitions", 3, "--replication-factor", 3)
         records = ["--num-records", 100, "--record-size", 100, "--throughput", -1]
         self.tool("kafka-producer-perf-test", "--topic", "transactions", *records, "--transactional-id", "upgraded")

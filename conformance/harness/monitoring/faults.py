@@ -30,7 +30,7 @@ def kill_two(cluster):
 
 @contextlib.contextmanager
 def unavailable_partitions(cluster):
-    """Kills a node that holds the only replica of some partitions, and that others need for their minimum ISR."""
+    """Kills a node, which leaves some partitions without a replica and others below their minimum ISR."""
     cluster.ottla("topic", "create", "unreplicated", "-p", 3, "-r", 1)
     cluster.ottla("topic", "create", "strict", "-p", 3, "-r", 3, "--set", "min.insync.replicas=3")
     with killed(cluster.nodes[2]):

@@ -57,7 +57,7 @@ class Runner:
         self.results.append(not problems)
 
     def watch(self, is_done, timeout):
-        """Polls the firing alerts until `is_done(their names)`. Returns their last names, and {name: alert} of all."""
+        """Polls until `is_done(firing names)`. Returns the names still firing, and {name: alert} of all that fired."""
         deadline, seen = time.monotonic() + timeout, {}
         while True:
             firing = {it["labels"]["alertname"]: it for it in self.prometheus.alerts() if it["state"] == "firing"}
@@ -99,7 +99,7 @@ class Runner:
         return []
 
     def check_rules(self):
-        """Checks that every selector matches a real series, which also covers the alerts that no fault fires."""
+        """Checks that every selector matches a real series, even in alerts that the faults do not trigger."""
         problems = []
         for rule in self.prometheus.rules():
             if rule["health"] != "ok":

@@ -41,7 +41,7 @@ class Session:
     def request(self, client, **message):
         """Returns the client's response. Starts its agent first, if that is not running."""
         agent = self.agents.pop(client, None) or clients.start(client, self.cluster)
-        # An agent that dies raises here, and so is replaced for the next request.
+        # If the agent dies, this call raises, and the next request starts a new agent.
         response = agent.request(**message)
         self.agents[client] = agent
         return response

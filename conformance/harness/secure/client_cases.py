@@ -61,7 +61,7 @@ class Session(Driver):
         return self.cluster.connect(self.cluster.node)
 
     def create_topic(self, name, user):
-        """Creates a topic. Only `user` may use it, and the group of the same name."""
+        """Creates a topic, and gives only `user` access to it and to the group of the same name."""
         with self.admin() as admin:
             admin.allow(user, [(TOPIC, name, READ), (TOPIC, name, WRITE), (GROUP, name, READ)])
         self.tool("kafka-topics", "--create", "--topic", name, "--partitions", 1)
@@ -124,7 +124,7 @@ def log_in(session, client, way):
 
 
 def reauthenticate(session, client):
-    """Keeps its connections through several sessions under traffic (KIP-368), until the user is deleted."""
+    """Checks that busy connections survive several re-authentications (KIP-368), until the user is deleted."""
     user, relay = user_of(client, "reauthentication"), session.cluster.relay
     login, _ = session.create_logins(user, "SHORT_SESSIONS", "SCRAM-SHA-512")
     session.create_topic(user, user)

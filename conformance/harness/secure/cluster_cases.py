@@ -202,7 +202,7 @@ class Migration(SecureRunner):
         self.move_clients()
         self.roll("switch the inter-broker listener", listeners=listeners[::-1])
         self.roll("switch the controller listener", controller_listeners=controller_listeners[::-1])
-        # ACLs cannot be created without an authorizer, so it allows everything until they exist.
+        # ACLs cannot be created without an authorizer, so enable it first and allow everything until they exist.
         self.roll("enable the authorizer", has_authorizer=True, allows_without_acl=True)
         self.authorize_load()
         self.roll("deny by default", allows_without_acl=False)

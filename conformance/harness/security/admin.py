@@ -248,7 +248,7 @@ def mutation_quota(s):
         s.broker.await_metadata()
 
     def send(label, api, version, body):
-        # A throttled connection is muted, so each request has its own.
+        # A throttled connection is muted, so each request uses a new connection.
         response = s.wire.connect().log_in("mutator").send(api, version, {**body, "timeoutMs": 10_000})
         response["throttled"] = response.pop("throttleTimeMs", 0) > 0
         s.note(f"{label}, v{version}", s.wire.summarize(without("configs")(response), ("throttled",)))

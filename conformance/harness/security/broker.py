@@ -73,7 +73,7 @@ class SecuredBroker(ReplicatedBroker):
         self.bootstrap = f"127.0.0.1:{self.listeners[1]['SASL']}"
 
     def await_metadata(self):
-        # Apache Kafka applies ACLs, credentials and quotas after the configs that were committed with them.
+        # Apache Kafka applies ACLs, credentials and quotas after the configs in the same commit, so wait twice.
         super().await_metadata()
         if self.name == "kafka":
             super().await_metadata()

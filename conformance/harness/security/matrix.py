@@ -78,7 +78,7 @@ def without(*fields):
 
 
 def only(field, name_field, names):
-    """Returns a function that removes the entries that other cases have created from a listing."""
+    """Returns a function that filters other cases' entries out of a listing."""
     return lambda response: {**response, field: [entry for entry in response[field] if entry[name_field] in names]}
 
 

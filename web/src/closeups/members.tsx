@@ -22,13 +22,13 @@ interface MembersProps extends PositionsProps {
 
 type SizedProps = MembersProps & { width: number };
 
-/** The distance between rows. The close-up of a partition gives way before rows get tighter than `compact`. */
+/** The distance between rows. The close-up of a partition is dropped if it would squeeze the rows below `compact`. */
 const PITCH = { min: 18, compact: 26, comfortable: 36, max: 52 };
 /** The height of the rows if the page scrolls. */
 const UNLIMITED_ROWS_HEIGHT = 300;
 /** Redelivered records stay marked until this many newer records follow them. */
 const RECENT_RECORDS = 30;
-/** A stage lower than this, as when two runs are compared, shows only the grid. */
+/** Below this height, as when two runs are compared, the stage shows only the grid. */
 const LOW_STAGE = 240;
 
 const isSmall = (width: number) => width < 560;

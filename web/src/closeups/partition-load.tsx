@@ -23,7 +23,7 @@ const LOG_X = 42;
 const HEAD = 44;
 const BROKERS_HEIGHT = 72;
 const MIN_ROW = 19;
-/** Rows that are lower than this have no second line. */
+/** The minimum row height for a second line of text. */
 const TWO_LINES = 38;
 
 const percent = (part: number, whole: number) => `${whole > 0 ? Math.round((100 * part) / whole) : 0}%`;
@@ -167,7 +167,7 @@ function Log({ log, box, pitch, total, highlight }: Layout & { log: TopicPartiti
   );
 }
 
-/** Draws a consumer, if there is one, and the lag on its partition, if it has one, on the scale of the logs. */
+/** Draws a consumer and its partition's lag, either of which may be absent. Lag uses the same scale as the logs. */
 function Consumer({ group, member, log, box, pitch, t_us, highlight }: Layout & ConsumerProps) {
   const lag = log ? (group.offsets[log.partition.id]?.lag ?? 0) : null;
   const status = member ? memberCaptions(member, t_us) : { words: ["no consumer"], isFaulty: false };

@@ -57,7 +57,10 @@ export function ReplicaProducer(layout: Layout & { producer: Producer }) {
   );
 }
 
-/** Returns the target of the producer's last request, or the leader if that request is finished and outdated. */
+/**
+ * Returns the target of the producer's last request, or the leader if that request has finished and leadership has
+ * changed since.
+ */
 function connectedRow(layout: Layout & { producer: Producer }) {
   const { producer, part, rows, leader, past } = layout;
   const request = ofKind(past, "producer.request").findLast(({ d }) => d.prod === producer.id && d.part === part);

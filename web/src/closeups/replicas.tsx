@@ -101,7 +101,7 @@ function ConsumerPosition({ group, partition, axis, bottom, right, highlight, wi
 function HighWatermark(layout: Layout) {
   const { partition, axis, top, bottom, width, passed, highlight } = layout;
   const x = axis.x(partition.hw) - 1;
-  // The line represents the partition, unless an outage or a loss is the subject. Those have their own marks.
+  // Highlight this line when the narration is about the partition. Outages and losses have their own marks instead.
   const isHighlighted = highlight === `part:${layout.part}` && partition.leader !== null && partition.lost.length === 0;
   const half = textWidth(`High watermark ${number(partition.hw)}`, "strong") / 2;
   return (

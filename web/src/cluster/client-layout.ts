@@ -70,7 +70,7 @@ export function groupsBelow(groups: Group[], top: number, width: number): GroupL
   });
 }
 
-/** Fits the groups into `area`, and centers them on the brokers' rows if they need less height than those. */
+/** Fits the groups into `area`, and centers them on the brokers' rows if the rows are taller. */
 export function groupsBeside(groups: Group[], area: Box, matrix: Box, mayPack: boolean): GroupLayout[] {
   const titleHeight = (group: Group) => GROUP_TITLE_HEIGHT + groupNotes(group).length * LINE_HEIGHT;
   const linesOf = ({ members }: Group, across: number) => Math.max(1, Math.ceil(members.length / across));

@@ -132,8 +132,8 @@ export function trackedCommit({ tracked }: Layer) {
 const isDown = ({ brokers }: State, broker: number | null) => !brokers.find(({ id }) => id === broker)?.is_running;
 
 /**
- * Returns one entry for the coordinators of all groups, or for that of the group that the narration is about. Selecting
- * it lists them all in the side panel.
+ * Returns a single entry for all group coordinators. If the narration is about one group, the entry shows only that
+ * group's coordinator. Selecting the entry lists all coordinators in the side panel.
  */
 function groupCoordinator(layer: Layer): Role[] {
   const { layout, state, highlight } = layer;
@@ -267,7 +267,7 @@ function transactionPath(layout: ClusterLayout, state: State, { id, name, x, y, 
   return `M${x + textWidth(name, "strong") + 17} ${y}H${bend.x}${curve(bend, port)}`;
 }
 
-/** Returns the SVG path from a consumer to the group coordinator. It bypasses the labels on their left. */
+/** Returns the SVG path from a consumer to the group coordinator. It passes to the left of the labels. */
 export function commitPath(layout: ClusterLayout, { roles }: FooterLayout, group: string, member: string) {
   const to = roles.find(({ id, isBroken }) => id.startsWith("coordinator:") && !isBroken);
   const row = layout.groups.find((place) => place.group.id === group);

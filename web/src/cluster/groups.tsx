@@ -49,7 +49,7 @@ function memberCaptions({ offsets, members, config, output, external }: Group, m
   const [caption, status] = [memberCaption(member), memberStatus(member)];
   if (status) return [caption, status, ""];
   const lagOf = ({ id }: Member) => offsets.reduce((sum, { owner, lag }) => sum + (owner === id ? (lag ?? 0) : 0), 0);
-  // If one consumer's lag is shown, so are the others', so that they add up to the group's.
+  // Show the lag of all consumers or of none, so that the values add up to the group's lag.
   const showsLag = members.length > 1 && members.some((each) => lagOf(each) >= NOTABLE_MEMBER_LAG);
   const destination = output ?? external;
   const details = [

@@ -24,7 +24,7 @@ export type Journey = ReturnType<typeof journeyOf>;
 export function journeyOf(rec: Rec, events: Event[]) {
   const tracked = events.filter(({ recs }) => recs.includes(rec));
   const [sent, stored] = [lastOf(tracked, "producer.send"), lastOf(tracked, "log.appended")];
-  // A retry can append the record again. Only the copies of the latest append count.
+  // A retry can append the record again. Consider only the latest append and its replication.
   const copies = ofKind(tracked, "log.appended", "log.copied").filter(({ seq }) => seq >= (stored?.seq ?? 0));
   return {
     rec,

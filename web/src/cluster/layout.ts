@@ -76,7 +76,7 @@ const HEADINGS_HEIGHT = 44;
 /** The width at the left and right edges for the lines from the Schema Registry. */
 const REGISTRY_MARGIN = 14;
 const FOOTER_HEIGHT = { roles: 62, withRegistry: 78 };
-/** The smallest gap between rows that holds the tracked record's name. */
+/** The minimum gap between rows in which the tracked record's name fits. */
 export const NAMED_GAP = 18;
 
 export function layoutCluster(state: State, availableWidth: number, height: number, hide: HiddenPart[]): ClusterLayout {

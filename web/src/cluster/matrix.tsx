@@ -91,7 +91,7 @@ export function Replicas(layer: Layer) {
 /** Returns the leader's captions, longest first. Whatever holds back producers or consumers takes precedence. */
 function leaderCaptions(layout: ClusterLayout, { partition: { leader, isr, epoch, lso, hw, leo } }: Column): string[] {
   const host = rowOf(layout, leader)?.broker;
-  // If the leader itself is down or isolated, it is among these, and the followers are not to blame.
+  // If the leader itself is down or isolated, it appears in this list. The caption then names no follower.
   const [stalled, ...others] = layout.rows.filter(
     ({ broker }) => isr.includes(broker.id) && !canReplicate(host, broker),
   );

@@ -67,7 +67,7 @@ function gapAt({ rows, rowGap }: ClusterLayout, row: Row, isAbove = rows.length 
   return isAbove ? row.box.y - rowGap / 2 : row.box.y + row.box.height + rowGap / 2;
 }
 
-/** Draws the record's key in the gap between two rows: left of `x` if there is space, where no line runs. */
+/** Draws the record's key in the gap between two rows. Prefers the left of `x`, which is free of lines. */
 function Name({ layout: { matrix, rowGap }, x, y, name }: Point & { layout: ClusterLayout; name: string }) {
   if (rowGap < NAMED_GAP || y > matrix.y + matrix.height) return null;
   const text = fit(name, 120, "strong");

@@ -38,7 +38,7 @@ export function ago(time_ms: Measured): string {
   return age_ms < 1000 ? "just now" : `${timeSpan(age_ms - (age_ms % 1000))} ago`;
 }
 
-/** Formats a Unix timestamp in local time: `2026-03-01 12:03:11.204`. One outside the calendar stays a number. */
+/** Formats a Unix timestamp in local time: `2026-03-01 12:03:11.204`. Out-of-range values stay numbers. */
 export function dateTime(time_ms: Measured, precision: "s" | "ms" = "s"): string {
   if (time_ms == null) return UNKNOWN;
   const local = new Date(time_ms - new Date(time_ms).getTimezoneOffset() * 60_000);
@@ -49,5 +49,5 @@ export function dateTime(time_ms: Measured, precision: "s" | "ms" = "s"): string
     .slice(0, precision === "ms" ? -1 : -5);
 }
 
-/** Formats a fraction of one: `42%`. */
+/** Formats a fraction as a percentage: `42%`. */
 export const percent = (fraction: Measured) => (fraction == null ? UNKNOWN : `${Math.round(fraction * 100)}%`);

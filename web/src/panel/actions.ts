@@ -132,7 +132,7 @@ function producerChanges({ id: prod, schema, faults }: Producer): CommandOption[
   ];
 }
 
-/** Offers a way out to a group that crashes on a poison pill. */
+/** Offers to skip a poison pill if a group keeps crashing on it. */
 function skipping({ id, on_error, deserialization_errors }: Group): CommandOption[] {
   if (on_error !== "crash" || deserialization_errors === 0) return [];
   return [{ label: "Skip poison pills", cmd: { type: "set", target: `group:${id}`, key: "on_error", value: "skip" } }];

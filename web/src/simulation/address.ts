@@ -15,7 +15,7 @@ interface HistoryState {
   playing_us?: number;
 }
 
-/** Returns what the user left behind, if this page was reloaded or reached with Back or Forward. */
+/** Returns the saved playback state, if this page was reloaded or reached with Back or Forward. */
 export function restoredState(): HistoryState | null {
   const [navigation] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
   return navigation?.type === "navigate" ? null : history.state;
@@ -33,7 +33,7 @@ export function linkTo(player: Player, otherVariant = player.view.peek()?.compar
 export function keepInAddress(player: Player) {
   const otherVariant = computed(() => player.view.value?.comparison?.otherVariant.id);
   let [href, hash] = [location.href, location.hash];
-  // Links are encoded ahead of time, because encoding is asynchronous and leaving the page is not.
+  // Links are encoded ahead of time, because encoding is asynchronous and could not finish during unload.
   effect(() => {
     // In the middle of an action, the run and the position may not belong together.
     if (player.isBusy.value) return;

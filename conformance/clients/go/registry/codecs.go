@@ -44,7 +44,7 @@ func (s *session) newCodec(schema sr.Schema, index []int) (codec, error) {
 
 type avroCodec struct{ schema avro.Schema }
 
-// avroOrder gives the fields their Go types. In a map, JSON would make the ID a float.
+// avroOrder gives the fields their Go types. Decoding JSON into a map would make the ID a float.
 type avroOrder struct {
 	ID      int    `avro:"id" json:"id"`
 	Item    string `avro:"item" json:"item"`

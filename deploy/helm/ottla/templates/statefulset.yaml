@@ -27,7 +27,7 @@ spec:
       # A graceful shutdown may take 80 s.
       terminationGracePeriodSeconds: 120
       automountServiceAccountToken: false
-      # The variables of a Service named ottla would have the prefix of Ottla's settings.
+      # For a Service named ottla, Kubernetes would inject OTTLA_* variables, which look like Ottla's settings.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true

@@ -63,7 +63,7 @@ async function load<T>(
     update(() => ({ data, updated_ms: Date.now() }));
   } catch (thrown) {
     const error = ApiError.from(thrown);
-    // An outage leaves the last response on the page. A deleted resource or a revoked permission must not.
+    // Keep the last response during an outage, but not if the resource was deleted or access was revoked.
     update((last) => (error.isTransient ? { ...last, error } : { error }));
     return error;
   } finally {

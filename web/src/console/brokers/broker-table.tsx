@@ -7,7 +7,7 @@ import { Name } from "../ui/name";
 import { Meter, Status } from "../ui/status";
 import { Table, type Column } from "../ui/table";
 
-/** From this fraction of the space available to its logs, a broker's disk is marked as nearly full. */
+/** A broker's disk is marked as nearly full once its logs use this fraction of the space available to them. */
 const NEARLY_FULL = 0.9;
 
 const COLUMNS: Column<BrokerSummary>[] = [

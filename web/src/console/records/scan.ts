@@ -4,7 +4,10 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError, send, type Body } from "../api/client";
 import type { RecordView, ScanUpdate } from "../api/schema";
 
-/** The most records that the page keeps. A live tail drops its oldest, and a continued search drops its first. */
+/**
+ * The maximum number of records that the page keeps. Beyond that, a live tail drops the oldest records, and a continued
+ * search drops its first results.
+ */
 export const MAX_RECORDS = 5000;
 
 /** What to scan. */

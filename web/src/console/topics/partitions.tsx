@@ -7,7 +7,7 @@ import { Meter, Problem } from "../ui/status";
 import { Table } from "../ui/table";
 import { REPLICATION_COLUMNS } from "./replication";
 
-/** Skew is reported as a problem from this ratio, but not in a topic so small that chance explains it. */
+/** The minimum skew ratio and topic size for reporting a hot partition. In a smaller topic, skew may be random. */
 const HOT_PARTITION = { skew: 1.8, records: 1000 };
 
 /** A topic's partitions: their replicas, offsets and share of the records. */

@@ -1,6 +1,6 @@
 const SUFFIX_LENGTH = 14;
 
-/** A name on one line. One that does not fit loses its middle, because related names usually differ at the end. */
+/** A name on one line. A long name is shortened in the middle, because related names usually differ at the end. */
 export function Name({ name, href }: { name: string; href?: string }) {
   const characters = [...name];
   const suffix = characters.length > 2 * SUFFIX_LENGTH ? characters.splice(-SUFFIX_LENGTH).join("") : "";

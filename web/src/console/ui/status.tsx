@@ -44,7 +44,7 @@ export function ErrorMessage({ children }: { children: ComponentChildren }) {
   );
 }
 
-/** A bar filled to `fraction` of one. `children` give the same value as text. */
+/** A bar filled to `fraction` (0 to 1). `children` give the same value as text. */
 export function Meter(props: { fraction: number; isBad?: boolean; children: ComponentChildren }) {
   return (
     <span class={props.isBad ? "meter bad" : "meter"}>

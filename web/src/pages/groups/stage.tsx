@@ -37,8 +37,8 @@ export function Assignment(props: StageProps) {
 }
 
 /**
- * Returns a partition of the consumer that had the most recent fault. The close-up stays on it while it passes from one
- * consumer to another.
+ * Returns a partition of the consumer that had the most recent fault. The close-up follows this partition as it moves
+ * to another consumer.
  */
 function affectedPartition({ state, pastEvents }: View): Id | undefined {
   const fault = ofKind(pastEvents, "fault.injected").findLast(({ d }) => d.target.startsWith("cons:"));
@@ -47,7 +47,7 @@ function affectedPartition({ state, pastEvents }: View): Id | undefined {
   const move = ofKind(pastEvents, "rebalance.finished")
     .flatMap(({ seq, d }) => (seq > fault.seq && d.group === group.id ? d.moved : []))
     .find(({ from }) => from === member.id);
-  // During the rebalance, no partition records its former consumer. The one that stalled has the largest lag.
+  // During the rebalance, no partition records its former consumer. The stalled partition has the largest lag.
   const [stalled] = group.offsets.filter(({ owner }) => owner === null).sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0));
   const partition = move?.partition ?? member.assigned[0] ?? stalled?.id;
   return partition === undefined ? undefined : `part:${group.topic}/${partition}`;

@@ -59,7 +59,7 @@ export function setMode(player: Player, group: Group, mode: Mode): ActionResult 
   );
 }
 
-/** Stops while the offset is pending, which lasts only milliseconds, and then plays until the transaction ends. */
+/** Holds playback to show the short-lived pending offset, then plays until the transaction ends. */
 async function commitTransaction(player: Player, target: Id): ActionResult {
   const errorMessage = await performAction(player, { kinds: ["commit.requested"] }, { type: "commit", target });
   if (player.view.value?.state.groups[0]?.offsets[0]?.pending != null) player.play(HOLD_MS);

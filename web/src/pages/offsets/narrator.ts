@@ -44,7 +44,7 @@ export const PLAYBACK: PlaybackConfig = {
     ...(groups[0]?.is_transactional ? TRANSACTION_ENDS : groups[0]?.commit === "manual" ? COMPACTIONS : []),
   ],
   hold({ event, state }) {
-    // A transaction's offset and markers are stored milliseconds apart, so only its end is a step.
+    // A transaction's offset and markers are stored milliseconds apart, so hold only when the transaction ends.
     if (state.groups[0]?.is_transactional && ["commit.stored", "txn.timed_out"].includes(event.kind)) return 0;
     return event.kind === "consumer.stopped" ? 4000 : event.kind === "consumer.processed" ? 400 : HOLD_MS;
   },
@@ -212,7 +212,7 @@ function narrateStop({ d }: EventOf<"consumer.stopped">, { name, offsets, transa
   ];
 }
 
-/** Returns whether the transaction has timed out since the consumer was last positioned before `seq`. */
+/** Returns whether the transaction timed out between the previous `consumer.positioned` event and `seq`. */
 function hasTimedOut({ pastEvents }: View, seq: number): boolean {
   const before = pastEvents.filter((event) => event.seq < seq);
   return lastOf(before, "txn.timed_out", "consumer.positioned")?.kind === "txn.timed_out";

@@ -43,7 +43,7 @@ export interface Layout {
   bottom: number;
 }
 
-/** Uses spare height for taller cells and wider gaps. The result is higher than `height` if the rows do not fit. */
+/** Uses spare height for taller cells and wider gaps. The result is taller than `height` if the rows do not fit. */
 export function layoutPipeline(state: State, width: number, height: number): Layout {
   const tightest = arrange(state, width, 0);
   const growth = arrange(state, width, 1).bottom - tightest.bottom;

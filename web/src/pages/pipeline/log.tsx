@@ -67,7 +67,7 @@ export function Log({ state, block, isStacked, highlight }: LogProps) {
   const kind = state.groups.some(({ dead_letters }) => dead_letters === topic.id) ? "dead letter topic" : "topic";
   const description = topic.partitions.length > 1 ? `${kind}, P${partition.id}` : kind;
   const labelsFrom = isStacked || hasLso ? left : left + textWidth(topic.id, "name") + textWidth(description) + 16;
-  // A line stops short of the labels if the topic's name is above it.
+  // Shorten a line that would otherwise run into the topic's name.
   const lineTop = (offset: number) => (labelsFrom > left && edge(offset) < labelsFrom ? top + 14 : top);
 
   return (
@@ -115,7 +115,7 @@ export function Log({ state, block, isStacked, highlight }: LogProps) {
         <RunCaption {...run} axis={axis} y={bottom + 13 + LINE_HEIGHT} />
       ))}
       {leo === 0 && !problem && (
-        // Above the middle, where a write line may run.
+        // Keep the text above the middle, because a write line may run through the middle.
         <text x={left + 10} y={cells.y + cells.height / 2 - 8}>
           no records yet
         </text>

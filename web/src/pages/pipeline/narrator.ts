@@ -114,7 +114,7 @@ function narrateTransaction(state: State, transaction?: Transaction): Narration 
       `The abort marker at offset ${number(last.offset)} ends the transaction.`,
       "Its invoices stay in the log, but read_committed consumers skip them.",
     );
-  // A long transaction began before the first cell of the tail.
+  // A long transaction may start before the tail. In that case, count its records from the LSO.
   const invoices = cells.length < tailOf(partition).length ? cells.length : last.offset + 1 - partition.lso;
   const isRedone = tailOf(partition).some(
     (cell) => cell.txn === "aborted" && cells.some(({ key }) => key === cell.key),

@@ -36,7 +36,9 @@ export function hasReceived(group: Group, cell: Cell): boolean {
   return !isHidden && cell.offset < (group.offsets[0]?.delivered_to ?? 0);
 }
 
-/** Whether the record repeats one that the group has received, which for `read_uncommitted` may be an aborted one. */
+/**
+ * Whether the record repeats one that the group has received. With `read_uncommitted`, that includes aborted records.
+ */
 export function isDuplicateFor(group: Group, cell: Cell, tail: Cell[]): boolean {
   const isAbortedOriginal = ({ txn, key, offset }: Cell) =>
     txn === "aborted" && key === cell.key && offset < cell.offset;

@@ -21,7 +21,7 @@ export default function Page({ slug = "kafka-101" }: PageProps) {
   const player = useScenePlayer({ v: 1, scenario: slug }, PLAYBACK, begin);
   const spec = player.setup?.spec;
   const Stage = STAGES[`../${spec?.stage ?? "cluster"}/stage.tsx`]?.default;
-  // The drawing of key skew is low enough to be shown twice.
+  // The drawing of key skew is short enough to fit twice when two runs are compared.
   const isAboutSkew = spec?.stage === "groups" && spec.producers?.some(({ keys }) => keys?.dist === "hot");
   const narration = (view: View): NarrationText =>
     view.state.narration ? narrate(view).text : [`${spec?.name}.`, spec?.summary ?? ""];
@@ -51,7 +51,7 @@ function Progress({ player, view: { state, comparison, t_us } }: { player: Playe
   const variant = variantOf(player.setup);
   const narrated = steps.filter(({ text }) => text);
   const reached = narrated.findIndex(({ id }) => id === state.narration?.id) + 1;
-  // A step's text also expires in an undisturbed run, once the cluster has moved on. That needs no explanation.
+  // A step's text can also become outdated without any user action. The page shows no notice in that case.
   const isDiverged = !state.narration?.text && player.setup.run.commands?.some(({ at_us }) => at_us <= t_us);
   return (
     <>
