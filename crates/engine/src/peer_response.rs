@@ -11,8 +11,8 @@ use ottla_protocol::records::{Records, batches};
 use crate::input::Input;
 use crate::peer::{CallId, Link};
 
-/// A response in which no batch for a partition's follower has a wrong checksum. Only [`Input::peer_response`] creates
-/// one, so a driver cannot skip the check.
+/// A response whose replicated batches have verified checksums. Only [`Input::peer_response`] creates one, so a driver
+/// cannot skip the check.
 #[derive(Debug, Clone)]
 pub struct VerifiedResponse(Box<ResponseBody>);
 
@@ -40,7 +40,7 @@ impl Input {
     }
 }
 
-/// Checks the batches before the first one that is partial or malformed. A replica appends nothing beyond those.
+/// Stops at the first partial or malformed batch, because a replica appends nothing from there on.
 fn has_wrong_checksum(partition: &PartitionData) -> bool {
     let bytes = partition.records.as_ref().and_then(Records::in_memory);
     bytes.is_some_and(|bytes| batches(bytes).flatten().any(|batch| batch.check_crc().is_err()))

@@ -128,7 +128,7 @@ impl Authorizer {
     }
 }
 
-/// Returns the ACLs on these patterns that decide the action's operation from its host.
+/// Among the ACLs on these patterns, returns those that match the action's operation and host.
 fn applicable<'a>(
     patterns: impl Iterator<Item = &'a Vec<Entry>>,
     action: &Action<'_>,

@@ -57,7 +57,8 @@ impl<T> Patterns<T> {
                     upper = Bound::Excluded(&name[..candidate.len()]);
                     return Some(value);
                 }
-                // A prefix of `name` that sorts before the candidate is also a prefix of what the two have in common.
+                // If a prefix of `name` sorts before the candidate, it is no longer than the common prefix of `name`
+                // and the candidate.
                 let common = candidate.chars().zip(name.chars()).take_while(|(one, other)| one == other);
                 upper = Bound::Included(&name[..common.map(|(it, _)| it.len_utf8()).sum()]);
             }

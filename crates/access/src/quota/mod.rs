@@ -144,8 +144,8 @@ impl Quotas {
         self.0.is_empty()
     }
 
-    /// Returns the most specific quota for a client, in Kafka's order of precedence: the user is considered first, then
-    /// the client id, and for each a name comes before the default.
+    /// Returns the most specific quota for a client, in Kafka's order of precedence. The user is matched first, then
+    /// the client id. For both, an exact name takes precedence over the default.
     #[must_use]
     pub fn for_client(&self, key: QuotaKey, user: &str, client_id: &str) -> Option<Limit> {
         let named = |name: &str| EntityName::Named(name.into());
@@ -167,8 +167,9 @@ impl Quotas {
         Some(Limit { rate, bucket: (key, ip_entity(Some(address.to_canonical().to_string()))) })
     }
 
-    /// Respells the address of an entity as in its existing quota, if it has one, so that all spellings of an address
-    /// name one entity. Records keep the client's spelling, because Apache Kafka compares names as text.
+    /// If an entity's IP address already has a quota, returns the entity with the stored spelling of that address. All
+    /// spellings of an address thus refer to one entity. Records keep the client's spelling, because Apache Kafka
+    /// compares names as text.
     #[must_use]
     pub fn as_stored(&self, entity: QuotaEntity) -> QuotaEntity {
         let address = entity.ip.as_ref().and_then(|name| name.to_wire()?.parse().ok());

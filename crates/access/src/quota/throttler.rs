@@ -26,7 +26,8 @@ impl TokenBucket {
     pub fn take(&mut self, amount: f64, rate: f64, burst_seconds: f64, now_micros: u64) -> f64 {
         let mut used = self.used_at(now_micros);
         if rate < self.rate {
-            // Otherwise a burst that the old quota allowed would block the client for a long time under the new one.
+            // Cap the usage when the quota is lowered. Otherwise an earlier burst could block the client for a long
+            // time.
             used = used.min(rate * burst_seconds);
         }
         *self = Self { used: used + amount, rate, updated_at_micros: now_micros.max(self.updated_at_micros) };

@@ -8,8 +8,8 @@ use crate::fetch::View;
 use crate::metadata::Image;
 
 impl Broker {
-    /// Passes on the changes to replicas since the last call. Must be called before a request joins its fetch session,
-    /// before the ISR is evaluated, and at the end of each step.
+    /// Notifies fetch sessions, fetchers and the ISR check of the replicas that have changed since the last call. Must
+    /// be called before a request joins its fetch session, before the ISR is evaluated, and at the end of each step.
     pub(super) fn propagate_replica_changes(&mut self) {
         while let Some(log) = self.replicas.pop_changed() {
             self.fetches.on_replica_changed(log);
@@ -21,7 +21,7 @@ impl Broker {
         }
     }
 
-    /// Scans all replicas, and describes one whose change has been missed.
+    /// Scans all replicas for a missed change notification, and describes the first one found.
     pub(crate) fn find_lost_wakeup(&self, image: &Image, config: &NodeConfig) -> Option<String> {
         let in_session = self.fetches.find_lost_wakeup(View { replicas: &self.replicas, image, config });
         in_session

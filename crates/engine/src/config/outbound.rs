@@ -61,7 +61,7 @@ impl Reader<'_> {
             }
         };
         let mechanism = self.mechanism("sasl.mechanism.inter.broker.protocol", &listener, protocol, listeners);
-        // Kafka's controllers never connect to brokers, so their configurations need not say how to.
+        // Kafka's controllers never connect to brokers, so their configurations may lack the inter-broker settings.
         let mechanism = if own.is_empty() { mechanism.unwrap_or_default() } else { mechanism? };
         Ok(Outbound { listener, protocol, mechanism })
     }
@@ -100,7 +100,7 @@ impl Reader<'_> {
         Ok(Outbound { listener, protocol, mechanism })
     }
 
-    /// Returns the mechanism that `key` selects for the listener `name`, or else the only one that it enables.
+    /// Returns the mechanism that `key` selects for the listener `name`, or else the listener's only enabled mechanism.
     fn mechanism(
         &self,
         key: &str,

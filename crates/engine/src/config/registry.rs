@@ -18,7 +18,7 @@ pub struct RegistryConfig {
     pub topic: String,
     /// The host and port of the REST API, or `None` if this node does not serve it.
     pub listener: Option<(String, u16)>,
-    /// Whether `ottla.registry.listener` is set. If it is not, the node also starts without the port.
+    /// Whether `ottla.registry.listener` is set. If not, a failure to bind the port does not prevent startup.
     pub is_listener_explicit: bool,
 }
 

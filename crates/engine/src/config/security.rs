@@ -63,9 +63,9 @@ pub struct HttpSecurity {
 }
 
 impl NodeConfig {
-    /// Returns `ssl.*`, `sasl.*` and `connections.max.reauth.ms`, overlaid in order with each name's
-    /// `listener.name.<name>.` properties, without that prefix. The last name identifies the listener: a Kafka
-    /// listener, `http` or `registry`.
+    /// Returns `ssl.*`, `sasl.*` and `connections.max.reauth.ms`. For each name in order, the properties with the
+    /// prefix `listener.name.<name>.` override the earlier values. The returned keys omit that prefix. The last name
+    /// identifies the listener: a Kafka listener, `http` or `registry`.
     #[must_use]
     pub fn listener_properties(&self, names: &[&str]) -> Properties {
         let name = names.last().copied().unwrap_or_default();

@@ -32,8 +32,8 @@ pub fn is_security_property(name: &str) -> bool {
         || key.ends_with("principal.builder.class")
 }
 
-/// Returns the name of the broker property that validates `name`: the name without its listener and mechanism if it is
-/// a security property that allows them, and otherwise `name` itself.
+/// Returns the name of the broker property that validates `name`. If `name` is a security property that allows listener
+/// and mechanism prefixes, those prefixes are removed. Any other name is returned unchanged.
 pub(super) fn unprefixed(name: &str) -> &str {
     let Some((_, rest)) = split_listener(name).filter(|_| is_security_property(name)) else { return name };
     let key = without_mechanism(rest);
@@ -69,7 +69,8 @@ pub(super) fn for_listener(properties: &Properties, names: &[&str], protocol: Se
     let shared = properties.iter().filter(|(key, _)| applies(key));
     let mut found: Properties = shared.map(|(key, value)| (key.clone(), value.clone())).collect();
     if protocol == SecurityProtocol::SaslSsl {
-        // A SASL_SSL listener asks for client certificates only if its own property says so (KIP-684).
+        // A SASL_SSL listener requests client certificates only if `ssl.client.auth` is set with that listener's prefix
+        // (KIP-684).
         found.remove(CLIENT_AUTH);
     }
     for name in names {

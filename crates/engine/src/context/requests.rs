@@ -33,7 +33,7 @@ pub(crate) struct Requests {
     local: BTreeMap<RequestId, CallId>,
     local_messages: VecDeque<LocalMessage>,
     local_count: u64,
-    /// The changes that authorization requires in the responses to these requests, and the requests' senders.
+    /// For each request whose response must be amended for authorization: the amendment and the sender.
     amendments: BTreeMap<RequestId, (Arc<Origin>, Amendment)>,
 }
 

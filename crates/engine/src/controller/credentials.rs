@@ -57,8 +57,9 @@ impl Controller {
         AlterUserScramCredentialsResponse { results: results.collect(), ..Default::default() }
     }
 
-    /// Rejects deleting a credential of the last user, because the bootstrap passwords are valid in a cluster without
-    /// users. This covers all of the user's mechanisms, so that an attempt to delete the user leaves it intact.
+    /// Rejects deleting a credential of the last user, because the bootstrap passwords become valid again in a cluster
+    /// without users. The deletion is rejected even if the user has another credential, so that the user is never
+    /// partially deleted.
     fn check_last_user(&self, record: &MetadataRecord) -> Result<(), ApiError> {
         let is_deletion = matches!(record, MetadataRecord::RemoveUserScramCredentialRecord(_));
         let has_one_user = self.image.security.users().nth(1).is_none();

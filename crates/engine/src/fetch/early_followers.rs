@@ -24,8 +24,8 @@ use crate::context::{Context, Timer};
 use crate::input::RequestId;
 use crate::replica::Replicas;
 
-/// A larger request is completed rather than served again. Serving it again for each of its logs that opens would take
-/// quadratic time.
+/// The maximum number of partitions in a request that is served again when a log opens. A larger request is completed
+/// instead, because serving it again for every log would take quadratic time.
 const MAX_RETRIED_SLOTS: usize = 100;
 
 impl Requester {

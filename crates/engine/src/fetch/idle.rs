@@ -45,8 +45,8 @@ impl Fetches {
         }
     }
 
-    /// Authorizes all partitions of consumers again: those of the requests in flight now, and the idle ones at their
-    /// next visit.
+    /// Reauthorizes the partitions that consumers fetch. Requests in flight are checked now, and idle partitions are
+    /// checked at their next visit.
     pub(crate) fn on_acls_changed(&mut self, cx: &mut Context<'_>) {
         for fetch in self.pending.values_mut() {
             fetch.requester.authorize(&mut fetch.slots, cx);
@@ -62,7 +62,7 @@ impl Fetches {
         self.sessions.pop_idle_fetch()
     }
 
-    /// Returns the latest fetch of each follower for which a partition is idle.
+    /// Returns the latest fetch from each follower session in which the partition is idle.
     pub(crate) fn idle_fetches(&self, log: LogId) -> Vec<IdleFetch> {
         self.sessions.idle_fetches(log)
     }

@@ -45,7 +45,8 @@ use request::{Fetch, PartitionKey, PartitionRequest, Slot, Stage, TopicKey};
 use requester::Requester;
 use session_cache::{SessionCache, SessionUse};
 
-/// The wait of a request that should complete soon, but whose repetition is too costly for a busy loop.
+/// The wait for a request that should complete soon. An immediate response could make the client repeat a costly
+/// request in a busy loop.
 const SHORT_WAIT_MS: i64 = 10;
 
 /// All Fetch requests in flight, and the fetch session cache.

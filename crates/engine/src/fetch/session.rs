@@ -54,7 +54,7 @@ impl Visit {
 #[derive(Debug, Default)]
 pub(super) struct IdleIndex {
     pub(super) partitions: BTreeMap<(LogId, i32), PartitionKey>,
-    /// The fetches of followers, for the partitions that have left `partitions`.
+    /// The last follower fetch of each partition that is no longer idle.
     pub(super) fetches: Vec<IdleFetch>,
 }
 

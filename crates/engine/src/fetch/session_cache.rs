@@ -151,10 +151,12 @@ impl SessionCache {
             topic.partitions.iter().for_each(|partition| session.forget(&(key.clone(), *partition), &mut self.idle));
         }
         self.partition_count += session.partitions.len();
-        // This request is not a fetch of the old positions above, so their activation had to use the previous time.
+        // Update `last_used` only now. Activating a partition above records a fetch at its old position, and that fetch
+        // must have the time of the previous request.
         (session.last_used, session.request) = (now, request);
         session.next_epoch = session.next_epoch.checked_add(1).unwrap_or(1);
-        // Only a follower's session may outgrow one request, and a client cannot activate all of it repeatedly.
+        // Only a follower's session may hold more partitions than one request. Such a session is closed if its
+        // requester changes, because each change activates all partitions.
         if session.partitions.len() > MAX_PARTITIONS_PER_FETCH && !(is_same_requester && requester.follower.is_some()) {
             self.remove(id);
             return Err(ErrorCode::FetchSessionIdNotFound);

@@ -54,8 +54,8 @@ struct BatchDelta {
 #[derive(Debug)]
 pub(crate) struct Publisher {
     node: NodeId,
-    /// Deferred responses and snapshot jobs share the image. Applying a record while one of them is pending copies the
-    /// image, except for the partitions of the topics that do not change.
+    /// Deferred responses and snapshot jobs share the image. If a record is applied while the image is shared, the
+    /// image is copied first. The partitions of unchanged topics stay shared.
     image: Arc<Image>,
     /// The buffered records of an open metadata transaction (KIP-868).
     transaction: Option<Vec<(Offset, MetadataRecord)>>,

@@ -306,8 +306,8 @@ impl Node {
         self.broker.leader_report(log)
     }
 
-    /// Scans all replicas, and describes one whose change a fetch session, a fetcher or the ISR check has missed. Such
-    /// a miss is a bug. The simulator calls this function between steps.
+    /// Scans all replicas for a change that was missed by a fetch session, a fetcher or the ISR check, and describes
+    /// it. Such a miss is a bug. The simulator calls this function between steps.
     #[must_use]
     pub fn find_lost_wakeup(&self) -> Option<String> {
         // A node that has failed did not finish its last step.

@@ -37,7 +37,8 @@ impl Raft {
     pub(super) fn maybe_send_keep_alive(&mut self, now: Now) {
         let Role::Follower(it) = &self.role else { return };
         let Some(KeepAlive { log_end, .. }) = it.keep_alive.filter(|it| it.request.is_due(now.mono)) else { return };
-        // An observer does not flush, so if the records have made it a voter, the previous offset may not be durable.
+        // The previous fetch offset may not be durable: observers do not flush, and the fetched records may have just
+        // made this member a voter.
         let request = if self.is_persisted(log_end.1) {
             let position = FetchPosition { log_end, max_wait_ms: 0, ..self.fetch_position() };
             let body = messages::build_fetch_request(&self.setup.cluster_id, position);

@@ -27,8 +27,8 @@ impl Raft {
         }
     }
 
-    /// Replaces the leader's endpoint in a response with the one on the request's listener, or removes it if that is
-    /// not known.
+    /// Replaces the leader's endpoint in a response with the leader's endpoint for the request's listener. If no such
+    /// endpoint is known, the response gets none.
     #[expect(clippy::wildcard_enum_match_arm, reason = "other responses have no endpoints")]
     pub(super) fn translate_endpoints(&mut self, request: RequestId, response: &mut ResponseBody) {
         let Some(listener) = self.other_listeners.remove(&request) else { return };

@@ -200,7 +200,7 @@ pub struct Raft {
     responses: Vec<(RequestId, ResponseBody)>,
     /// Requests received before the log and the election state were loaded.
     deferred_requests: Vec<(RequestId, RequestBody)>,
-    /// The requests in flight that arrived on another listener than the one that this member connects through.
+    /// The requests in flight whose listener differs from the listener that this member uses for outgoing connections.
     other_listeners: BTreeMap<RequestId, Arc<str>>,
     events: VecDeque<RaftEvent>,
 }

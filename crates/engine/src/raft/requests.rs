@@ -49,7 +49,7 @@ impl Raft {
             self.responses.push((request, response));
             return Ok(());
         }
-        // Fetch is on the route of the replicas, because it also reads every other log.
+        // The API table routes Fetch to the replicas, not to the quorum, so it is matched separately.
         if let RequestBody::Fetch(body) = body {
             self.on_fetch_request(now, request, body, effects);
         } else if let Some(body) = QuorumBody::of(body) {

@@ -35,7 +35,7 @@ pub(crate) struct FollowerPosition {
     pub(crate) is_eligible: bool,
 }
 
-/// A follower's latest request in a fetch session in which a partition was idle. The leader does not visit an idle
+/// A follower's latest request while a partition was idle in its fetch session. The leader does not visit an idle
 /// partition, but the request still shows that the follower was caught up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct IdleFetch {
@@ -150,7 +150,8 @@ impl Leadership {
         has_changed
     }
 
-    /// Updates the times of a follower that has fetched in this leader epoch and has not moved since.
+    /// Updates a follower's timestamps if it has fetched in this leader epoch and its log end offset has not changed
+    /// since.
     pub(super) fn on_idle_fetch(&mut self, fetch: IdleFetch) {
         let follower = self.followers.get_mut(&fetch.node);
         if let Some(follower) = follower.filter(|it| it.log_end_offset == Some(fetch.log_end_offset)) {
@@ -159,8 +160,8 @@ impl Leadership {
         }
     }
 
-    /// Returns whether another fetch at this position would change only the follower's times, and would not propose
-    /// adding the follower to the ISR.
+    /// Returns whether another fetch at this position would change only the follower's timestamps, and would not
+    /// propose adding the follower to the ISR.
     pub(super) fn has_recorded(&self, position: FollowerPosition) -> bool {
         let FollowerPosition { node, broker_epoch, log_end_offset, log_start_offset, is_eligible } = position;
         let is_same = self.followers.get(&node).is_some_and(|it| {

@@ -59,7 +59,8 @@ impl Replicas {
         self.changed.pop()
     }
 
-    /// Records that a follower kept fetching an idle partition. This is not a change, because it affects only times.
+    /// Records that a follower kept fetching an idle partition. This updates only timestamps, so the replica is not
+    /// marked as changed.
     pub(crate) fn record_idle_fetch(&mut self, fetch: IdleFetch) {
         if let Some(leadership) = self.map.get_mut(&fetch.log).and_then(|replica| replica.leadership.as_mut()) {
             leadership.on_idle_fetch(fetch);

@@ -48,8 +48,8 @@ impl Throttle {
         self.bucket.take(bytes as f64, self.bytes_per_second, BURST_SECONDS, now.as_micros());
     }
 
-    /// Counts bytes that the throttle could not have delayed, such as those of an in-sync replica. Their debt is
-    /// capped, because a long period above the rate would otherwise block throttled transfers long after it has ended.
+    /// Counts bytes that the throttle could not have delayed, such as those of an in-sync replica. The resulting debt
+    /// is capped. Otherwise a sustained burst would keep blocking throttled transfers long after the burst has ended.
     pub(crate) fn record_exempt(&mut self, now: Mono, bytes: u64) {
         let allowance = (self.tokens(now) + self.bytes_per_second * MAX_EXEMPT_DEBT_SECONDS).max(0.0);
         self.bucket.take(allowance.min(bytes as f64), self.bytes_per_second, BURST_SECONDS, now.as_micros());

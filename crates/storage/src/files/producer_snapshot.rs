@@ -2,7 +2,7 @@
 //!
 //! As in Kafka, only each producer's last batch is stored, so after a restart a retry of an older batch is rejected as
 //! out of order. Completed transactions are not stored, although they hold back the last stable offset until the high
-//! watermark passes their marker. Recovery therefore reads the log to find those that still do.
+//! watermark passes their marker. Recovery therefore reads the log to find such transactions.
 
 use std::io::{self, IoSlice};
 use std::path::Path;

@@ -62,7 +62,7 @@ pub(crate) struct Log {
     dir_entries: DirtyTracker,
     /// Tracks leader epoch changes that are not yet written to the checkpoint file.
     epochs_file: DirtyTracker,
-    /// Whether the log was opened in the state in which a clean shutdown left it.
+    /// Whether the log had a clean shutdown and was found unchanged when it was opened.
     was_closed_cleanly: bool,
     /// Set once the segments, the leader epochs or the producer state may have changed since the log was opened.
     is_modified: AtomicBool,
@@ -178,7 +178,8 @@ impl Log {
     }
 
     /// Checkpoints a new log start offset without applying it in memory. On success, the caller must apply it and then
-    /// clear `pending_start`. Until then, a concurrent checkpoint write would otherwise restore the old offset.
+    /// clear `pending_start`. In the meantime, `pending_start` keeps a concurrent checkpoint write from restoring the
+    /// old offset.
     fn persist_start(&self, to: Offset, save_start: SaveStart<'_>) -> Result<(), StorageError> {
         let LogOffsets { start, end, .. } = self.offsets();
         let start = start.max(to.min(end));

@@ -1,4 +1,4 @@
-//! Logs that do not change cause no writes, and logs that do not fit into a response cause no reads.
+//! Tests that unchanged logs are not written, and that a log is not read once the response is full.
 
 use std::path::Path;
 
@@ -20,7 +20,7 @@ fn start(disk: &MemDisk, partitions: i32) -> LogManager {
     node
 }
 
-/// Fails every write to and sync of a path that contains one of `parts`.
+/// Fails all writes and syncs whose path contains one of `parts`.
 fn protect(disk: &MemDisk, parts: &[&str]) {
     let faults = |part: &&str| [Operation::Write, Operation::Sync].map(|operation| (operation, (*part).to_owned()));
     disk.set_faults(FaultPlan { failing: parts.iter().flat_map(faults).collect(), ..FaultPlan::default() });

@@ -54,7 +54,8 @@ fn write_and_read(flush_messages: Option<u64>) -> Reads {
 
 #[test]
 fn recent_writes_are_served_from_the_page_cache() {
-    // Without flushes, all data is in the segment files. With flushes, the part that exceeds the journal is.
+    // Without flushes, all data is in the segment files. With flushes, they hold at least the data that no longer fits
+    // in the journal.
     for (flush_messages, min_file_bytes) in [(None, VALUE_BYTES * 160), (Some(1), VALUE_BYTES)] {
         // The kernel may evict any clean page at any time, so a miss alone proves nothing. Storage that bypasses the
         // cache, or drops what it has written, misses most of the log in every attempt.

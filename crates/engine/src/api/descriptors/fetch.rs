@@ -38,7 +38,8 @@ impl Api for FetchRequest {
 
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
         let error_code = error.code.code();
-        // As in Kafka, a session error has no partitions, and other errors repeat them unless they have topic ids.
+        // As in Kafka, the response lists the requested partitions, except for a session error or in a version with
+        // topic ids.
         let is_session_error =
             error.code == ErrorCode::FetchSessionIdNotFound && version >= FIRST_VERSION_WITH_SESSIONS;
         if is_session_error || version >= FIRST_VERSION_WITH_IDS {

@@ -44,7 +44,7 @@ impl Authorize for MetadataRequest {
     }
 }
 
-/// Returns the result for a topic that the client may not describe, or that it would auto-create without permission.
+/// Returns an error result if the client may not describe the topic, or would auto-create it without permission.
 fn deny_topic(
     guard: &mut Guard<'_>,
     topic: &MetadataRequestTopic,

@@ -55,7 +55,7 @@ pub(crate) struct Check<'a> {
     pub(crate) auto_creates_topics: bool,
 }
 
-/// `Ok` if what is left of the request may be served, with a function that amends the response if that is needed.
+/// `Ok` if the rest of the request may be served. The optional function amends the response.
 pub(crate) type Verdict<A> = Result<Option<Amend<<A as Request>::Response>>, Rejection<<A as Request>::Response>>;
 
 type Amend<R> = Box<dyn FnOnce(&mut R, Access<'_>) + Send>;
@@ -102,7 +102,7 @@ pub(super) fn authorize<A: Api>(
         Ok(None) => return Ok(None),
         Ok(Some(amend)) => {
             return Ok(Some(Amendment(Box::new(|body, access| {
-                // The body is of another API if an Envelope fails as a whole.
+                // If an Envelope fails as a whole, `body` is an Envelope response and needs no amendment.
                 if let Some(response) = A::response_mut(body) {
                     amend(response, access);
                 }

@@ -19,7 +19,7 @@ impl Authorize for ProduceRequest {
             let id = self.transactional_id.as_deref().ok_or(ErrorCode::TransactionalIdAuthorizationFailed)?;
             check.guard.on_transactional_id(Write, id)?;
         } else {
-            // Without the id, the handler rejects any transactional batch that this check has missed.
+            // Clear the id, so that the handler rejects any transactional batch that this check has missed.
             self.transactional_id = None;
         }
         let version = check.version;

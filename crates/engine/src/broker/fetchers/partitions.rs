@@ -98,8 +98,8 @@ impl Fetcher {
         logs.filter(|log| !self.changed.contains(log) && !retried.contains(log)).find_map(|log| {
             let replica = replicas.get(log).filter(|_| self.partitions.contains_key(&log));
             let (actual, planned) = (replica.and_then(Replica::fetch_position), self.session.next_position(log));
-            // The storage drops the epochs of deleted records before it reports the deletion (ADR 0006). If that report
-            // were missed, the log start offsets would differ.
+            // Tolerate a missing `last_epoch`: the storage drops the epochs of deleted records before it reports the
+            // deletion (ADR 0006). A missed report is still detected, because the log start offsets then differ.
             let is_current = actual == planned || actual == planned.map(|it| FetchPosition { last_epoch: None, ..it });
             (!is_current).then(|| format!("{log} is at {actual:?}, but its fetcher has {planned:?}"))
         })

@@ -24,7 +24,7 @@ use crate::input::Request;
 
 /// The value of an authorized operations field that the client did not request.
 const AUTHORIZED_OPERATIONS_OMITTED: i32 = i32::MIN;
-/// The bit field of all topic operations. Ottla has no authorizer, so every operation is allowed.
+/// The bit field of all topic operations. Authorization later clears the bits of the denied ones.
 const ALL_TOPIC_OPERATIONS: i32 = 0b1101_1111_1000;
 /// The bit field of all cluster operations.
 const ALL_CLUSTER_OPERATIONS: i32 = 0b1_1111_1010_0000;

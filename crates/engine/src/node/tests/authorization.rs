@@ -79,7 +79,8 @@ fn denial_without_acks_closes_the_connection_even_if_part_is_written() {
     assert_eq!(produced(m.request(11, write("open", None, None)))[0].base_offset, 1);
 }
 
-/// As in Kafka, these errors take precedence over a denial, so the entries reach the controller without a permission.
+/// As in Kafka, these errors take precedence over a denial, so the entries reach the controller even if the client
+/// lacks permission.
 #[test]
 fn duplicate_and_reserved_names_change_nothing() {
     let mut m = node();

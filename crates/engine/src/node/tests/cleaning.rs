@@ -161,7 +161,8 @@ fn cleaner_honors_enable_flag_and_cleanup_policy_changes() {
     assert_eq!(clean_jobs(&mut m), 1);
 }
 
-/// Returns a node whose only compacted log needs `jobs` jobs of `io_bytes` each before the one that ends its round.
+/// Returns a node with one compacted log. Its cleaning round pauses after each of `jobs` jobs of `io_bytes`, and ends
+/// with the next job.
 fn with_long_round(rate: &str, jobs: usize, io_bytes: u64) -> TestNode {
     let mut m = TestNode::with(&[("log.cleaner.io.max.bytes.per.second", rate)]);
     m.create_topic("state", 1, COMPACTED);

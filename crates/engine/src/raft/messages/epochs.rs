@@ -16,8 +16,8 @@ use crate::peer::Endpoint;
 use crate::raft::TOPIC;
 use crate::raft::peers::ReplicaKey;
 
-/// Builds a BeginQuorumEpoch request. The receiver selects the one of the leader's `endpoints` whose name matches its
-/// own listener.
+/// Builds a BeginQuorumEpoch request. From the leader's `endpoints`, the receiver selects the one whose name matches
+/// its own listener.
 pub(in crate::raft) fn build_begin_epoch_request(
     cluster_id: &str,
     voter: ReplicaKey,

@@ -26,7 +26,7 @@ pub(super) struct Rewriting {
 }
 
 impl Rewriting {
-    /// Prepares to rewrite those of `segments` that the filter's offset map reaches.
+    /// Prepares to rewrite `segments` up to the end of the filter's offset map.
     pub(super) fn new(log: &Log, mut segments: Vec<SealedSegment>, filter: RecordFilter) -> Self {
         segments.truncate(segments.partition_point(|sealed| sealed.segment.base < filter.end()));
         let groups = log.groups(&segments).into_iter().map(<[_]>::to_vec).collect();
@@ -69,7 +69,7 @@ impl Rewriting {
         }
     }
 
-    /// Writes what the filter retains of a group.
+    /// Filters a group's batches and writes the retained ones.
     fn write_group(
         &mut self,
         log: &Log,

@@ -59,7 +59,7 @@ pub(super) struct Recovered {
     pub(super) truncated_bytes: u64,
     /// The checkpointed recovery point, if the log ends below it.
     pub(super) lost_below: Option<Offset>,
-    /// Whether the log was as a clean shutdown left it.
+    /// Whether the log was unchanged since a clean shutdown.
     pub(super) is_clean: bool,
     /// Whether the leader epoch checkpoint must be rewritten.
     pub(super) epochs_changed: bool,
@@ -111,7 +111,7 @@ impl Recovery<'_> {
         self.finish(segments, end)
     }
 
-    /// Returns whether the log is still as a clean shutdown left it: it ends with a complete batch at its recovery
+    /// Returns whether the log is unchanged since its clean shutdown: it ends with a complete batch at its recovery
     /// point, and has a producer snapshot at that offset.
     fn matches_clean_shutdown(&mut self, segments: &[Segment]) -> Result<bool, StorageError> {
         let (end, last) = (self.recovery_point(), segments.last().map(Segment::state));
