@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::Anomaly;
-use crate::history::{History, OpKind, Outcome, Tp};
+use crate::history::{History, OpKind, Operation, Outcome, Tp};
 
 /// Upper bound on the size of a record. Overestimating the log's size avoids false positives.
 const RECORD_BYTES_MAX: i64 = 2048;
@@ -14,7 +14,7 @@ const RECORD_BYTES_MAX: i64 = 2048;
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, final_log) in &history.final_logs {
-        let deleted_to = deleted_up_to(history, tp);
+        let deleted_to = deleted_up_to(&history.operations, tp);
         if final_log.log_start_offset <= deleted_to {
             continue;
         }
@@ -41,9 +41,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
 /// Returns the highest offset that any DeleteRecords request may have advanced the log start offset to, including
 /// requests with an unknown outcome.
-fn deleted_up_to(history: &History, tp: &Tp) -> i64 {
+pub(super) fn deleted_up_to<'a>(operations: impl IntoIterator<Item = &'a Operation>, tp: &Tp) -> i64 {
     let mut highest = 0;
-    for op in history.operations.iter().filter(|op| op.outcome != Outcome::Fail) {
+    for op in operations.into_iter().filter(|op| op.outcome != Outcome::Fail) {
         if let OpKind::DeleteRecords { tp: at, before, low_watermark } = &op.kind
             && at.may_equal(tp)
         {

@@ -400,6 +400,14 @@ fn a32_wrong_offset_for_timestamp() {
     assert_eq!(with(lookup(1002, (0, 1001))), ["A32"]);
     assert_eq!(with(lookup(1002, (1, 1005))), ["A32"]);
     assert_eq!(with(lookup(5000, (-1, -1))), [""; 0]);
+
+    for (at, before, until, is_reported) in [(5, 2, 99, false), (5, 1, 99, true), (50, 2, 99, true), (5, 2, 8, true)] {
+        let delete = op(at, Outcome::Unknown, OpKind::DeleteRecords { tp: tp(0), before, low_watermark: None });
+        let mut history = history(vec![sent.clone(), delete, lookup(1002, (2, 1003))], records.clone());
+        history.is_replicated = true;
+        history.fault_windows.push(FaultWindow { machine: 0, kind: MachineFault::Down, from: 6, until });
+        assert_eq!(codes(&history).contains(&"A32"), is_reported, "deletion below {before} at time {at}");
+    }
 }
 
 /// Returns the anomaly codes after adding a dropped fsync that lost all offsets from `from` onward. Responses up to

@@ -3,7 +3,8 @@
 
 use super::Anomaly;
 use super::polls::stable_records;
-use crate::history::{History, OpKind, Outcome};
+use super::retention_overreach::deleted_up_to;
+use crate::history::{History, OpKind, Operation, Outcome};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
@@ -30,12 +31,24 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         if history.may_be_stale(op) && (final_log.retention_ms.is_some() || final_log.retention_bytes.is_some()) {
             continue;
         }
+        let start = deleted_up_to(history.operations.iter().filter(|it| may_be_undone_after(history, it, op)), tp);
         // Look for an earlier record that also matches. An empty result cannot be checked, because matching records may
         // have been appended later.
-        let mut earlier = stable_records(history, final_log).filter(|r| *offset >= 0 && r.offset < *offset);
+        let mut earlier = stable_records(history, final_log).filter(|r| (start..*offset).contains(&r.offset));
         if let Some(record) = earlier.find(|r| r.timestamp >= *timestamp) {
             wrong(format!("offset {} has timestamp {}", record.offset, record.timestamp));
         }
     }
     found
+}
+
+/// Returns whether a DeleteRecords request may have been in effect during `lookup`, although the final log has the
+/// records. As in Apache Kafka, a leader deletes before its followers do. If it fails in between, the request is not
+/// acknowledged, and the next leader still has the records.
+fn may_be_undone_after(history: &History, deletion: &Operation, lookup: &Operation) -> bool {
+    history.is_replicated
+        && deletion.outcome == Outcome::Unknown
+        && !matches!(deletion.error, Some("OFFSET_OUT_OF_RANGE" | "POLICY_VIOLATION"))
+        && deletion.invoked <= lookup.completed
+        && history.fault_windows.iter().any(|fault| fault.overlaps(deletion) && lookup.invoked <= fault.until)
 }
