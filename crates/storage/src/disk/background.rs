@@ -9,13 +9,16 @@ use std::thread;
 
 use parking_lot::Mutex;
 
-use super::Job;
+use super::{Job, platform};
 
 /// Number of background workers. With two, one can keep the disk busy while the other is blocked.
 const WORKERS: usize = 2;
 /// Maximum number of threads in [`run_all`]. Journaling file systems commit concurrent fsyncs together, so a hundred
 /// fsyncs take little longer than one.
 const MAX_PARALLEL: usize = 64;
+/// From this many jobs on, the threads of [`run_all`] have a low priority. At the normal priority, they could starve a
+/// controller on the same machine for long enough to cause an election.
+const LOW_PRIORITY_JOBS: usize = 1000;
 
 /// Queues a job for the background workers, which start on first use. Runs the job inline if no thread can be spawned.
 pub(super) fn run(job: Job) {
@@ -37,9 +40,15 @@ pub(super) fn run_all(count: usize, job: &(dyn Fn(usize) + Sync)) {
             job(index);
         }
     };
+    let assist = || {
+        if count >= LOW_PRIORITY_JOBS {
+            platform::lower_thread_priority();
+        }
+        work();
+    };
     thread::scope(|scope| {
         for _ in 1..count.min(MAX_PARALLEL) {
-            if thread::Builder::new().name("disk".to_owned()).spawn_scoped(scope, work).is_err() {
+            if thread::Builder::new().name("disk".to_owned()).spawn_scoped(scope, assist).is_err() {
                 break;
             }
         }

@@ -1,4 +1,4 @@
-//! File system calls that differ between operating systems: a Linux implementation and a portable fallback.
+//! System calls that differ between operating systems: a Linux implementation and a portable fallback.
 //!
 //! Flushing needs no code here. On macOS `fsync` does not flush the drive's cache, so the standard library implements
 //! [`File::sync_data`](std::fs::File::sync_data) and `sync_all` with `F_FULLFSYNC`. Never call `fsync` directly.
@@ -6,9 +6,9 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "part of the real disk's implementation")]
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
-pub(super) use linux::{lock, preallocate, start_writeback};
+pub(super) use linux::{lock, lower_thread_priority, preallocate, start_writeback};
 #[cfg(any(not(target_os = "linux"), ottla_portable))]
-pub(super) use portable::{lock, preallocate, start_writeback};
+pub(super) use portable::{lock, lower_thread_priority, preallocate, start_writeback};
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
 mod linux {
@@ -45,6 +45,11 @@ mod linux {
         }
     }
 
+    /// Lowers the calling thread's CPU weight to about a thirtieth. A failure leaves the thread at its normal weight.
+    pub(in crate::disk) fn lower_thread_priority() {
+        let _ = rustix::process::nice(15);
+    }
+
     /// Starts writing a byte range's dirty pages. An I/O error is reported by the file's next flush.
     #[allow(unsafe_code, reason = "rustix does not wrap sync_file_range")]
     pub(in crate::disk) fn start_writeback(file: &File, range: &Range<u64>) {
@@ -72,6 +77,10 @@ mod portable {
     pub(in crate::disk) const fn preallocate(_file: &File, _len_bytes: u64) -> io::Result<()> {
         Ok(())
     }
+
+    /// Only Linux has a nice value per thread.
+    #[cfg(any(not(target_os = "linux"), ottla_portable))]
+    pub(in crate::disk) const fn lower_thread_priority() {}
 
     pub(in crate::disk) const fn start_writeback(_file: &File, _range: &Range<u64>) {}
 }
