@@ -20,6 +20,14 @@ const MACOS_TARGET: &str = "aarch64-apple-darwin";
 const CLIENT_TOOLS: &[Tool] = &[CC, GO, JAVA, KCAT, MAVEN, NODE, PYTHON];
 const LOAD_TOOLS: &[Tool] = &[CC, GO, JAVA, MAVEN, PYTHON];
 
+/// Filters for the tests that run many simulations. Only `check` runs them, to keep `test` short.
+const SIMULATOR_TESTS: [&str; 4] = [
+    "detected_by_expected_check",
+    "tests::builtin_scenarios::scenarios_pass_with_another_seed",
+    "tests::narration::claims_hold_under_random_interference",
+    "tests::random::",
+];
+
 const TESTS: Step = Step::new("tests", "unit, property and integration tests", tests).needs(&[CC]);
 const SIMULATION: Step = Step::new("simulation", "100 simulated runs with injected faults", simulation).needs(&[CC]);
 
@@ -37,6 +45,8 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("ruff", "Python lints and formatting", ruff).needs(&[PYTHON]),
         Step::new("eslint", "TypeScript types, lints and formatting", web::lint).needs(&[NODE]),
         Step::new("codegen", "the generated messages are current", check_codegen).needs(&[JAVA, MAVEN]),
+        Step::new("simulator", "the checkers find injected bugs; scenarios survive random faults", simulator)
+            .needs(&[CC]),
         Step::new("sweep", "600 more simulated runs", sweep).needs(&[CC]),
         Step::new("browser", "the web pages in Chromium, against a real node", web::test).needs(&[CC, CHROMIUM, NODE]),
         Step::new("conformance", "real clients, compared with Apache Kafka", conformance).needs(CLIENT_TOOLS),
@@ -88,7 +98,17 @@ pub(crate) fn update_reference(workspace: &Workspace) -> Result<()> {
 }
 
 fn tests(workspace: &Workspace) -> Result<()> {
-    workspace.cargo(&["test", "--workspace", "--no-fail-fast", "--", "--quiet"])
+    let mut command = workspace.command("cargo", &["test", "--workspace", "--no-fail-fast", "--", "--quiet"]);
+    if std::env::var_os("RUST_TEST_THREADS").is_none() {
+        // The process tests spend much of their time waiting, so two threads would not keep two cores busy.
+        command.env("RUST_TEST_THREADS", std::thread::available_parallelism()?.get().max(4).to_string());
+    }
+    command.args(SIMULATOR_TESTS.iter().flat_map(|filter| ["--skip", filter])).run()
+}
+
+fn simulator(workspace: &Workspace) -> Result<()> {
+    let args = ["test", "--quiet", "--workspace", "--lib", "--no-fail-fast", "--"];
+    workspace.command("cargo", &args).args(SIMULATOR_TESTS).run()
 }
 
 fn simulation(workspace: &Workspace) -> Result<()> {
