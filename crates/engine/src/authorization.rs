@@ -1,11 +1,12 @@
 //! What the sender of a request may do, according to the committed ACLs.
 
 use alloc::string::ToString as _;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use ottla_access::Principal;
-use ottla_access::acl::{Acls, Action, Authorizer, CLUSTER_NAME, Decision, Operation, ResourceType};
+use ottla_access::acl::{Acls, Action, Authorizer, CLUSTER_NAME, Decision, GrantCache, Operation, ResourceType};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ApiKey;
 
@@ -71,7 +72,7 @@ impl<'a> Access<'a> {
         }
     }
 
-    fn acls(&self) -> &'a Acls {
+    fn acls(&self) -> &'a Arc<Acls> {
         self.image.security.acls()
     }
 
@@ -87,21 +88,22 @@ impl<'a> Access<'a> {
 #[derive(Debug)]
 pub(crate) struct Guard<'a> {
     pub(crate) access: Access<'a>,
+    grants: &'a mut GrantCache,
     api: ApiKey,
     denials: Vec<Denial>,
 }
 
 impl<'a> Guard<'a> {
-    pub(crate) const fn new(access: Access<'a>, api: ApiKey) -> Self {
-        Self { access, api, denials: Vec::new() }
+    pub(crate) const fn new(access: Access<'a>, grants: &'a mut GrantCache, api: ApiKey) -> Self {
+        Self { access, grants, api, denials: Vec::new() }
     }
 
     /// Fails with the authorization error of the resource's type if the operation is denied.
     pub(crate) fn require(&mut self, operation: Operation, kind: ResourceType, name: &str) -> Result<(), ErrorCode> {
-        let decision = self.access.authorizer.decide(self.access.acls(), &self.access.action(operation, kind, name));
-        if decision.is_allowed() {
+        let action = self.access.action(operation, kind, name);
+        let Err(decision) = self.grants.check(self.access.authorizer, self.access.acls(), &action) else {
             return Ok(());
-        }
+        };
         self.record_denial(operation, kind, name, decision);
         Err(match kind {
             ResourceType::Topic => ErrorCode::TopicAuthorizationFailed,
@@ -136,7 +138,9 @@ impl<'a> Guard<'a> {
 
     /// Reports the denials to the driver.
     pub(crate) fn finish(self, effects: &mut Effects) {
-        effects.extend(self.denials.into_iter().map(|denial| Effect::Denied(denial.into())));
+        for denial in self.denials {
+            effects.push(Effect::Denied(denial.into()));
+        }
     }
 
     fn record_denial(&mut self, operation: Operation, resource_type: ResourceType, name: &str, why: Decision<'_>) {

@@ -78,6 +78,11 @@ impl<T: CallItem> LeaderCalls<T> {
         self.set_timer(cx);
     }
 
+    /// Returns whether any item waits for [`Self::send`].
+    pub(crate) fn has_unsent(&self) -> bool {
+        !self.unrouted.is_empty() || !self.queued.is_empty()
+    }
+
     /// Sends the queued items, except to brokers that already have a call in flight. Returns the items whose partition
     /// has no reachable leader.
     pub(crate) fn send(&mut self, cx: &mut Context<'_>) -> Vec<T> {

@@ -19,6 +19,7 @@ pub mod effect;
 pub mod event;
 mod fetch;
 pub mod group;
+mod id_map;
 pub mod input;
 mod leader_calls;
 pub mod metadata;

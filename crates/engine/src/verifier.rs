@@ -102,7 +102,7 @@ impl Verifier {
 
     /// Returns the next finished verification, if any. If none has finished, sends the queued verifications first.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Option<(Requester, Verdicts)> {
-        if self.finished.is_empty() {
+        if self.finished.is_empty() && self.calls.has_unsent() {
             for verification in self.calls.send(cx) {
                 self.fail(&verification, ErrorCode::CoordinatorNotAvailable);
             }

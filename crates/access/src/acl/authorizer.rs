@@ -10,7 +10,7 @@ use super::{Acl, Acls, Operation, PatternType, Permission, ResourceType, WILDCAR
 use crate::Principal;
 
 /// An attempt to perform an operation on a resource.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Action<'a> {
     /// The client's principal.
     pub principal: &'a Principal,

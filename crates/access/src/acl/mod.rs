@@ -2,6 +2,7 @@
 
 mod authorizer;
 mod filter;
+mod grants;
 mod host;
 mod index;
 mod patterns;
@@ -13,6 +14,7 @@ use core::fmt;
 
 pub use authorizer::{Action, Authorizer, Decision};
 pub use filter::{AclFilter, PatternFilter};
+pub use grants::GrantCache;
 pub use host::HostPattern;
 pub use index::Acls;
 

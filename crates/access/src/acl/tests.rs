@@ -1,3 +1,4 @@
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::net::IpAddr;
 
@@ -64,6 +65,36 @@ proptest! {
         let mut candidates = names.flat_map(|name| [name.clone(), alloc::format!("{name}z")]).chain(["z".into()]);
         let for_any = authorizer.decide_for_any_resource(&acls, &action);
         prop_assert_eq!(for_any.is_allowed(), candidates.any(|name| scan(&name)));
+    }
+
+    #[test]
+    fn cache_follows_every_change_to_the_acls(
+        changes in prop::collection::vec((0..4_u128, prop::option::of(any_acl())), 1..12),
+        allows_if_no_acl_found: bool,
+    ) {
+        let authorizer = Authorizer { allows_if_no_acl_found, ..Authorizer::default() };
+        let (mut acls, mut cache) = (Arc::new(Acls::default()), GrantCache::default());
+        let (principal, resource_type) = (&Principal::user("ann"), ResourceType::Topic);
+        let operation = Operation::Read;
+        let action = Action { principal, host: HOST.into(), operation, resource_type, resource_name: "ab" };
+        let actions = [
+            action,
+            Action { principal: &Principal::user("bob"), ..action },
+            Action { host: [10, 0, 0, 2].into(), ..action },
+            Action { operation: Operation::Write, ..action },
+            Action { resource_type: ResourceType::Group, ..action },
+            Action { resource_name: "b", ..action },
+        ];
+        for (id, acl) in changes {
+            match acl {
+                Some(acl) => Arc::make_mut(&mut acls).insert(Uuid::from_u128(id), acl),
+                None => drop(Arc::make_mut(&mut acls).remove(Uuid::from_u128(id))),
+            }
+            for action in actions.iter().chain(&actions) {
+                let expected = authorizer.decide(&acls, action).is_allowed();
+                prop_assert_eq!(cache.check(&authorizer, &acls, action).is_ok(), expected, "{:?}", action);
+            }
+        }
     }
 }
 

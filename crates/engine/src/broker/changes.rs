@@ -33,6 +33,11 @@ impl Broker {
                 self.on_partition_changed(&hosted, cx);
                 self.exclude_withdrawn_followers(hosted.log, cx);
                 self.advance_withdrawal(hosted.log, cx);
+                // A broker in controlled shutdown cannot rejoin an ISR, so fetching would only add load (KIP-841).
+                let is_shutting_down = self.state == BrokerState::ControlledShutdown && !cx.image.is_active(self.node);
+                if is_shutting_down && !hosted.isr.contains(&self.node) {
+                    self.fetchers.follow(hosted.log, None);
+                }
             }
             Change::ReplicaRemoved(log) => self.delete(log, cx),
             Change::TopicDeleted { topic_id, name, logs } => {
@@ -87,8 +92,8 @@ impl Broker {
             self.replicas.remove(log);
             return self.open(slice::from_ref(hosted), cx);
         }
-        self.with_replica(log, cx, |replica, done, cx| {
-            (replica.on_state_changed(hosted, cx.now, done, cx.effects, &mut cx.events), None)
+        self.with_replica_metadata(log, cx, |replica, done, cx| {
+            replica.on_state_changed(hosted, cx.now, done, cx.effects, &mut cx.events)
         });
         // A reassignment may have added the partition's first follower.
         self.schedule_isr_check(log, cx);

@@ -140,8 +140,8 @@ impl Broker {
     }
 
     fn apply_isr_outcome(&mut self, log: LogId, based_on: PartitionEpoch, outcome: &IsrOutcome, cx: &mut Context<'_>) {
-        self.with_replica(log, cx, |replica, done, cx| {
-            (replica.on_isr_outcome(based_on, outcome, cx.now, done, cx.effects, &mut cx.events), None)
+        self.with_replica_metadata(log, cx, |replica, done, cx| {
+            replica.on_isr_outcome(based_on, outcome, cx.now, done, cx.effects, &mut cx.events)
         });
     }
 
@@ -151,10 +151,10 @@ impl Broker {
         let is_eligible = |image: &Image, epoch| image.may_lead(node, epoch);
         let led: Vec<LogId> = self.replicas.iter().filter(|it| it.has_follower(node)).map(|it| it.log).collect();
         for log in led {
-            self.with_replica(log, cx, |replica, done, cx| {
+            self.with_replica_metadata(log, cx, |replica, done, cx| {
                 let image = cx.image;
                 let is_eligible = |epoch| is_eligible(image, epoch);
-                (replica.on_broker_changed(node, is_eligible, cx.now, done, cx.effects, &mut cx.events), None)
+                replica.on_broker_changed(node, is_eligible, cx.now, done, cx.effects, &mut cx.events)
             });
             self.maybe_complete_delete_records(log, cx);
         }

@@ -42,6 +42,7 @@ mod responses;
 mod retention;
 #[cfg(test)]
 mod tests;
+mod updates;
 mod wakeups;
 mod warning_limiter;
 mod withdrawals;
@@ -251,6 +252,11 @@ impl Broker {
     /// Returns the log directories that have failed since the last call.
     pub(crate) fn take_failed_log_dirs(&mut self) -> Vec<Uuid> {
         core::mem::take(&mut self.failed_log_dirs)
+    }
+
+    /// Returns whether the node's other roles have to react to the broker's state.
+    pub(crate) fn affects_other_roles(&self) -> bool {
+        self.has_controller_requests() || !self.failed_log_dirs.is_empty() || self.is_stopping()
     }
 
     /// Drops a parked request whose client has disconnected. Produce requests are not cancelled.

@@ -14,7 +14,7 @@ use super::Broker;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::event::{Cause, ExpiryReason};
-use crate::replica::{Advance, Completion, Replica};
+use crate::replica::{Advance, Replica};
 
 /// The backoff before retrying to open a log on a full disk.
 const OPEN_RETRY_MS: i64 = 5_000;
@@ -228,43 +228,5 @@ impl Broker {
             }
             Err(error) => (Advance::default(), Some(error)),
         });
-    }
-
-    /// Runs `action` on a replica and propagates the result to parked requests, the fetcher and the coordinators.
-    pub(super) fn with_replica(
-        &mut self,
-        log: LogId,
-        cx: &mut Context<'_>,
-        action: impl FnOnce(&mut Replica, &mut Vec<Completion>, &mut Context<'_>) -> (Advance, Option<StorageError>),
-    ) {
-        let mut done = Vec::new();
-        // The log was deleted in the meantime, and its waiters have already been failed.
-        let Some(replica) = self.replicas.get_mut(log) else { return };
-        let was_online = replica.is_online();
-        let (advance, error) = action(replica, &mut done, cx);
-        replica.follow_log_start(cx.effects);
-        let went_offline = was_online && !replica.is_online();
-        if let Some(due) = replica.flush_due() {
-            cx.timers.set(due, Timer::Flush(log));
-        }
-        self.complete(done, cx);
-        self.propagate_replica_changes();
-        self.fetches.on_log_advanced(log, advance, &self.replicas, cx);
-        if advance.visible_bytes > 0 {
-            self.continue_loading_shard(log, cx);
-        }
-        if went_offline {
-            self.fetches.on_partition_changed(log, &self.replicas, cx);
-            self.follow_leader(log);
-            self.queries.fail_deletions(log, ErrorCode::KafkaStorageError, cx);
-            self.update_shard(log, cx);
-            match &error {
-                Some(error) => self.on_replica_failed(log, error, cx),
-                None => self.withdrawals.forget(log),
-            }
-        }
-        if let Some(error) = error {
-            self.on_storage_error(&error, cx);
-        }
     }
 }

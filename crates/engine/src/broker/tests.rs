@@ -16,7 +16,7 @@ use core::ops::Range;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId};
+use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp, TopicId};
 use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState, ReadSlice, StorageError, StorageErrorKind};
 use ottla_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
@@ -326,4 +326,15 @@ fn out_of_sync_follower_does_not_make_a_consumer_reset_its_position() {
     cluster.create("orders", &[&[2, 3]]);
     assert_eq!(cluster.reassign("orders", Some(vec![2, 3, 1])), 0);
     assert_eq!(fetch_beyond_end(&mut cluster), ErrorCode::NotLeaderOrFollower.code());
+}
+
+#[test]
+fn follower_in_controlled_shutdown_stops_fetching_once_it_has_left_the_isr() {
+    let mut f = Fixture::new(&[2, 1]);
+    let fetch = f.call();
+    f.cluster.node.step(Input::Stop);
+    assert_eq!(f.cluster.state("orders", 0).1, [2]);
+    assert!(f.cluster.node.image().is_unfenced(NodeId::new(1)), "the controlled shutdown is still in progress");
+    f.respond_to_fetch(&fetch, partition_data(10, 0));
+    assert!(f.cluster.node.calls.is_empty(), "{:?}", f.cluster.node.calls);
 }

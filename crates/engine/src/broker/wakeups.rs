@@ -2,17 +2,31 @@
 
 use alloc::string::String;
 
+use ottla_protocol::log::LogId;
+
 use super::Broker;
 use crate::config::NodeConfig;
-use crate::fetch::View;
+use crate::context::Context;
+use crate::fetch::{Fetches, View};
 use crate::metadata::Image;
+use crate::replica::Replicas;
 
 impl Broker {
     /// Notifies fetch sessions, fetchers and the ISR check of the replicas that have changed since the last call. Must
     /// be called before a request joins its fetch session, before the ISR is evaluated, and at the end of each step.
     pub(super) fn propagate_replica_changes(&mut self) {
+        self.propagate_with(|fetches, log, _| fetches.on_replica_changed(log));
+    }
+
+    /// Like [`Self::propagate_replica_changes`], but leaves a partition idle in the fetch sessions that the change does
+    /// not affect. When a broker fails, the ISRs of all its partitions change, and most sessions need not visit them.
+    pub(super) fn propagate_metadata_changes(&mut self, cx: &Context<'_>) {
+        self.propagate_with(|fetches, log, replicas| fetches.recheck_idle(log, View::of(replicas, cx)));
+    }
+
+    fn propagate_with(&mut self, notify_sessions: impl Fn(&mut Fetches, LogId, &Replicas)) {
         while let Some(log) = self.replicas.pop_changed() {
-            self.fetches.on_replica_changed(log);
+            notify_sessions(&mut self.fetches, log, &self.replicas);
             self.fetchers.on_replica_changed(log);
             self.isr_proposals.on_replica_changed(log, &self.replicas);
         }

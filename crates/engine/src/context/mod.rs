@@ -7,6 +7,7 @@ mod timers;
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 
+use ottla_access::acl::GrantCache;
 use ottla_protocol::log::Ticket;
 use ottla_protocol::messages::ResponseBody;
 
@@ -45,6 +46,7 @@ pub(crate) struct Context<'a> {
     pub(crate) tickets: &'a mut Tickets,
     pub(crate) timers: &'a mut Timers,
     pub(crate) requests: &'a mut Requests,
+    pub(crate) grants: &'a mut GrantCache,
 }
 
 impl Context<'_> {

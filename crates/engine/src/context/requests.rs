@@ -8,6 +8,7 @@ use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use crate::api::Amendment;
 use crate::effect::Response;
+use crate::id_map::IdMap;
 use crate::input::{Origin, RequestId};
 use crate::peer::CallId;
 
@@ -25,7 +26,7 @@ pub(crate) enum LocalMessage {
 /// All requests in flight. The driver bounds their number by limiting how far it reads ahead on each connection.
 #[derive(Debug, Default)]
 pub(crate) struct Requests {
-    open: BTreeSet<RequestId>,
+    open: IdMap<RequestId, ()>,
     /// Requests on the controller listener. A shutdown waits for the client requests in `open`, but not for this set.
     /// The set is rarely empty, because other nodes long-poll the metadata log.
     from_peers: BTreeSet<RequestId>,
@@ -39,7 +40,7 @@ pub(crate) struct Requests {
 
 impl Requests {
     pub(crate) fn open(&mut self, id: RequestId) {
-        self.open.insert(id);
+        self.open.insert(id, ());
     }
 
     pub(crate) fn open_for_peer(&mut self, id: RequestId) {
@@ -49,7 +50,7 @@ impl Requests {
     /// Removes a request that was completed or whose client disconnected. Returns `false` if it was already removed.
     pub(crate) fn close(&mut self, id: RequestId) -> bool {
         self.amendments.remove(&id);
-        self.open.remove(&id) || self.from_peers.remove(&id)
+        self.open.remove(&id).is_some() || self.from_peers.remove(&id)
     }
 
     pub(crate) fn amend_later(&mut self, id: RequestId, origin: Arc<Origin>, amendment: Amendment) {

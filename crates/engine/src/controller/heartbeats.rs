@@ -108,9 +108,9 @@ impl Controller {
         }
         if broker.is_in_controlled_shutdown {
             let is_active = |other| other != node && self.image.is_active(other);
-            let must_wait = self.leads_any(node)
-                || self.sessions.is_shutdown_propagating(node, is_active)
-                || self.must_wait_for_other_shutdowns(node);
+            let must_wait = self.sessions.is_shutdown_propagating(node, is_active)
+                || self.must_wait_for_other_shutdowns(node)
+                || self.leads_any(node);
             return if must_wait { BrokerControlState::ControlledShutdown } else { BrokerControlState::ShutdownNow };
         }
         match (request.want_fence, request.want_shut_down) {

@@ -176,14 +176,11 @@ impl Controller {
     ) -> Result<bool, AppendError> {
         self.maybe_schedule_rebalance(now.mono);
         let base_offset = raft.log_end_offset();
-        let mut records = self.take_records();
-        let has_records = !records.is_empty();
-        while !records.is_empty() {
-            let rest = match batches {
-                Batches::One => Vec::new(),
-                Batches::Several => records.split_off(records.len().min(MAX_RECORDS_PER_OPERATION)),
-            };
-            if let Err(error) = raft.append(records, now.wall, effects) {
+        let mut records = self.take_records().into_iter();
+        let has_records = records.len() > 0;
+        let batch_size = if batches == Batches::Several { MAX_RECORDS_PER_OPERATION } else { usize::MAX };
+        while records.len() > 0 {
+            if let Err(error) = raft.append(records.by_ref().take(batch_size).collect(), now.wall, effects) {
                 self.reset(committed, raft);
                 if raft.log_end_offset() > base_offset {
                     // The earlier batches were appended and may still commit.
@@ -191,7 +188,6 @@ impl Controller {
                 }
                 return Err(error);
             }
-            records = rest;
         }
         Ok(has_records)
     }

@@ -19,7 +19,15 @@ use crate::replica::{Acked, Acks, AppendError, Completion, Replica, Replicas, Wa
 impl<S: Shard> Runtime<S> {
     /// Appends the queued writes of all shards. Appends are deferred until this call so that requests that arrive
     /// together share a batch.
+    #[inline]
     pub(crate) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        // Every step calls this method, usually without any queued write.
+        if !self.unflushed.is_empty() {
+            self.flush_shards(replicas, cx);
+        }
+    }
+
+    fn flush_shards(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
         while let Some(log) = self.unflushed.pop_first() {
             let Some(slot) = self.slots.get(&log) else { continue };
             if slot.writes.needs_reload() {

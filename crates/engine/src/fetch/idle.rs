@@ -37,7 +37,16 @@ pub(super) fn idle_log(requester: &Requester, partition: &CachedPartition, view:
 impl Fetches {
     /// Activates a partition in every session in which it is idle. The sessions' parked requests start to wait for it.
     pub(crate) fn on_replica_changed(&mut self, log: LogId) {
-        while let Some((id, max_bytes)) = self.sessions.activate_next(log) {
+        self.activate_where(log, |_, _| true);
+    }
+
+    /// Like [`Self::on_replica_changed`], but only for the sessions that now need to visit the partition.
+    pub(crate) fn recheck_idle(&mut self, log: LogId, view: View<'_>) {
+        self.activate_where(log, |requester, partition| idle_log(requester, partition, view) != Some(log));
+    }
+
+    fn activate_where(&mut self, log: LogId, needs_visit: impl Fn(&Requester, &CachedPartition) -> bool) {
+        for (id, max_bytes) in self.sessions.activate_where(log, needs_visit) {
             if let Some(Stage::Parked { logs, .. }) = self.pending.get_mut(&id).map(|fetch| &mut fetch.stage) {
                 logs.push(log);
                 self.waiting.entry(log).or_default().insert(id, max_bytes.into());

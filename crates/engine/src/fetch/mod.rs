@@ -34,6 +34,7 @@ use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
+use crate::id_map::IdMap;
 use crate::input::{Request, RequestId};
 use crate::replica::{Advance, Replicas, Throttle};
 use crate::time::Mono;
@@ -54,7 +55,7 @@ const SHORT_WAIT_MS: i64 = 10;
 pub(crate) struct Fetches {
     /// Each `Fetch` is boxed, because it is large and a `BTreeMap` moves its values on insertion and removal.
     pending: BTreeMap<RequestId, Box<Fetch>>,
-    by_ticket: BTreeMap<Ticket, RequestId>,
+    by_ticket: IdMap<Ticket, RequestId>,
     /// The requests parked on each log. Each request maps to the unused part of its `max_bytes` for that partition.
     /// Only that many more bytes from the log count towards the request's `min_bytes`.
     waiting: BTreeMap<LogId, BTreeMap<RequestId, u64>>,
@@ -70,7 +71,7 @@ impl Fetches {
     pub(crate) fn new(session_slots: u32, seed: u128) -> Self {
         Self {
             pending: BTreeMap::new(),
-            by_ticket: BTreeMap::new(),
+            by_ticket: IdMap::default(),
             waiting: BTreeMap::new(),
             awaiting: BTreeMap::new(),
             sessions: SessionCache::new(session_slots, seed),

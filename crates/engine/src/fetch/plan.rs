@@ -32,7 +32,7 @@ pub(crate) struct View<'a> {
 }
 
 impl<'a> View<'a> {
-    pub(super) fn of(replicas: &'a Replicas, cx: &'a Context<'_>) -> Self {
+    pub(crate) fn of(replicas: &'a Replicas, cx: &'a Context<'_>) -> Self {
         Self { replicas, image: cx.image, config: cx.config }
     }
 }

@@ -50,7 +50,7 @@ impl Requester {
         let follower = Follower::of(request.version, body);
         let access = follower.and_then(|_| Access::of(&request.origin, cx.config, cx.image));
         let is_impostor = access.is_some_and(|access| {
-            let mut guard = Guard::new(access, ApiKey::Fetch);
+            let mut guard = Guard::new(access, cx.grants, ApiKey::Fetch);
             let is_denied = guard.on_cluster(Operation::ClusterAction).is_err();
             guard.finish(cx.effects);
             is_denied
@@ -73,7 +73,7 @@ impl Requester {
         } else if self.follower.is_none()
             && let Some(access) = Access::of(&self.origin, cx.config, cx.image)
         {
-            let mut guard = Guard::new(access, ApiKey::Fetch);
+            let mut guard = Guard::new(access, cx.grants, ApiKey::Fetch);
             for slots in slots.chunk_by_mut(|one, next| one.request.topic == next.request.topic) {
                 let denial = guard.on_topic_ref(Operation::Read, slots[0].request.topic.to_ref()).err();
                 slots.iter_mut().for_each(|slot| slot.denial = denial);

@@ -162,14 +162,14 @@ fn with_leader(
 
 /// Appends a partition to the response. Consecutive partitions of one topic share a topic entry.
 fn push(topics: &mut Vec<FetchableTopicResponse>, key: TopicKey, data: PartitionData) {
-    let (name, id) = match key {
-        TopicKey::Name(name) => (name, ottla_protocol::ids::Uuid::ZERO),
-        TopicKey::Id(id) => (alloc::sync::Arc::from(""), id),
+    let (name, id) = match &key {
+        TopicKey::Name(name) => (&**name, ottla_protocol::ids::Uuid::ZERO),
+        TopicKey::Id(id) => ("", *id),
     };
     match topics.last_mut() {
-        Some(topic) if *topic.topic == *name && topic.topic_id == id => topic.partitions.push(data),
+        Some(topic) if topic.topic == name && topic.topic_id == id => topic.partitions.push(data),
         _ => topics.push(FetchableTopicResponse {
-            topic: (*name).into(),
+            topic: name.into(),
             topic_id: id,
             partitions: alloc::vec![data],
             ..Default::default()

@@ -221,13 +221,24 @@ impl SessionCache {
         }
     }
 
-    /// Activates a log in one session in which it is idle. Returns that session's latest request, and its `max_bytes`
-    /// for the partition.
-    pub(super) fn activate_next(&mut self, log: LogId) -> Option<(RequestId, u32)> {
-        let (id, key) = self.idle_in(log).next().map(|(id, key)| (id, key.clone()))?;
-        let session = self.sessions.get_mut(&id).expect("a closed session has no idle partitions");
-        session.activate(&key, &mut self.idle);
-        Some((session.request, session.partitions.get(&key)?.request.max_bytes))
+    /// Activates a log in each session in which it is idle and `needs_visit`. Returns the latest request of each such
+    /// session, and its `max_bytes` for the partition.
+    pub(super) fn activate_where(
+        &mut self,
+        log: LogId,
+        needs_visit: impl Fn(&Requester, &CachedPartition) -> bool,
+    ) -> Vec<(RequestId, u32)> {
+        let idle: Vec<_> = self.idle_in(log).map(|(id, key)| (id, key.clone())).collect();
+        let mut activated = Vec::new();
+        for (id, key) in idle {
+            let session = self.sessions.get_mut(&id).expect("a closed session has no idle partitions");
+            let partition = &session.partitions[&key];
+            if needs_visit(&session.requester, partition) {
+                activated.push((session.request, partition.request.max_bytes));
+                session.activate(&key, &mut self.idle);
+            }
+        }
+        activated
     }
 
     pub(super) fn pop_idle_fetch(&mut self) -> Option<IdleFetch> {
@@ -276,7 +287,7 @@ fn topic_key(name: &str, id: TopicId, requester: &Requester) -> TopicKey {
 }
 
 fn flatten_partitions(topics: Vec<FetchTopic>, requester: &Requester) -> Vec<PartitionRequest> {
-    let mut requests = Vec::new();
+    let mut requests = Vec::with_capacity(topics.iter().map(|topic| topic.partitions.len()).sum());
     for topic in topics {
         let key = topic_key(&topic.topic, topic.topic_id, requester);
         for partition in topic.partitions {

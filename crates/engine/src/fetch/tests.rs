@@ -100,7 +100,9 @@ fn request_visits_only_changed_and_listed_partitions() {
     let mut cache = SessionCache::new(10, 1);
     let (id, _) = idle_round(&mut cache, request(0, 0, &[0, 1, 2, 3]));
     assert_eq!(idle_round(&mut cache, request(id, 1, &[])).1, [0; 0]);
-    assert_eq!((cache.activate_next(log(3)), cache.activate_next(log(3))), (Some((REQUEST, 1)), None));
+    assert_eq!(cache.activate_where(log(2), |_, _| false), []);
+    assert_eq!(cache.activate_where(log(3), |_, _| true), [(REQUEST, 1)]);
+    assert_eq!(cache.activate_where(log(3), |_, _| true), []);
     assert_eq!(idle_round(&mut cache, request(id, 2, &[1])).1, [1, 3]);
 }
 
@@ -117,7 +119,7 @@ fn closed_session_leaves_no_idle_partitions_behind() {
     let mut cache = SessionCache::new(10, 1);
     let (id, _) = idle_round(&mut cache, request(0, 0, &[0, 1]));
     cache.resolve(REQUEST, request(id, -1, &[]), &consumer(), NOW).unwrap();
-    assert_eq!(cache.activate_next(log(0)), None);
+    assert_eq!(cache.idle_partitions().count(), 0);
 }
 
 #[test]
@@ -140,7 +142,7 @@ fn session_of_a_consumer_cannot_outgrow_one_request() {
     let limit = i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap();
     let (id, _) = idle_round(&mut cache, request(0, 0, &Vec::from_iter(0..limit)));
     let code = cache.resolve(REQUEST, request(id, 1, &[limit]), &consumer(), NOW).unwrap_err();
-    assert_eq!((code, cache.activate_next(log(0))), (ErrorCode::FetchSessionIdNotFound, None));
+    assert_eq!((code, cache.idle_partitions().count()), (ErrorCode::FetchSessionIdNotFound, 0));
 }
 
 #[test]

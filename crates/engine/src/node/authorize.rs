@@ -36,7 +36,8 @@ impl Node {
                 request.origin.principal
             )));
         }
-        let (guard, auto_creates_topics) = (Guard::new(access, api), self.config.auto_create_topics_enable);
+        let guard = Guard::new(access, &mut self.grants, api);
+        let auto_creates_topics = self.config.auto_create_topics_enable;
         let mut check = Check { guard, version: request.version, listener, auto_creates_topics };
         let verdict = api::authorize(&mut request.body, &mut check);
         check.guard.finish(io.effects);

@@ -36,6 +36,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_access::Principal;
+use ottla_access::acl::GrantCache;
 use ottla_protocol::ids::{BrokerEpoch, Uuid};
 use ottla_protocol::log::LogId;
 
@@ -103,10 +104,13 @@ pub struct Node {
     registration_checked_epoch: Option<i32>,
     broker: Broker,
     requests: Requests,
+    grants: GrantCache,
     /// The origin of the requests that the broker sends to itself.
     local_origin: Arc<Origin>,
     tickets: Tickets,
     timers: Timers,
+    /// The earliest deadline of all roles but the broker. Cached because most inputs do not affect these roles.
+    quorum_deadline: Option<Mono>,
     last_event: u64,
     /// Whether the whole cluster is shutting down.
     stops_with_cluster: bool,
@@ -141,6 +145,7 @@ impl Node {
             registration_checked_epoch: None,
             broker: Broker::new(config.clone(), incarnation_id, seed),
             requests: Requests::default(),
+            grants: GrantCache::default(),
             local_origin: Arc::new(Origin {
                 connection: ConnectionId(u64::MAX),
                 listener: config.replication.listener.as_str().into(),
@@ -151,6 +156,7 @@ impl Node {
             }),
             tickets: Tickets::default(),
             timers: Timers::default(),
+            quorum_deadline: None,
             last_event: 0,
             stops_with_cluster: false,
             config,
@@ -176,7 +182,7 @@ impl Node {
         }
         let mut io = Io { now, effects, observer, cause: event::Cause::Node };
         for input in inputs {
-            if let Err(Fatal(message)) = self.handle(input, &mut io).and_then(|()| self.route_between_roles(&mut io)) {
+            if let Err(Fatal(message)) = self.handle_and_route(input, &mut io) {
                 self.state = RunState::Stopped;
                 io.effects.push(Effect::Fatal(message));
                 return;
@@ -270,11 +276,8 @@ impl Node {
     /// Returns when the next [`Input::Tick`] is due, or `None` if no timer is pending.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Mono> {
-        let remote = self.remote_controller.next_deadline(self.raft.leader().is_some());
-        let controller = self.controller.as_ref().and_then(Controller::next_deadline);
-        let (raft, broker) = (self.raft.next_deadline(), self.broker.next_deadline());
-        let (connections, leaderless) = (self.broker_connections.next_deadline(), self.leaderless.next_deadline());
-        [self.timers.next(), raft, broker, remote, controller, connections, leaderless].into_iter().flatten().min()
+        debug_assert!(self.state == RunState::Stopped || self.quorum_deadline == self.find_quorum_deadline());
+        [self.timers.next(), self.broker.next_deadline(), self.quorum_deadline].into_iter().flatten().min()
     }
 
     /// Returns the committed cluster metadata.
@@ -343,6 +346,7 @@ impl Node {
             tickets: &mut self.tickets,
             timers: &mut self.timers,
             requests: &mut self.requests,
+            grants: &mut self.grants,
         };
         (&mut self.broker, cx)
     }

@@ -22,13 +22,17 @@ impl Node {
     /// Handles a request from a connection.
     pub(super) fn handle_request(&mut self, request: Box<Request>, io: &mut Io<'_>) -> Result<(), Fatal> {
         let id = request.id;
-        if self.properties.listeners.iter().any(|own| own.is_controller && *own.name == *request.origin.listener) {
+        if self.is_on_controller_listener(&request) {
             self.requests.open_for_peer(id);
             self.dispatch(request, Requester::Peer(id), io)
         } else {
             self.requests.open(id);
             self.dispatch(request, Requester::Client(id), io)
         }
+    }
+
+    pub(super) fn is_on_controller_listener(&self, request: &Request) -> bool {
+        self.properties.listeners.iter().any(|own| own.is_controller && *own.name == *request.origin.listener)
     }
 
     /// Delivers the requests that the broker has sent to itself, and their responses.

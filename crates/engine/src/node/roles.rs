@@ -12,13 +12,38 @@ use crate::api::ApiError;
 use crate::controller::{Controller, ControllerRequest, ControllerResponse, Requester};
 use crate::effect::{Effect, Response};
 use crate::event::{self, Events};
+use crate::input::Input;
 use crate::metadata::{self, Cause, Change, Image, MetadataEvent, MetadataEventKind, SnapshotJob};
 use crate::peer::{CallId, Link};
 use crate::raft::batches::Batch;
 use crate::raft::snapshot_file::SnapshotId;
-use crate::raft::{Fatal, RaftEvent};
+use crate::raft::{Fatal, Raft, RaftEvent};
+use crate::time::Mono;
 
 impl Node {
+    /// Handles an input, and passes its consequences to the other roles. Produce and fetch traffic usually has none.
+    pub(super) fn handle_and_route(&mut self, input: Input, io: &mut Io<'_>) -> Result<(), Fatal> {
+        let is_for_broker = self.is_only_for_broker(&input);
+        self.handle(input, io)?;
+        if is_for_broker && !self.broker.affects_other_roles() { Ok(()) } else { self.route_between_roles(io) }
+    }
+
+    fn is_only_for_broker(&self, input: &Input) -> bool {
+        match input {
+            Input::Request(request) => !self.is_on_controller_listener(request),
+            Input::RecordsChecked(..) | Input::Disconnected(_) => true,
+            Input::Disk(report) => !Raft::owns(report),
+            Input::PeerResponse(call, _) => matches!(call.link, Link::Replicas(_)),
+            Input::Start(_)
+            | Input::PeerDisconnected(_)
+            | Input::SnapshotEncoded(..)
+            | Input::ConnectionRefused(_)
+            | Input::Tick
+            | Input::Stop
+            | Input::StopWithCluster => false,
+        }
+    }
+
     /// Passes events and requests between the roles until none are left.
     pub(super) fn route_between_roles(&mut self, io: &mut Io<'_>) -> Result<(), Fatal> {
         for log_dir in self.broker.take_failed_log_dirs() {
@@ -52,7 +77,15 @@ impl Node {
             }
         }
         self.send_outbound(io);
+        self.quorum_deadline = self.find_quorum_deadline();
         Ok(())
+    }
+
+    pub(super) fn find_quorum_deadline(&self) -> Option<Mono> {
+        let remote = self.remote_controller.next_deadline(self.raft.leader().is_some());
+        let controller = self.controller.as_ref().and_then(Controller::next_deadline);
+        let (connections, leaderless) = (self.broker_connections.next_deadline(), self.leaderless.next_deadline());
+        [self.raft.next_deadline(), remote, controller, connections, leaderless].into_iter().flatten().min()
     }
 
     /// Sends the roles' pending requests and responses to other nodes.

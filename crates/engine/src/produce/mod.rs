@@ -19,8 +19,7 @@ mod transactions;
 mod validate;
 
 use alloc::boxed::Box;
-use alloc::collections::btree_map::Entry;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -33,6 +32,7 @@ use ottla_protocol::records::{CheckedBatch, ValidationError};
 
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
+use crate::id_map::IdMap;
 use crate::input::{ConnectionId, Request, RequestId};
 use crate::replica::{Acks, Append, Completion, ProduceSlot, Replicas, TransactionCheck, Waiter};
 use crate::time::Mono;
@@ -91,11 +91,11 @@ struct PendingProduce {
 /// All Produce requests in flight.
 #[derive(Debug, Default)]
 pub(crate) struct Produces {
-    /// The requests are boxed because they are large and a `BTreeMap` moves its values on insertion and removal.
-    pending: BTreeMap<RequestId, Box<PendingProduce>>,
-    by_ticket: BTreeMap<Ticket, RequestId>,
+    /// The requests are boxed because they are large and the map moves its values on insertion and removal.
+    pending: IdMap<RequestId, Box<PendingProduce>>,
+    by_ticket: IdMap<Ticket, RequestId>,
     /// The requests of each connection that are not appended yet, oldest first.
-    order: BTreeMap<ConnectionId, VecDeque<RequestId>>,
+    order: IdMap<ConnectionId, VecDeque<RequestId>>,
 }
 
 impl Produces {
@@ -109,7 +109,7 @@ impl Produces {
         let ticket = cx.tickets.next();
         cx.effects.push(Effect::CheckRecords(ticket, jobs));
         self.by_ticket.insert(ticket, request.id);
-        self.order.entry(request.origin.connection).or_default().push_back(request.id);
+        self.order.get_or_default(request.origin.connection).push_back(request.id);
         self.pending.insert(request.id, Box::new(pending));
     }
 
@@ -172,10 +172,10 @@ impl Produces {
     /// Appends the batches of a connection's oldest request.
     fn append(&mut self, id: RequestId, results: Checked, replicas: &mut Replicas, cx: &mut Context<'_>) {
         let Some(pending) = self.pending.get_mut(&id) else { return };
-        if let Entry::Occupied(mut queue) = self.order.entry(pending.connection) {
-            queue.get_mut().pop_front();
-            if queue.get().is_empty() {
-                queue.remove();
+        if let Some(queue) = self.order.get_mut(&pending.connection) {
+            queue.pop_front();
+            if queue.is_empty() {
+                self.order.remove(&pending.connection);
             }
         }
         let deadline = (pending.acks == Acks::All).then(|| cx.now.mono.plus_ms(i64::from(pending.timeout_ms)));

@@ -34,6 +34,7 @@ pub(super) struct Admission {
 
 pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas, cx: &mut Context<'_>) -> Admission {
     let acks = Acks::from_wire(body.acks);
+    let partition_count = body.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
     let mut pending = PendingProduce {
         id: request.id,
         connection: request.origin.connection,
@@ -45,17 +46,17 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
         transactional_id: body.transactional_id,
         producer: None,
         arrived: cx.now.mono,
-        slots: Vec::new(),
-        jobs: Vec::new(),
+        slots: Vec::with_capacity(partition_count),
+        jobs: Vec::with_capacity(partition_count),
         open_slots: 0,
         first_error: None,
-        response: ProduceResponse::default(),
+        response: ProduceResponse { responses: Vec::with_capacity(body.topic_data.len()), ..Default::default() },
         stage: Stage::Checking,
     };
     let admin = request.client_id.as_deref() == Some(ADMIN_CLIENT_ID);
     let is_registry = request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID);
-    let mut admitter =
-        Admitter { pending: &mut pending, jobs: Vec::new(), logs: BTreeSet::new(), replicas, is_registry };
+    let (jobs, logs) = (Vec::with_capacity(partition_count), (partition_count > 1).then(BTreeSet::new));
+    let mut admitter = Admitter { pending: &mut pending, jobs, logs, replicas, is_registry };
     for topic in body.topic_data {
         admitter.topic(topic, acks.is_some(), admin, cx);
     }
@@ -66,7 +67,8 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
 struct Admitter<'a> {
     pending: &'a mut PendingProduce,
     jobs: Vec<CheckJob>,
-    logs: BTreeSet<LogId>,
+    /// The logs seen so far; `None` if the request has only one partition.
+    logs: Option<BTreeSet<LogId>>,
     replicas: &'a Replicas,
     /// Whether the request is from a schema registry, whose appends are conditional.
     is_registry: bool,
@@ -110,7 +112,7 @@ impl Admitter<'_> {
 
     fn admit(&mut self, log: LogId, data: &PartitionProduceData, cx: &Context<'_>) -> Result<Admitted, ErrorCode> {
         // The results of two entries for the same partition would be indistinguishable in the response.
-        if !self.logs.insert(log) {
+        if self.logs.as_mut().is_some_and(|logs| !logs.insert(log)) {
             return Err(ErrorCode::InvalidRecord);
         }
         let replica = self.replicas.get_leader(log, None)?;

@@ -1,6 +1,6 @@
 //! Tracks the appends that are waiting to be acknowledged.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode;
@@ -9,6 +9,9 @@ use ottla_protocol::log::LogId;
 
 use crate::event::Cause;
 use crate::input::RequestId;
+
+/// The capacity that an empty queue keeps after a burst of appends.
+const RETAINED_CAPACITY: usize = 32;
 
 /// The producer's `acks` setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -102,23 +105,30 @@ pub(crate) struct Completion {
 /// Waiters, ordered by the end offset of their batch.
 #[derive(Debug, Default)]
 pub(crate) struct AckQueue {
-    waiting: BTreeMap<(Offset, Waiter), Result<Acked, ErrorCode>>,
+    waiting: VecDeque<(Offset, Waiter, Result<Acked, ErrorCode>)>,
 }
 
 impl AckQueue {
     pub(crate) fn wait(&mut self, end: Offset, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
-        self.waiting.insert((end, waiter), outcome);
+        // Only the waiter for a duplicate batch can arrive out of order.
+        let is_last = self.waiting.back().is_none_or(|(last, ..)| *last <= end);
+        let index = if is_last { self.waiting.len() } else { self.count_up_to(end) };
+        self.waiting.insert(index, (end, waiter, outcome));
     }
 
     /// Completes all waiters whose end offset is at or below `reached`.
     pub(crate) fn complete_up_to(&mut self, reached: Offset, done: &mut impl Extend<Completion>) {
-        while let Some(entry) = self.waiting.first_entry() {
-            if entry.key().0 > reached {
-                return;
+        if self.waiting.front().is_some_and(|(end, ..)| *end <= reached) {
+            let completed = self.waiting.drain(..self.count_up_to(reached));
+            done.extend(completed.map(|(_, waiter, it)| Completion { waiter, outcome: it.map_err(AppendError::from) }));
+            if self.waiting.is_empty() {
+                self.waiting.shrink_to(RETAINED_CAPACITY);
             }
-            let ((_, waiter), outcome) = entry.remove_entry();
-            done.extend([Completion { waiter, outcome: outcome.map_err(AppendError::from) }]);
         }
+    }
+
+    fn count_up_to(&self, offset: Offset) -> usize {
+        self.waiting.partition_point(|(end, ..)| *end <= offset)
     }
 
     pub(crate) fn fail_all(&mut self, code: ErrorCode, done: &mut impl Extend<Completion>) {
@@ -127,8 +137,7 @@ impl AckQueue {
 
     /// Fails all waiters whose end offset is above `reached`.
     pub(crate) fn fail_beyond(&mut self, reached: Offset, failure: &AppendError, done: &mut impl Extend<Completion>) {
-        let first = (reached.next(), Waiter::Produce(ProduceSlot { request: RequestId(0), slot: 0 }));
-        let waiting = self.waiting.split_off(&first);
-        done.extend(waiting.into_keys().map(|(_, waiter)| Completion { waiter, outcome: Err(failure.clone()) }));
+        let failed = self.waiting.drain(self.count_up_to(reached)..);
+        done.extend(failed.map(|(_, waiter, _)| Completion { waiter, outcome: Err(failure.clone()) }));
     }
 }

@@ -112,6 +112,9 @@ impl Transactions<'_> {
 impl TransactionCoordinator {
     /// Sends the queued markers.
     pub(crate) fn send_queued_markers(&mut self, cx: &mut Context<'_>) {
+        if !self.shared.markers.has_unsent() {
+            return;
+        }
         for marker in self.shared.markers.send(cx) {
             // The partition existed when it was added to the transaction, and this node's metadata is at least that
             // recent. A partition that is missing from the metadata has therefore been deleted.

@@ -5,12 +5,17 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_engine::Input;
+use ottla_engine::effect::Response;
 use ottla_protocol::log::DiskJob;
 
-use super::Driver;
 use super::check::Checker;
 use super::log_queue::LogQueue;
 use super::work::Work;
+use super::{Driver, Responder};
+
+/// Delivering a response usually writes to a socket. One step can complete thousands of requests, for example when a
+/// record wakes many consumers, so further responses go to tasks that the other network threads can take.
+const RESPONSES_PER_TASK: usize = 64;
 
 impl Driver {
     /// Executes the effects of a step. Inline jobs append to `reports`. Log queues that this thread still owns remain
@@ -35,12 +40,11 @@ impl Driver {
     }
 
     fn respond(&self, work: &mut Work) {
-        let mut responses = work.responses.drain(..).peekable();
-        while let Some((responder, response)) = responses.next() {
-            let connection = responder.connection();
-            let next = responses.peek().and_then(|(next, _)| next.connection());
-            responder.respond(response, next.is_some() && next == connection);
+        while work.responses.len() > RESPONSES_PER_TASK {
+            let responses = work.responses.split_off(work.responses.len() - RESPONSES_PER_TASK);
+            self.runtime.spawn(async move { deliver(responses) });
         }
+        deliver(work.responses.drain(..));
         for (responder, response) in work.deferred_responses.drain(..) {
             self.pools.metadata.run(move || responder.build_and_respond(response));
         }
@@ -128,5 +132,14 @@ impl Driver {
             }
         }
         report.map(Input::Disk)
+    }
+}
+
+fn deliver(responses: impl IntoIterator<Item = (Box<dyn Responder>, Response)>) {
+    let mut responses = responses.into_iter().peekable();
+    while let Some((responder, response)) = responses.next() {
+        let connection = responder.connection();
+        let next = responses.peek().and_then(|(next, _)| next.connection());
+        responder.respond(response, next.is_some() && next == connection);
     }
 }

@@ -36,7 +36,6 @@ mod security_sink;
 mod timer;
 mod work;
 
-use std::collections::HashMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
@@ -73,6 +72,9 @@ pub use machine::StateMachine;
 pub use pool::Pool;
 pub(crate) use schema_validator::SchemaValidator;
 pub(crate) use security_sink::SecuritySink;
+
+/// The default hasher is too slow for maps that every request uses under the core lock.
+type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
 
 /// The destination of a request's response.
 pub trait Responder: fmt::Debug + Send {
@@ -176,8 +178,8 @@ impl Driver {
         let core = Core {
             machine,
             observer,
-            responders: HashMap::new(),
-            log_queues: HashMap::new(),
+            responders: HashMap::default(),
+            log_queues: HashMap::default(),
             effects: Effects::default(),
             inbox_batch: Vec::new(),
             holds: Holds::default(),

@@ -251,6 +251,25 @@ async fn responses_are_routed_by_request_and_dropped_after_disconnect() {
     assert_eq!(inputs.try_iter().count(), 4);
 }
 
+#[tokio::test]
+async fn stepping_thread_delivers_only_a_part_of_many_responses() {
+    const REQUESTS: u64 = 1000;
+    let (driver, _inputs) = drive(|input, effects, _| {
+        if let Input::Request(request) = input {
+            effects.push(Effect::Respond(request.id, Response::Silent));
+        }
+    });
+    let (sender, responses) = channel();
+    let responder = || Box::new(ChannelResponder(sender.clone())) as Box<dyn Responder>;
+    driver.submit((0..REQUESTS).map(|id| (request(id, id), responder())));
+    drop(sender);
+    // The runtime has one thread, so no other task has run yet.
+    let inline = responses.try_iter().count() as u64;
+    assert!((1..100).contains(&inline), "{inline}");
+    let by_tasks = tokio::task::spawn_blocking(move || responses.iter().count() as u64).await.unwrap();
+    assert_eq!(inline + by_tasks, REQUESTS);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn inputs_queued_under_lock_contention_are_neither_lost_nor_reordered() {
     const THREADS: usize = 4;

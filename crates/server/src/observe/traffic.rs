@@ -27,7 +27,7 @@ pub(crate) struct TrafficCounters(Mutex<State>);
 #[derive(Debug, Default)]
 struct State {
     total: Traffic,
-    by_topic: HashMap<Arc<str>, Traffic>,
+    by_topic: HashMap<Arc<str>, Traffic, foldhash::fast::RandomState>,
 }
 
 impl TrafficCounters {

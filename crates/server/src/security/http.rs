@@ -214,7 +214,7 @@ impl Client {
     /// Returns the ACLs at the time of the request. `None` without an authorizer, or if the node had stopped.
     #[must_use]
     pub fn acls(&self) -> Option<&Acls> {
-        self.metadata.as_ref().map(SecurityMetadata::acls)
+        self.metadata.as_ref().map(|metadata| &**metadata.acls())
     }
 
     /// Returns the login with which a Kafka client can act as this sender. `headers` must be those of its request.

@@ -136,7 +136,7 @@ impl Fetchers {
     }
 
     /// Assigns a partition to a fetcher for `leader`, or stops fetching it (`None`).
-    fn follow(&mut self, log: LogId, leader: Option<NodeId>) {
+    pub(super) fn follow(&mut self, log: LogId, leader: Option<NodeId>) {
         if let Some(fetcher) = self.followed.remove(&log).and_then(|id| self.by_id.get_mut(&id)) {
             fetcher.queries.retain(|query| query.log != log);
             fetcher.partitions.remove(&log);

@@ -64,7 +64,9 @@ impl Stalls {
     /// Records a fetch, which omits the partitions with a pending job. Returns its `MaxWaitMs`, at most `max_wait_ms`.
     pub(super) fn on_fetch(&mut self, now: Mono, max_wait_ms: i32) -> i32 {
         self.grace_deadline = None;
-        self.since.extend(core::mem::take(&mut self.busy).into_iter().map(|log| (log, now)));
+        while let Some(log) = self.busy.pop_first() {
+            self.since.insert(log, now);
+        }
         let Some(latest) = self.since.values().max() else { return max_wait_ms };
         let stalled_ms = now.since_us(*latest) / 1000 + GRACE_MS.unsigned_abs();
         i32::try_from(stalled_ms / POLL_DIVISOR).map_or(max_wait_ms, |wait_ms| wait_ms.min(max_wait_ms))

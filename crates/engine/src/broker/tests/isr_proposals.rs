@@ -70,6 +70,7 @@ impl Leader {
             tickets: &mut Tickets::default(),
             timers: &mut self.timers,
             requests: &mut Requests::default(),
+            grants: &mut Default::default(),
         };
         action(&mut self.broker, &mut cx);
     }

@@ -30,7 +30,7 @@ pub struct SecurityMetadata {
 impl SecurityMetadata {
     /// Returns all ACLs.
     #[must_use]
-    pub fn acls(&self) -> &Acls {
+    pub const fn acls(&self) -> &Arc<Acls> {
         &self.acls
     }
 
