@@ -10,6 +10,7 @@
 
 extern crate alloc;
 
+mod commits;
 mod description;
 mod history;
 mod scan;
@@ -24,6 +25,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 
+pub use commits::Advance;
 pub use description::{
     BlockingTransaction, GroupDescription, LogBounds, Member, PartitionStatus, TopicPartition, TransactionStatus,
 };
@@ -69,8 +71,12 @@ pub struct PartitionLag {
     pub age_ms: Option<i64>,
     /// Whether the lag is shrinking or growing; `None` if `bounds` is `None`.
     pub trend: Option<Trend>,
+    /// The basis of the trend; `None` until two commits have been seen, and while commits have stalled.
+    pub advance: Option<Advance>,
     /// The reason for the lag.
     pub verdict: Verdict,
+    /// Whether the verdict is [`Verdict::CatchingUp`] only because the group has not been observed for long enough.
+    pub is_provisional: bool,
     /// The cause of the verdict [`Verdict::OpenTransaction`]. The tracker leaves this `None` for the driver to fill in.
     pub blocked_by: Option<Arc<BlockingTransaction>>,
     /// The member to which the partition is assigned.

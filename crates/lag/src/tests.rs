@@ -58,7 +58,7 @@ impl Harness {
             skipped: 0..0,
             fetching: Fetching::Unknown,
         };
-        Self { cluster, tracker: Tracker::new(INTERVAL_MS), now_ms: 0 }
+        Self { cluster, tracker: Tracker::default(), now_ms: 0 }
     }
 
     /// Measures once per interval, and returns the last result.
@@ -165,7 +165,7 @@ fn first_record_after_an_idle_period_is_not_a_stall() {
     let mut harness = Harness::new(&[100, 100]);
     harness.after(10);
     harness.cluster.logs[0] = online(0, 101);
-    assert_eq!(harness.after(1).verdict(), Some(Verdict::SlowerThanProducers));
+    assert_eq!(harness.after(1).verdict(), Some(Verdict::CatchingUp));
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn trailing_markers_are_not_lag() {
     assert_eq!(summary(&harness.after(10)), (Some(0), Some(0), Some(Verdict::CaughtUp)));
     harness.cluster.logs[0] = online(0, 101);
     let lag = harness.after(1);
-    assert_eq!(summary(&lag), (Some(2), None, Some(Verdict::SlowerThanProducers)));
+    assert_eq!(summary(&lag), (Some(2), None, Some(Verdict::CatchingUp)));
     assert_eq!(lag.partitions[0].next_record(), Some((partition(0).log, Offset::new(100))));
 }
 
@@ -188,4 +188,19 @@ fn an_open_transaction_blocks_a_group_that_has_not_committed_past_a_marker() {
     assert_eq!(harness.after(1).verdict(), Some(Verdict::CatchingUp));
     harness.cluster.skipped = 89..90;
     assert_eq!(harness.after(1).verdict(), Some(Verdict::OpenTransaction));
+}
+
+#[test]
+fn only_commits_that_fall_behind_make_a_group_slower_than_producers() {
+    // 100 records arrive per second. The group commits every 7 s, so each measurement finds a different lag.
+    for (consumed_per_second, expected) in [(100, Verdict::CatchingUp), (40, Verdict::SlowerThanProducers)] {
+        let mut harness = Harness::new(&[]);
+        for second in (0..300).step_by(10) {
+            harness.cluster.group = Some(group("a", &[second / 7 * 7 * consumed_per_second, 100]));
+            harness.cluster.logs[0] = online(0, 1 + second * 100);
+            let lag = harness.after(1).partitions.remove(0);
+            assert_eq!(lag.is_provisional, second < 20);
+            assert!(second < 30 || lag.verdict == expected, "after {second} s: {lag:?}");
+        }
+    }
 }

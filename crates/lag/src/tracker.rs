@@ -34,9 +34,8 @@ pub trait Cluster {
 }
 
 /// The lag history of every group of a cluster.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Tracker {
-    sample_spacing_ms: i64,
     groups: BTreeMap<Arc<str>, Tracked>,
 }
 
@@ -50,13 +49,6 @@ struct Tracked {
 }
 
 impl Tracker {
-    /// Creates a tracker that will be updated at least every `interval_ms`.
-    #[must_use]
-    pub const fn new(interval_ms: i64) -> Self {
-        // Allow 10% slack, so that a periodic measurement that arrives slightly early still counts as a sample.
-        Self { sample_spacing_ms: interval_ms - interval_ms / 10, groups: BTreeMap::new() }
-    }
-
     /// Records one measurement and returns every group, sorted by id. A tracked group that is missing from `described`
     /// but not known to be deleted is kept, with unknown lag. `now_ms` is a reading of a monotonic clock.
     pub fn update(&mut self, described: Vec<GroupDescription>, cluster: &dyn Cluster, now_ms: i64) -> Vec<GroupLag> {
@@ -68,17 +60,17 @@ impl Tracker {
             (tracked.group, tracked.is_current) = (group, true);
         }
         self.groups.retain(|id, tracked| tracked.is_current || !cluster.is_deleted(id));
-        self.groups.values_mut().map(|tracked| tracked.measure(cluster, self.sample_spacing_ms, now_ms)).collect()
+        self.groups.values_mut().map(|tracked| tracked.measure(cluster, now_ms)).collect()
     }
 }
 
 impl Tracked {
-    fn measure(&mut self, cluster: &dyn Cluster, sample_spacing_ms: i64, now_ms: i64) -> GroupLag {
+    fn measure(&mut self, cluster: &dyn Cluster, now_ms: i64) -> GroupLag {
         let mut earlier = core::mem::take(&mut self.histories);
         let mut partitions = Vec::new();
         for (partition, owner) in self.group.partitions() {
             let mut history = earlier.remove(&partition.log).unwrap_or_default();
-            let lag = self.measure_partition(partition, owner, &mut history, cluster, sample_spacing_ms, now_ms);
+            let lag = self.measure_partition(partition, owner, &mut history, cluster, now_ms);
             if history.verdict.replace(lag.verdict).unwrap_or(Verdict::CaughtUp) != lag.verdict {
                 cluster.verdict_changed(&self.group.id, &lag);
             }
@@ -94,7 +86,6 @@ impl Tracked {
         owner: Option<&Arc<Member>>,
         history: &mut PartitionHistory,
         cluster: &dyn Cluster,
-        sample_spacing_ms: i64,
         now_ms: i64,
     ) -> PartitionLag {
         let committed = self.group.committed.get(partition).copied();
@@ -106,6 +97,8 @@ impl Tracked {
             records: None,
             age_ms: None,
             trend: None,
+            advance: None,
+            is_provisional: false,
             verdict: Verdict::Unknown,
             blocked_by: None,
             owner: owner.cloned(),
@@ -123,7 +116,9 @@ impl Tracked {
         let behind = if next < end { end.distance_from(position) } else { 0 };
         let (ms_since_progress, rebalances_since) = history.record_commit(committed, behind, self.rebalances, now_ms);
         let is_stalled = ms_since_progress >= STALL_THRESHOLD_MS;
-        let trend = history.trend(behind, is_stalled, sample_spacing_ms, now_ms);
+        history.commits.record(committed, end, now_ms);
+        let (advance, trend) = history.commits.trend().filter(|_| !is_stalled).unzip();
+        let trend = trend.unwrap_or(if is_stalled { Trend::Stuck } else { Trend::Steady });
         let stalled_owner = owner.filter(|_| is_stalled);
         let verdict = diagnose(&Observation {
             membership: self.group.membership(),
@@ -138,11 +133,23 @@ impl Tracked {
             rebalances_since,
             is_growing: trend == Trend::Growing,
         });
+        history.was_caught_up |= verdict == Verdict::CaughtUp;
+        let is_provisional = verdict == Verdict::CatchingUp && advance.is_none() && !history.was_caught_up;
         // If the committed offset is missing or beyond the end, the position depends on the client's
         // `auto.offset.reset`. The lag is then unknown, unless the log is empty.
         let records = (committed.is_some_and(|offset| offset <= end) || start >= end).then_some(behind);
         let age_ms = (records == Some(0)).then_some(0);
         let next_offset = committed.map(|_| next);
-        PartitionLag { next_offset, bounds: Some(bounds), records, age_ms, trend: Some(trend), verdict, ..unknown }
+        PartitionLag {
+            next_offset,
+            bounds: Some(bounds),
+            records,
+            age_ms,
+            trend: Some(trend),
+            advance,
+            verdict,
+            is_provisional,
+            ..unknown
+        }
     }
 }

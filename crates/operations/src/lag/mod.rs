@@ -8,19 +8,15 @@
 //! - One measurement cannot tell whether an active consumer catches up, falls behind or hangs. Such a partition has no
 //!   verdict until the [`LagMonitor`] sees one of three things: two commits, 30 s without a commit, or zero lag.
 
-mod commits;
 mod explain;
 mod history;
 mod monitor;
 mod report;
 mod scans;
-mod trends;
 
 pub use ottla_lag::{STALL_THRESHOLD_MS, Trend, Verdict};
 
-pub use self::commits::Rates;
 pub use self::explain::{Explanation, Finding, explain};
 pub use self::history::{GroupHistory, History, LagSample, MembershipChange};
 pub use self::monitor::{LagMonitor, identify_transactions};
-pub use self::report::{GroupLag, Member, Owner, PartitionLag};
-pub use self::trends::Trends;
+pub use self::report::{GroupLag, Member, Owner, PartitionLag, Rates};

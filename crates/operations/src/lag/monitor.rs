@@ -12,7 +12,6 @@ use ottla_lag::{self as lag, Fetching, LogBounds, PartitionStatus, Tracker, Verd
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::LogId;
 
-use super::Trends;
 use super::report::{GroupLag, Member, PartitionLag};
 use super::scans::Scans;
 use crate::offsets::online_bounds;
@@ -25,7 +24,6 @@ pub struct LagMonitor {
     started: Instant,
     tracker: Tracker,
     scans: Scans,
-    trends: Trends,
 }
 
 /// The partitions of one measurement, in the form that the tracker reads.
@@ -39,9 +37,7 @@ impl LagMonitor {
     /// Creates a monitor that has no measurements yet.
     #[must_use]
     pub fn new(admin: Admin) -> Self {
-        // The tracker's own trend is not used, so its sampling interval does not matter.
-        let tracker = Tracker::new(0);
-        Self { admin, started: Instant::now(), tracker, scans: Scans::default(), trends: Trends::default() }
+        Self { admin, started: Instant::now(), tracker: Tracker::default(), scans: Scans::default() }
     }
 
     /// Measures these groups, and forgets the history of all others. A group fails with GROUP_ID_NOT_FOUND if it does
@@ -67,12 +63,11 @@ impl LagMonitor {
         let now_ms = self.started.elapsed().as_millis().try_into().unwrap_or(i64::MAX);
         let tracked = self.tracker.update(inputs, &Logs { requested: groups, statuses, scans: &self.scans }, now_ms);
         let tracked: BTreeMap<_, _> = tracked.iter().map(|it| (&*it.group.id, it)).collect();
-        self.trends.retain(|id| groups.contains(id));
         let mut results = Results::new();
         for (id, description) in descriptions {
             let lag = description.and_then(|description| {
                 let tracked = tracked.get(&*id).ok_or(ErrorCode::GroupIdNotFound)?;
-                Ok(self.report(description, tracked, &metadata, now_ms))
+                Ok(self.report(description, tracked, &metadata))
             });
             results.insert(id, lag);
         }
@@ -99,13 +94,7 @@ impl LagMonitor {
         logs.iter().map(|(partition, log)| (*log, status(bounds.get(partition)))).collect()
     }
 
-    fn report(
-        &mut self,
-        group: GroupDescription,
-        tracked: &lag::GroupLag,
-        metadata: &Metadata,
-        now_ms: i64,
-    ) -> GroupLag {
+    fn report(&self, group: GroupDescription, tracked: &lag::GroupLag, metadata: &Metadata) -> GroupLag {
         let partitions = tracked.partitions.iter().map(|lag| partition_report(lag, &self.scans, metadata));
         let report = GroupLag {
             group: tracked.group.id.to_string(),
@@ -117,7 +106,7 @@ impl LagMonitor {
             partitions: partitions.collect(),
             ..GroupLag::default()
         };
-        self.trends.apply(report, now_ms)
+        report.summarized()
     }
 }
 

@@ -8,7 +8,6 @@ use ottla_client::admin::MemberDescription;
 use ottla_lag::{Trend, Verdict};
 use serde::{Serialize, Serializer};
 
-use super::Rates;
 use crate::transactions::OpenTransaction;
 
 /// A group, its members and its lag.
@@ -97,6 +96,15 @@ pub struct PartitionLag {
     pub blocked_by: Option<OpenTransaction>,
 }
 
+/// How fast offsets are consumed and produced.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
+pub struct Rates {
+    /// The advance of the committed offset per second.
+    pub consumed_per_second: f64,
+    /// The advance of the high watermark per second.
+    pub produced_per_second: f64,
+}
+
 impl GroupLag {
     /// Returns the partition with the largest lag, where unknown lag counts as the largest.
     #[must_use]
@@ -161,7 +169,14 @@ impl From<&ottla_lag::Member> for Owner {
     }
 }
 
-/// Leaves out the leader, the rates and the blocking transaction.
+impl From<ottla_lag::Advance> for Rates {
+    fn from(advance: ottla_lag::Advance) -> Self {
+        let per_second = |offsets: u64| offsets as f64 * 1000.0 / advance.period_ms as f64;
+        Self { consumed_per_second: per_second(advance.consumed), produced_per_second: per_second(advance.produced) }
+    }
+}
+
+/// Leaves out the leader and the blocking transaction.
 impl From<&ottla_lag::PartitionLag> for PartitionLag {
     fn from(lag: &ottla_lag::PartitionLag) -> Self {
         Self {
@@ -173,8 +188,9 @@ impl From<&ottla_lag::PartitionLag> for PartitionLag {
             high_watermark: lag.bounds.map(|it| it.high_watermark.get()),
             lag_records: lag.records,
             lag_ms: lag.age_ms.map(i64::unsigned_abs),
-            trend: lag.trend,
-            verdict: Some(lag.verdict),
+            trend: lag.trend.filter(|trend| *trend == Trend::Stuck || lag.advance.is_some()),
+            verdict: (!lag.is_provisional).then_some(lag.verdict),
+            rates: lag.advance.map(Rates::from),
             owner: lag.owner.as_deref().map(Owner::from),
             ..Self::default()
         }

@@ -88,7 +88,7 @@ impl LagMonitor {
     /// an HTTP request, and verdicts depend on earlier measurements.
     pub(crate) fn start(driver: Arc<Driver>, endpoints: Endpoints, interval_ms: i64) -> Arc<Self> {
         let state = State {
-            tracker: Tracker::new(interval_ms),
+            tracker: Tracker::default(),
             markers: Markers::default(),
             timestamps: Timestamps::default(),
             last: None,

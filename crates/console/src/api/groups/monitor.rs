@@ -8,9 +8,10 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use ottla_client::{Admin, ErrorCode};
-use ottla_operations::lag::{GroupHistory, GroupLag, History, LagMonitor, Trends};
+use ottla_operations::lag::{GroupHistory, GroupLag, History, LagMonitor};
 use ottla_operations::{Listing, groups};
 use ottla_server::http::NodeView;
+use tokio::runtime::Handle;
 
 use super::node;
 use crate::api::{ApiError, Code, Result, User};
@@ -23,9 +24,8 @@ const CLIENT_MAX_AGE: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct GroupMonitor {
     history: parking_lot::Mutex<History>,
-    /// Refines the verdicts of a node. A client's monitor does that itself.
-    trends: parking_lot::Mutex<Trends>,
-    started: Instant,
+    /// The runtime that the node's lag monitor and its connections belong to.
+    runtime: Handle,
     client: tokio::sync::Mutex<Option<ClientMonitor>>,
 }
 
@@ -38,8 +38,8 @@ struct ClientMonitor {
 impl GroupMonitor {
     /// Creates a monitor that records each periodic measurement of `node`, if there is one.
     pub(crate) fn start(node: Option<&Arc<NodeView>>) -> Arc<Self> {
-        let (history, trends, client) = Default::default();
-        let monitor = Arc::new(Self { history, trends, started: Instant::now(), client });
+        let (history, client) = Default::default();
+        let monitor = Arc::new(Self { history, runtime: Handle::current(), client });
         if let Some(node) = node {
             tokio::spawn(follow_node(Arc::downgrade(&monitor), Arc::downgrade(node), node.lag.subscribe()));
         }
@@ -48,18 +48,18 @@ impl GroupMonitor {
 
     /// Measures the groups and topics that `user` may describe, or only one of those groups.
     pub(super) async fn measure(self: &Arc<Self>, user: &User, only: Option<String>) -> Result<Listing<GroupLag>> {
-        let (this, user) = (Arc::clone(self), user.clone());
+        let (this, sender) = (Arc::clone(self), user.clone());
         // Measure in a separate task. Otherwise a client could bypass the rate limit by disconnecting, which would
         // cancel the measurement.
-        let task = tokio::spawn(async move {
-            if let Some(node) = user.node() {
-                return Ok(node::redact(this.measure_on_node(node, only).await?, &user));
+        let task = self.runtime.spawn(async move {
+            if let Some(node) = sender.node() {
+                return this.measure_on_node(node, only).await;
             }
-            let mut groups = this.measure_as_client(user.admin()).await?;
+            let mut groups = this.measure_as_client(sender.admin()).await?;
             groups.items.retain(|it| only.as_ref().is_none_or(|only| *only == it.group));
             Ok(groups)
         });
-        task.await.map_err(|_| shutting_down())?
+        Ok(node::redact(task.await.map_err(|_| shutting_down())??, user))
     }
 
     /// Returns a group's history, which is not redacted.
@@ -71,9 +71,7 @@ impl GroupMonitor {
         let measurement = node.lag.measure_with_time_lag(|id| only.as_deref().is_none_or(|only| only == id)).await;
         // With thousands of groups, this would delay the Kafka requests on the same thread.
         let converting = tokio::task::spawn_blocking(move || {
-            let mut groups = node::convert(&measurement, only.as_deref());
-            let now_ms = self.started.elapsed().as_millis().try_into().unwrap_or(i64::MAX);
-            groups.items = groups.items.into_iter().map(|lag| self.trends.lock().apply(lag, now_ms)).collect();
+            let groups = node::convert(&measurement, only.as_deref());
             self.record(&groups, only.is_none());
             groups
         });
@@ -104,7 +102,6 @@ impl GroupMonitor {
         if is_whole_cluster && groups.warnings.is_empty() {
             let ids: BTreeSet<_> = groups.items.iter().map(|it| &*it.group).collect();
             history.retain(|id| ids.contains(id));
-            self.trends.lock().retain(|id| ids.contains(id));
         }
         groups.items.iter().for_each(|group| history.record(group, now_ms));
     }

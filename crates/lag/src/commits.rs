@@ -3,11 +3,11 @@
 //! Between two commits, the lag rises even if the consumer keeps up. This module therefore compares only the
 //! measurements taken right after a commit.
 
-use std::collections::VecDeque;
+use alloc::collections::VecDeque;
 
-use ottla_lag::Trend;
 use ottla_protocol::ids::Offset;
-use serde::Serialize;
+
+use super::Trend;
 
 /// The shortest period over which rates are computed. It is below the usual `auto.commit.interval.ms`, so that two
 /// commits suffice.
@@ -15,14 +15,20 @@ const MIN_PERIOD_MS: i64 = 4_000;
 /// The period for which commits are kept. The last commit before this period is kept too, so that the commits span the
 /// whole period.
 const MAX_PERIOD_MS: i64 = 60_000;
+/// The least time between the commits that are kept, so that frequent measurements do not take more memory.
+const SPACING_MS: i64 = 9_000;
+/// Growth that is too slow to show within [`MAX_PERIOD_MS`] is measured over one to two of these periods.
+const BASELINE_PERIOD_MS: i64 = 600_000;
 
-/// How fast offsets are consumed and produced.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
-pub struct Rates {
-    /// The advance of the committed offset per second.
-    pub consumed_per_second: f64,
-    /// The advance of the high watermark per second.
-    pub produced_per_second: f64,
+/// How far a group and the producers advanced between two of the group's commits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Advance {
+    /// The advance of the committed offset.
+    pub consumed: u64,
+    /// The advance of the high watermark.
+    pub produced: u64,
+    /// The time between the commits, which is positive.
+    pub period_ms: i64,
 }
 
 /// The recent commits of a group on one partition.
@@ -30,9 +36,10 @@ pub struct Rates {
 pub(super) struct Commits {
     /// The committed offset and the high watermark of the last measurement.
     last: Option<(Option<Offset>, Offset)>,
+    latest: Option<Commit>,
     commits: VecDeque<Commit>,
-    /// Whether any measurement has found no lag.
-    pub(super) was_caught_up: bool,
+    /// The baseline for slow growth, and its successor.
+    baselines: Option<[Commit; 2]>,
 }
 
 /// A measurement that found a new committed offset.
@@ -50,35 +57,48 @@ impl Commits {
     pub(super) fn record(&mut self, committed: Option<Offset>, end: Offset, now_ms: i64) {
         let Some((before, end_before)) = self.last.replace((committed, end)) else { return };
         if committed < before {
-            self.commits.clear();
+            *self = Self { last: self.last, ..Self::default() };
         } else if let Some(committed) = committed.filter(|_| committed > before) {
-            self.commits.push_back(Commit {
-                at_ms: now_ms,
-                committed,
-                end,
-                uncertainty: end.distance_from(end_before),
-            });
-            while self.commits.get(1).is_some_and(|second| now_ms - second.at_ms >= MAX_PERIOD_MS) {
-                self.commits.pop_front();
-            }
+            self.push(Commit { at_ms: now_ms, committed, end, uncertainty: end.distance_from(end_before) });
         }
     }
 
     /// Returns `None` until the commits cover a long enough period.
-    pub(super) fn rates(&self) -> Option<(Rates, Trend)> {
-        let (first, last) = (self.commits.front()?, self.commits.back()?);
-        let seconds = Some(last.at_ms - first.at_ms).filter(|ms| *ms >= MIN_PERIOD_MS)? as f64 / 1000.0;
+    pub(super) fn trend(&self) -> Option<(Advance, Trend)> {
+        let (first, last, [baseline, _]) = (self.commits.front()?, self.latest?, self.baselines?);
+        let period_ms = Some(last.at_ms - first.at_ms).filter(|ms| *ms >= MIN_PERIOD_MS)?;
         let (consumed, produced) = (last.committed.distance_from(first.committed), last.end.distance_from(first.end));
-        let trend = if produced.saturating_sub(consumed) > last.uncertainty {
+        let trend = if last.is_further_behind(first) || (produced > consumed && last.is_further_behind(&baseline)) {
             Trend::Growing
-        } else if consumed.saturating_sub(produced) > first.uncertainty {
+        } else if first.is_further_behind(&last) {
             Trend::Draining
         } else {
             Trend::Steady
         };
-        let rates =
-            Rates { consumed_per_second: consumed as f64 / seconds, produced_per_second: produced as f64 / seconds };
-        Some((rates, trend))
+        Some((Advance { consumed, produced, period_ms }, trend))
+    }
+
+    fn push(&mut self, commit: Commit) {
+        let age_ms = |earlier: &Commit| commit.at_ms - earlier.at_ms;
+        self.latest = Some(commit);
+        while self.commits.get(1).is_some_and(|second| age_ms(second) >= MAX_PERIOD_MS) {
+            self.commits.pop_front();
+        }
+        if self.commits.back().is_none_or(|previous| age_ms(previous) >= SPACING_MS) {
+            self.commits.push_back(commit);
+        }
+        let [_, successor] = *self.baselines.get_or_insert([commit; 2]);
+        if age_ms(&successor) >= BASELINE_PERIOD_MS {
+            self.baselines = Some([successor, commit]);
+        }
+    }
+}
+
+impl Commit {
+    /// Returns whether this commit certainly left more lag than `other` did.
+    fn is_further_behind(&self, other: &Self) -> bool {
+        let lag = |commit: &Self| commit.end.distance_from(commit.committed);
+        lag(self).saturating_sub(self.uncertainty) > lag(other)
     }
 }
 
@@ -93,7 +113,8 @@ mod tests {
             let committed = Offset::new(second / 5 * 5 * consumed_per_second);
             commits.record(Some(committed), Offset::new(10_000 + second * 100), second * 1000);
         }
-        commits.rates().map(|(rates, trend)| (rates.consumed_per_second, trend))
+        assert!(commits.commits.len() <= 8);
+        commits.trend().map(|(advance, trend)| (advance.consumed as f64 * 1000.0 / advance.period_ms as f64, trend))
     }
 
     #[test]
@@ -111,11 +132,17 @@ mod tests {
     }
 
     #[test]
+    fn slow_growth_shows_over_a_longer_period() {
+        assert_eq!(after(90, 99), Some((99.0, Trend::Steady)));
+        assert_eq!(after(2000, 99), Some((99.0, Trend::Growing)));
+    }
+
+    #[test]
     fn a_seek_backwards_starts_over() {
         let mut commits = Commits::default();
         for (second, committed) in [(0, 10), (5, 20), (10, 30), (15, 0)] {
             commits.record(Some(Offset::new(committed)), Offset::new(100), second * 1000);
-            assert_eq!(commits.rates().is_some(), second == 10);
+            assert_eq!(commits.trend().is_some(), second == 10);
         }
     }
 }
