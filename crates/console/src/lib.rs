@@ -27,7 +27,7 @@ use axum::middleware::map_response;
 use axum::routing::get;
 use ottla_server::http::NodeView;
 
-use api::{Api, Backend, LocalNodes};
+use api::{Api, Backend};
 use live::Live;
 use simulations::SimulationPool;
 
@@ -40,7 +40,6 @@ pub use standalone::serve;
 pub struct Console {
     bundle: Option<Bundle>,
     pool: Arc<SimulationPool>,
-    nodes: Arc<LocalNodes>,
 }
 
 impl Console {
@@ -53,7 +52,7 @@ impl Console {
     /// Creates a disabled explorer, which serves only a notice at `/` that lists the port's other endpoints.
     #[must_use]
     pub fn off() -> Self {
-        Self { bundle: None, pool: Arc::default(), nodes: Arc::default() }
+        Self { bundle: None, pool: Arc::default() }
     }
 
     /// Returns the source of the page's files, or `None` if the explorer is disabled.
@@ -64,13 +63,12 @@ impl Console {
 
     /// Returns a function that builds one node's routes, to be passed to [`ottla_server::PreparedNode::start`].
     pub fn routes(&self) -> impl FnOnce(NodeView) -> Router + use<> {
-        let Self { bundle, pool, nodes } = self.clone();
+        let Self { bundle, pool } = self.clone();
         move |node| {
             let routes = match bundle {
                 Some(bundle) => {
                     let node = Arc::new(node);
-                    nodes.add(&node);
-                    let api = Api::new(Backend::Node(Arc::clone(&node), nodes), Settings::of_node(&node.config));
+                    let api = Api::new(Backend::Node(Arc::clone(&node)), Settings::of_node(&node.config));
                     pages(bundle, pool, api).route("/api/v1/state", get(live::serve).with_state(Live::new(node)))
                 }
                 None => Router::new().route("/", get(async || page::disabled())),

@@ -10,6 +10,7 @@ pub mod acls;
 pub mod brokers;
 pub mod configs;
 pub mod connect;
+pub mod diagnostics;
 pub mod failure;
 pub mod groups;
 pub mod health;

@@ -87,6 +87,11 @@ impl Acls {
         self.by_id.is_empty()
     }
 
+    /// Returns the ACLs that apply to a principal, each with its parsed host. No other ACLs are visited.
+    pub fn applying_to(&self, principal: &str) -> impl Iterator<Item = (&Acl, HostPattern)> {
+        self.of_principal(principal).flat_map(Patterns::values).flatten().map(|entry| (&*entry.acl, entry.host))
+    }
+
     /// Returns a principal's own ACLs, and then those for every principal.
     pub(super) fn of_principal<'a>(&'a self, principal: &str) -> impl Iterator<Item = &'a Entries> + use<'a> {
         [principal, WILDCARD_PRINCIPAL].map(|it| self.by_principal.get(it)).into_iter().flatten().map(|it| &**it)

@@ -35,6 +35,10 @@ impl<T> Patterns<T> {
         self.0.get(&(resource_type, pattern_type))?.get(name)
     }
 
+    pub(super) fn values(&self) -> impl Iterator<Item = &T> {
+        self.0.values().flat_map(BTreeMap::values)
+    }
+
     /// Returns the values of all patterns for one type of resource.
     pub(super) fn of_type(&self, resource_type: ResourceType) -> impl Iterator<Item = &T> {
         self.0.iter().filter(move |((it, _), _)| *it == resource_type).flat_map(|(_, by_name)| by_name.values())

@@ -52,7 +52,10 @@ fn cluster_is_described() {
     assert!(console.get("brokers")["items"][0]["free_bytes"].is_u64());
     assert!(item(&console.get("quorum")["replicas"], "role", "leader").is_object());
     assert!(console.get("reassignments")["moves"].is_array());
-    assert_eq!(console.send("denials", &[], None).0, 501);
+    // Apache Kafka ignores the request's tagged field.
+    for warning in console.get("denials")["warnings"].as_array().unwrap() {
+        assert!(warning.to_string().contains("not supported"), "{warning}");
+    }
     console.until("throughput", |it| {
         cluster.ottla(&["produce", &topic, "a"]).success();
         item(&it["topics"], "name", &topic)["records_per_second"].as_f64() > Some(0.0)
@@ -117,7 +120,10 @@ fn group_is_reset_only_while_empty_and_the_reset_is_undone() {
 
     console.post("records/produce", &json!({ "topic": topic, "value": "b" }));
     consumer.wait().success();
-    console.until(&path, |it| it["timeline"]["entries"][0]["trigger"] == "member_gone");
+    console.until(&path, |it| {
+        let is_inferred = it["timeline"]["inferred_because"].to_string().contains("does not report rebalances");
+        it["timeline"]["entries"][0]["trigger"] == if is_inferred { "member_gone" } else { "member_left" }
+    });
     let preview = console.post("groups/reset?dry_run=true", &rewind)["result"].take();
     assert_eq!(console.post(&reset, &rewind)["result"], preview);
     console.until(&path, |it| it["lag_records"] == 2 && it["verdict"] == "no_members");

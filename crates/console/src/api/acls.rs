@@ -1,14 +1,13 @@
 //! ACLs, and the requests that they have recently denied.
 
-use std::cmp::Reverse;
-
 use ottla_access::acl::{self, CLUSTER_NAME, Operation, PatternType, Permission, ResourceType};
-use ottla_operations::acls;
+use ottla_operations::diagnostics::{self, DeniedAction};
+use ottla_operations::{Listing, acls};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{ApiError, Backend, Change, Code, Command, List, Mode, Needs as _, NoQuery, Result, Routes, User};
+use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, NoQuery, Result, Routes, User};
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.get("acls", "Lists the ACLs", list);
@@ -41,18 +40,8 @@ struct Acl {
 #[derive(Serialize, JsonSchema)]
 struct Denial {
     node_id: i32,
-    /// Milliseconds since the Unix epoch.
-    last_seen_ms: i64,
-    count: u64,
-    principal: String,
-    host: String,
-    /// The Kafka API or the HTTP port of the latest attempt.
-    api: String,
-    operation: &'static str,
-    resource_type: &'static str,
-    resource_name: String,
-    /// The rule that decided the latest attempt.
-    reason: String,
+    #[serde(flatten)]
+    action: DeniedAction,
 }
 
 async fn list(user: User, _: NoQuery) -> Result<List<Acl>> {
@@ -69,34 +58,10 @@ async fn list(user: User, _: NoQuery) -> Result<List<Acl>> {
     Ok(acls.collect())
 }
 
-/// The Kafka protocol has no request for denials, so only those of the nodes in this process are known.
 async fn denials(user: User, _: NoQuery) -> Result<List<Denial>> {
-    let Backend::Node(_, local) = &user.api.backend else {
-        return Err(ApiError::new(Code::Unsupported, "brokers do not report their denials to clients")
-            .hint("open the console of an Ottla node, read the brokers' logs, or use `ottla acl check`"));
-    };
-    // A denial quotes an ACL, so it needs the same permission as the list of ACLs.
-    user.require_on_cluster(Operation::Describe)?;
-    let (mut items, mut missing) = (Vec::new(), user.admin().describe_cluster().await?.brokers);
-    for node in local.running() {
-        missing.retain(|broker| broker.id != node.config.node_id);
-        items.extend(node.recent_denials().into_iter().map(|it| Denial {
-            node_id: node.addresses.node_id,
-            last_seen_ms: it.last_seen_ms,
-            count: it.count,
-            principal: it.principal,
-            host: it.host.to_string(),
-            api: it.api,
-            operation: it.operation.name(),
-            resource_type: it.resource_type.name(),
-            resource_name: it.resource_name,
-            reason: it.reason,
-        }));
-    }
-    items.sort_by_key(|it| Reverse(it.last_seen_ms));
-    let missing = Vec::from_iter(missing.iter().map(|it| format!("{} ({})", it.id, it.host))).join(", ");
-    let warning = format!("the denials of these brokers are only in their own consoles and logs: {missing}");
-    Ok(List { items, warnings: Vec::from_iter((!missing.is_empty()).then_some(warning)) })
+    let Listing { items, warnings } = diagnostics::denials(user.admin()).await.needs("DESCRIBE on the cluster")?;
+    let items = items.into_iter().map(|(broker, action)| Denial { node_id: broker.get(), action });
+    Ok(List { items: items.collect(), warnings })
 }
 
 /// An ACL on a type of resource that `ottla acl` can name.

@@ -1,20 +1,19 @@
 //! The cluster that the console shows, and the console's settings.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use ottla_client::{AdminBuilder, ProducerBuilder};
 use ottla_engine::config::NodeConfig;
 use ottla_operations::connect::Worker;
 use ottla_server::http::NodeView;
-use parking_lot::Mutex;
 
 use super::AnonymousAccess;
 
 /// Where the console runs.
 pub(crate) enum Backend {
     /// On a node, which authenticates each request.
-    Node(Arc<NodeView>, Arc<LocalNodes>),
+    Node(Arc<NodeView>),
     /// In `ottla console`.
     Remote(Box<Remote>),
 }
@@ -52,14 +51,10 @@ pub struct Settings {
     pub connect: Option<Result<Worker, String>>,
 }
 
-/// The nodes of this process. The references are weak, because a stopped node must release its log directories.
-#[derive(Debug, Default)]
-pub(crate) struct LocalNodes(Mutex<Vec<Weak<NodeView>>>);
-
 impl Backend {
     pub(super) const fn node(&self) -> Option<&Arc<NodeView>> {
         match self {
-            Self::Node(node, _) => Some(node),
+            Self::Node(node) => Some(node),
             Self::Remote(_) => None,
         }
     }
@@ -76,17 +71,5 @@ impl Settings {
         // The node has validated the value.
         let access = get("ottla.console.anonymous.access").and_then(|value| value.parse().ok());
         Self { anonymous_access: access.unwrap_or(AnonymousAccess::Local), connect }
-    }
-}
-
-impl LocalNodes {
-    pub(crate) fn add(&self, node: &Arc<NodeView>) {
-        let mut nodes = self.0.lock();
-        nodes.retain(|node| node.strong_count() > 0);
-        nodes.push(Arc::downgrade(node));
-    }
-
-    pub(super) fn running(&self) -> Vec<Arc<NodeView>> {
-        self.0.lock().iter().filter_map(Weak::upgrade).collect()
     }
 }

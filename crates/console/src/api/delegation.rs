@@ -5,7 +5,7 @@
 
 use std::net::IpAddr;
 
-use ottla_access::acl::{Acl, HostPattern, Permission, WILDCARD_PRINCIPAL};
+use ottla_access::acl::{Acl, HostPattern, Permission};
 use ottla_client::{Address, Builder, Connector};
 use ottla_engine::config::Listener;
 use ottla_operations::shell::shell_word;
@@ -26,8 +26,7 @@ pub(super) fn check_host(node: &NodeView, sender: &Client) -> Result<()> {
     }
     let acls = sender.acls().ok_or_else(|| ApiError::new(Code::Unavailable, "the node has stopped"))?;
     let (principal, address) = (sender.principal().as_str(), sender.address());
-    let applies = |acl: &Acl| acl.principal == principal || acl.principal == WILDCARD_PRINCIPAL;
-    if acls.iter().any(|(_, acl)| applies(acl) && favours_other_hosts(acl, address)) {
+    if acls.applying_to(principal).any(|(acl, host)| favours_other_hosts(acl, host, address)) {
         let message = format!("host-based ACLs restrict {principal} at {address}, and this console cannot apply them");
         return Err(ApiError::new(Code::Forbidden, message).hint(OWN_CONSOLE_HINT));
     }
@@ -35,8 +34,7 @@ pub(super) fn check_host(node: &NodeView, sender: &Client) -> Result<()> {
 }
 
 /// Returns whether the ACL allows more at some other address than at `address`.
-fn favours_other_hosts(acl: &Acl, address: IpAddr) -> bool {
-    let host = HostPattern::parse(&acl.host);
+fn favours_other_hosts(acl: &Acl, host: HostPattern, address: IpAddr) -> bool {
     matches!(host, HostPattern::Range { .. }) && host.matches(address) == (acl.permission == Permission::Deny)
 }
 

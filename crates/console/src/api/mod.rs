@@ -12,6 +12,7 @@ mod json;
 mod openapi;
 mod policy;
 mod routes;
+mod runtime;
 mod session;
 mod user;
 
@@ -33,7 +34,7 @@ use std::sync::Arc;
 use axum::Router;
 use tokio::sync::Semaphore;
 
-pub(crate) use self::backend::{Backend, LocalNodes};
+pub(crate) use self::backend::Backend;
 pub use self::backend::{Clients, Remote, Settings};
 use self::change::{Change, Mode};
 use self::command::Command;
@@ -48,6 +49,7 @@ use self::user::User;
 pub(crate) struct Api {
     backend: Backend,
     settings: Settings,
+    runtime: runtime::HandlerRuntime,
     sessions: Arc<Sessions>,
     /// One permit per POST request whose body has arrived.
     posts: Semaphore,
@@ -63,6 +65,7 @@ impl Api {
         Arc::new(Self {
             groups: groups::GroupMonitor::start(backend.node()),
             scans: records::ScanPool::default(),
+            runtime: runtime::HandlerRuntime::default(),
             backend,
             settings,
             sessions: Sessions::start(),

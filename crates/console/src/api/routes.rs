@@ -18,6 +18,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::task::JoinSet;
 use tracing::Instrument as _;
 
 use super::change::{self, Options, Outcome};
@@ -128,6 +129,21 @@ impl Routes {
 }
 
 async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<Response> {
+    let (runtime, is_safe) = (api.runtime.handle()?, request.method().is_safe());
+    let work = handle(api, handler, request).in_current_span();
+    let result = if is_safe {
+        // Dropping the set cancels the task.
+        let mut task = JoinSet::new();
+        task.spawn_on(work, &runtime);
+        task.join_next().await.expect("the set has one task")
+    } else {
+        // A client must not interrupt a change, or keep it out of the audit log, by disconnecting.
+        runtime.spawn(work).await
+    };
+    result.map_err(|error| ApiError::new(Code::Unavailable, format!("the request was aborted: {error}")))?
+}
+
+async fn handle(api: Arc<Api>, handler: Handler, request: Request) -> Result<Response> {
     let (head, body) = request.into_parts();
     policy::check_origin(&head.headers)?;
     let (user, query) = (User::identify(Arc::clone(&api), &head)?, head.uri.query().unwrap_or_default().to_owned());
@@ -135,15 +151,9 @@ async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<R
         return handler(user, &query, &[])?.await;
     }
     policy::check_csrf_header(&head.headers)?;
-    let post = async move {
-        let body = read(body, &api.large_bodies).await?;
-        let _permit = admit(&api.posts)?;
-        handler(user, &query, &body)?.await
-    };
-    // Run the change in a separate task, so that a client disconnect neither interrupts it nor keeps it out of the
-    // audit log.
-    let result = tokio::spawn(post.in_current_span()).await;
-    result.map_err(|error| ApiError::new(Code::Unavailable, format!("the request was aborted: {error}")))?
+    let body = read(body, &api.large_bodies).await?;
+    let _permit = admit(&api.posts)?;
+    handler(user, &query, &body)?.await
 }
 
 fn admit(permits: &Semaphore) -> Result<SemaphorePermit<'_>> {

@@ -34,7 +34,7 @@ pub(super) struct User {
 impl User {
     pub(super) fn identify(api: Arc<Api>, request: &Parts) -> Result<Self> {
         let (sender, address, session) = match &api.backend {
-            Backend::Node(node, _) => {
+            Backend::Node(node) => {
                 let sender: &Client = request.extensions.get().expect("the node authenticates the console's routes");
                 delegation::check_host(node, sender)?;
                 let login = sender.login(&request.headers);
@@ -79,7 +79,7 @@ impl User {
             (Backend::Remote(it), _) => {
                 Ok(Registry::locate(it.registry.as_deref(), &it.clients.bootstrap, &it.properties, CALL_TIMEOUT)?)
             }
-            (Backend::Node(node, _), Some(sender)) if node.config.registry.listener.is_some() => {
+            (Backend::Node(node), Some(sender)) if node.config.registry.listener.is_some() => {
                 Ok(Registry::in_process(Box::new(NodeRegistry { node: Arc::clone(node), sender })))
             }
             (Backend::Node(..), _) => Err(ApiError::new(Code::Unsupported, "this node's schema registry is disabled")),

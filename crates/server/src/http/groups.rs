@@ -46,7 +46,8 @@ pub(super) async fn describe(
     let report = http_state.driver.group(&id);
     let mut value = summary(lag, report.as_ref(), &measurement);
     value["partitions"] = lag.partitions.iter().map(|lag| partition(lag, &measurement)).collect();
-    value["rebalances"] = report.map_or(Value::Null, |report| report.rebalances.iter().map(rebalance).collect());
+    value["rebalances"] =
+        report.map_or(Value::Null, |report| report.rebalances.iter().map(rebalance_to_json).collect());
     Json(value).into_response()
 }
 
@@ -138,7 +139,7 @@ fn transaction(transaction: &BlockingTransaction) -> Value {
     })
 }
 
-fn rebalance(rebalance: &Rebalance) -> Value {
+pub(crate) fn rebalance_to_json(rebalance: &Rebalance) -> Value {
     json!({
         "began_at_ms": rebalance.began_at.get(),
         "trigger": rebalance.trigger,

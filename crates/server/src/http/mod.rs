@@ -30,7 +30,7 @@ use crate::registry::Registry;
 use crate::security::Security;
 use crate::security::http::HttpPort;
 
-pub use crate::security::denials::RecentDenial;
+pub(crate) use self::groups::rebalance_to_json;
 pub use crate::security::http::Client;
 pub use access::CONSOLE_API;
 pub use allowed_hosts::AllowedHosts;

@@ -5,11 +5,10 @@ use std::sync::Arc;
 use axum::http::Request;
 use bytes::Bytes;
 use ottla_engine::config::{Listener, NodeConfig};
-use ottla_engine::group::GroupReport;
 use ottla_engine::metadata::Image;
 use ottla_sasl::Mechanism;
 
-use super::{Client, RecentDenial};
+use super::Client;
 use crate::driver::Driver;
 use crate::lag::LagMonitor;
 use crate::peers::Endpoints;
@@ -37,18 +36,6 @@ impl NodeView {
     /// Calls `read` with the metadata image. This holds the core lock and blocks all requests, so `read` must be fast.
     pub fn with_image<T>(&self, read: impl FnOnce(&Image) -> T) -> T {
         self.driver.with_image(read)
-    }
-
-    /// Returns the details of a group, or `None` unless this node is its coordinator.
-    #[must_use]
-    pub fn group(&self, id: &str) -> Option<GroupReport> {
-        self.driver.group(id)
-    }
-
-    /// Returns the actions that this node has most recently denied, newest first.
-    #[must_use]
-    pub fn recent_denials(&self) -> Vec<RecentDenial> {
-        self.security.audit().recent_denials.lock().to_vec()
     }
 
     /// Returns the SASL mechanisms of `listener`, which must be one of this node's.

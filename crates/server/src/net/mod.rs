@@ -6,6 +6,7 @@ mod buffer;
 mod close_reason;
 mod closed_connections;
 mod connection;
+mod diagnostics;
 pub mod frame;
 mod listener;
 mod memory_pressure;

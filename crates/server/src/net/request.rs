@@ -12,13 +12,13 @@ use ottla_protocol::messages::ApiKey;
 use ottla_protocol::wire::DecodeError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::Net;
 use super::frame::Frame;
 use super::outbox::{Outcome, Slot};
 use super::quotas::Meter;
 use super::registry::Peer;
 use super::request_stats::RequestTimer;
 use super::split_request::{SplitRequest, encode};
+use super::{Net, diagnostics};
 use crate::driver::Responder;
 
 /// A request other than Produce is *expensive* above this size. Such a request may list thousands of names. The names
@@ -137,7 +137,11 @@ pub(super) fn decode(
     let number = peer.outbox.push(Slot { permit, ..slot(correlation_id, version, pipelined_api, charge, None) });
     let peer = Arc::clone(peer);
     Ok(match split {
-        Split::Whole(request) => Incoming::Request(request, Box::new(OutboxResponder { peer, number, meter, timer })),
+        Split::Whole(request) => {
+            let responder =
+                diagnostics::attach(net, &request, Box::new(OutboxResponder { peer, number, meter, timer }));
+            Incoming::Request(request, responder)
+        }
         Split::Parts(parts) => {
             Incoming::Split(Box::new(SplitRequest { parts, peer, meter, timer, number, correlation_id, version }))
         }

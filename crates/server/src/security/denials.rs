@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 
 use ottla_access::acl::{Action, Operation, ResourceType};
+use serde_json::{Value, json};
 
 use super::audit::truncated;
 
@@ -11,25 +12,41 @@ const MAX_DENIALS: usize = 200;
 
 /// An action that the authorizer has denied at least once. Long texts are truncated, as in the audit log.
 #[derive(Debug, Clone)]
-pub struct RecentDenial {
+pub(crate) struct RecentDenial {
     /// The client's principal, such as `User:alice`.
-    pub principal: String,
+    principal: String,
     /// The client's address.
-    pub host: IpAddr,
+    host: IpAddr,
     /// The operation that the client lacks.
-    pub operation: Operation,
+    operation: Operation,
     /// The type of the resource.
-    pub resource_type: ResourceType,
+    resource_type: ResourceType,
     /// The name of the resource.
-    pub resource_name: String,
+    resource_name: String,
     /// The Kafka API or the HTTP port of the latest attempt.
-    pub api: String,
+    api: String,
     /// The rule that decided the latest attempt.
-    pub reason: String,
+    reason: String,
     /// The time of the latest attempt, in milliseconds since the Unix epoch.
-    pub last_seen_ms: i64,
+    last_seen_ms: i64,
     /// The number of attempts.
-    pub count: u64,
+    count: u64,
+}
+
+impl RecentDenial {
+    pub(crate) fn to_json(&self) -> Value {
+        json!({
+            "principal": self.principal,
+            "host": self.host.to_string(),
+            "operation": self.operation.name(),
+            "resource_type": self.resource_type.name(),
+            "resource_name": self.resource_name,
+            "api": self.api,
+            "reason": self.reason,
+            "last_seen_ms": self.last_seen_ms,
+            "count": self.count,
+        })
+    }
 }
 
 /// Holds each action once, newest first, so that a client that retries does not displace the others.

@@ -27,6 +27,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use ottla_access::acl::Action;
 use ottla_engine::config::{HttpSecurity, NodeConfig, SecurityConfig};
 use ottla_engine::metadata::image::SecurityMetadata;
 use tokio::task::JoinSet;
@@ -149,6 +150,17 @@ impl Security {
     pub(crate) fn listener(&self, name: &str) -> Arc<ListenerSecurity> {
         let listener = self.listeners.iter().find(|listener| &*listener.name == name);
         Arc::clone(listener.expect("sockets are bound only for the configured listeners"))
+    }
+
+    /// Returns whether the ACLs allow an action that the core does not see. A denial is audited.
+    pub(crate) fn authorize(&self, api: &str, action: &Action<'_>) -> bool {
+        let Some(authorizer) = &self.shared.config.authorizer else { return true };
+        let Some(metadata) = self.shared.metadata() else { return false };
+        let decision = authorizer.decide(metadata.acls(), action);
+        if !decision.is_allowed() {
+            self.shared.audit.action_denied(api, action, &decision.to_string());
+        }
+        decision.is_allowed()
     }
 
     pub(crate) fn audit(&self) -> &Audit {

@@ -1,10 +1,13 @@
 //! The console when a broker is down or hard to reach.
 
+use ottla_protocol::messages::AlterPartitionReassignmentsRequest;
+use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use serde_json::json;
 
 use super::harness::{Console, item};
-use crate::client::Client;
-use crate::cluster::{create_topic, join, start_first_node};
+use crate::client::{Client, batch};
+use crate::cluster::{create_topic, join, join_as, start_first_node};
+use crate::members::SoleMember;
 use crate::process::{Node, TempDir};
 
 #[test]
@@ -15,7 +18,6 @@ fn killed_broker_and_its_partitions_are_named() {
     create_topic(&mut Client::connect(first.kafka), "shared", &[1, 2]);
     create_topic(&mut Client::connect(first.kafka), "single", &[2]);
     Console(second.http).until("overview", |it| it["status"] == "ok" && it["topics"] == 2);
-    assert!(console.get("denials")["warnings"][0].as_str().unwrap().contains(": 2 ("));
 
     second.kill();
     // These respond even before the broker is fenced.
@@ -30,6 +32,7 @@ fn killed_broker_and_its_partitions_are_named() {
         ["single", "shared"].map(|it| console.get(&format!("topic?name={it}"))["records"].as_u64()),
         [None, Some(0)]
     );
+    assert!(console.get("topic?name=single")["warnings"].to_string().contains("offline"));
     assert!(console.get("transactions")["warnings"].to_string().contains("offline"));
     for check in overview["checks"].as_array().unwrap() {
         let file = format!(
@@ -62,4 +65,51 @@ fn lost_controller_does_not_make_a_live_broker_look_unreachable() {
         assert_eq!(item(checks, "check", "quorum")["status"], "failing");
         assert_eq!(item(checks, "check", "connections")["subjects"], json!(["broker 1"]));
     }
+}
+
+#[test]
+fn every_process_shows_the_denials_and_rebalances_of_the_others() {
+    let dir = TempDir::new("console");
+    let authorizer = [
+        "--set=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "--set=allow.everyone.if.no.acl.found=true",
+    ];
+    let first = Node::start_on(&dir.join("1"), &[&authorizer[..], &["--controller-port", "0"]].concat());
+    let _member = SoleMember::join(first.kafka, "billing");
+    let [second, third] = ["2", "3"].map(|id| join_as(&authorizer, &first, &dir, id));
+    let acl = json!({
+        "principal": "User:*", "host": "*", "permission": "DENY", "operation": "ALL",
+        "resource_type": "TOPIC", "pattern_type": "LITERAL", "resource_name": "secret",
+    });
+    Console(first.http).post("acls/create", &acl);
+    for (index, node) in [&first, &second, &third].into_iter().enumerate() {
+        Console(first.http).until("denials", |it| {
+            Client::connect(node.kafka).produce("secret", batch(&["a"])).unwrap().unwrap_err();
+            it["items"][0]["node_id"] == index + 1
+        });
+    }
+    for console in [&first, &second, &third].map(|node| Console(node.http)) {
+        console.until("denials", |it| it["items"][2]["resource_name"] == "secret" && it["warnings"] == json!([]));
+        let group = console.until("group?id=billing", |it| it["timeline"]["entries"][0]["duration_ms"].is_i64());
+        assert!(group["timeline"]["inferred_because"].is_null(), "{group}");
+    }
+    third.stop();
+    let warnings = json!(["cannot read the denials of broker 3: down"]);
+    let denials = Console(second.http).until("denials", |it| it["warnings"] == warnings);
+    assert_eq!(denials["items"].as_array().unwrap().len(), 2);
+}
+
+#[test]
+fn replica_that_is_being_added_does_not_make_a_partition_under_replicated() {
+    let dir = TempDir::new("console");
+    let first = start_first_node(&dir);
+    let (mut client, console) = (Client::connect(first.kafka), Console(first.http));
+    create_topic(&mut client, "moving", &[1]);
+    join(&first, &dir, "2").stop();
+    let partitions = vec![ReassignablePartition { replicas: Some(vec![2]), ..Default::default() }];
+    let topics = vec![ReassignableTopic { name: "moving".to_owned(), partitions, ..Default::default() }];
+    client.request(0, &AlterPartitionReassignmentsRequest { topics, ..Default::default() }.into()).unwrap();
+    let topic = console.until("topic?name=moving", |it| it["partitions"][0]["adding_replicas"] == json!([2]));
+    assert_eq!(topic["under_replicated_partitions"], 0);
+    assert_eq!(item(&console.get("topics")["items"], "name", "moving")["under_replicated_partitions"], 0);
 }

@@ -38,7 +38,7 @@ fn scans_are_limited_and_end_when_their_client_disconnects() {
     let (_node, console) = start_with_record(&dir);
     assert_eq!(console.rejection("records/scan", &json!({ "topic": "t", "limit": 100_001 })), "invalid");
     assert_eq!(console.rejection("records/scan", &json!({ "topic": "absent" })), "not_found");
-    let mut tails = Vec::from_iter((0..8).map(|_| tail(console)));
+    let mut tails = Vec::from_iter((0..4).map(|_| tail(console)));
     assert_eq!(console.rejection("records/scan", &json!({ "topic": "t" })), "busy");
     tails.pop();
     console.until(RECORD, |it| it["offset"] == "0");

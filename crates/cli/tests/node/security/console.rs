@@ -3,8 +3,10 @@
 use std::io::{Read as _, Write as _};
 
 use ottla_access::acl::Operation;
-use ottla_protocol::messages::OffsetCommitRequest;
+use ottla_client::admin::Diagnostic;
+use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestTopic;
+use ottla_protocol::messages::{OffsetCommitRequest, ResponseBody};
 use serde_json::{Value, json};
 
 use super::cluster::{Cluster, eventually};
@@ -157,4 +159,19 @@ fn records_and_lag_are_limited_to_what_the_user_may_see() {
     assert_eq!([&group["lag_records"], &group["history"]], [&json!(1), &json!([])]);
     assert!(!group.to_string().contains("secret"), "{group}");
     assert_eq!(alice.post("groups/reset?confirm=billing", &reset).0, 403);
+}
+
+#[test]
+fn broker_authorizes_its_reports() {
+    let cluster = Cluster::start(&[]);
+    cluster.create_user("alice");
+    for (report, error) in [
+        (Diagnostic::Denials, ErrorCode::ClusterAuthorizationFailed),
+        (Diagnostic::Rebalances("billing"), ErrorCode::GroupAuthorizationFailed),
+    ] {
+        let response = cluster.log_in(0, "alice").request(0, &report.request().into()).unwrap();
+        let ResponseBody::DescribeCluster(response) = response else { panic!("unexpected response type") };
+        let (tag, data) = response.unknown_tagged_fields.iter().next().unwrap();
+        assert_eq!((tag, &data[..]), (report.tag(), &error.code().to_be_bytes()[..]));
+    }
 }

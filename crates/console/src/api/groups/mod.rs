@@ -83,11 +83,12 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
         history.samples.clear();
         warnings.push("the lag history is hidden, because it includes topics that you may not describe".to_owned());
     }
+    let timeline = Timeline::read(&user, &lag, &history).await;
     Ok(Group {
         summary: GroupRow::from(&lag),
         time_ms: ottla_operations::now_ms(),
         findings: explain(&lag).findings.into_iter().map(LagFinding::from).collect(),
-        timeline: Timeline::new(&user, &lag, &history),
+        timeline,
         partitions: lag.partitions.into_iter().map(GroupPartition::from).collect(),
         members: lag.members.into_iter().map(GroupMember::from).collect(),
         history: history.samples.into(),

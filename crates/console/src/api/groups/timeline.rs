@@ -1,20 +1,22 @@
 //! A group's recent rebalances.
 //!
-//! Only the coordinator knows the trigger and the duration of a rebalance, and no Kafka API returns them. If the
-//! coordinator runs in another process, the timeline has the changes of membership that the measurements have shown.
+//! Only the coordinator knows the trigger and the duration of a rebalance. If it does not report them,
+//! the timeline has the changes of membership that the measurements have shown.
 
-use ottla_engine::group::Rebalance;
+use ottla_client::{ErrorCode, NodeId};
+use ottla_operations::diagnostics::{self, Rebalance};
 use ottla_operations::lag::{GroupHistory, GroupLag, MembershipChange};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::{Backend, User};
+use super::node::NO_COORDINATOR;
+use crate::api::User;
 
 /// The recent rebalances of a group.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct Timeline {
-    /// False if the entries were inferred by comparing the members of successive measurements.
-    is_from_coordinator: bool,
+    /// Why the coordinator's report is missing. The entries are then inferred from successive measurements.
+    inferred_because: Option<String>,
     /// Newest first.
     entries: Vec<TimelineEntry>,
 }
@@ -24,7 +26,7 @@ struct TimelineEntry {
     /// The Unix time at which the rebalance started or was noticed.
     time_ms: i64,
     /// The trigger, such as `member_joined` or `session_expired`. `member_gone` stands for any reason for leaving.
-    trigger: &'static str,
+    trigger: String,
     /// The member that joined, left or changed.
     member_id: Option<String>,
     /// Null if the rebalance is in progress or was inferred.
@@ -37,26 +39,36 @@ struct TimelineEntry {
 
 impl Timeline {
     /// The caller has checked that `user` may describe the group.
-    pub(super) fn new(user: &User, lag: &GroupLag, history: &GroupHistory) -> Self {
-        let nodes = if let Backend::Node(_, nodes) = &user.api.backend { nodes.running() } else { Vec::new() };
-        let coordinator = nodes.iter().find(|node| node.addresses.node_id == lag.coordinator);
-        match coordinator.and_then(|node| node.group(&lag.group)) {
-            Some(report) => Self {
-                is_from_coordinator: true,
-                entries: report.rebalances.into_iter().rev().map(Into::into).collect(),
-            },
-            None => Self {
-                is_from_coordinator: false,
+    pub(super) async fn read(user: &User, lag: &GroupLag, history: &GroupHistory) -> Self {
+        match report(user, lag).await {
+            Ok(rebalances) => {
+                Self { inferred_because: None, entries: rebalances.into_iter().rev().map(Into::into).collect() }
+            }
+            Err(why) => Self {
+                inferred_because: Some(why),
                 entries: history.membership_changes.iter().rev().map(Into::into).collect(),
             },
         }
     }
 }
 
+async fn report(user: &User, GroupLag { group, coordinator, .. }: &GroupLag) -> Result<Vec<Rebalance>, String> {
+    if *coordinator == NO_COORDINATOR {
+        return Err("the group has no coordinator".to_owned());
+    }
+    diagnostics::rebalances(user.admin(), NodeId::new(*coordinator), group).await.map_err(|error| {
+        if error.code() == Some(ErrorCode::UnsupportedVersion) {
+            format!("the coordinator, broker {coordinator}, does not report rebalances")
+        } else {
+            format!("cannot read the rebalances from broker {coordinator}: {error}")
+        }
+    })
+}
+
 impl From<Rebalance> for TimelineEntry {
-    fn from(Rebalance { began_at, trigger, member_id, duration_ms, moved, members, .. }: Rebalance) -> Self {
-        let (moved_partitions, member_count) = duration_ms.map(|_| (moved, members)).unzip();
-        Self { time_ms: began_at.get(), trigger, member_id, duration_ms, moved_partitions, member_count }
+    fn from(Rebalance { began_at_ms, trigger, member_id, duration_ms, moved_partitions, members }: Rebalance) -> Self {
+        let (moved_partitions, member_count) = duration_ms.map(|_| (moved_partitions, members)).unzip();
+        Self { time_ms: began_at_ms, trigger, member_id, duration_ms, moved_partitions, member_count }
     }
 }
 
@@ -64,7 +76,7 @@ impl From<&MembershipChange> for TimelineEntry {
     fn from(change: &MembershipChange) -> Self {
         Self {
             time_ms: change.time_ms,
-            trigger: if change.has_joined { "member_joined" } else { "member_gone" },
+            trigger: if change.has_joined { "member_joined" } else { "member_gone" }.to_owned(),
             member_id: Some(change.member_id.clone()),
             member_count: Some(change.members),
             ..Self::default()

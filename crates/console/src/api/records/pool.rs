@@ -1,13 +1,15 @@
 //! Bounds the number of scans and the CPU that they use.
 
+use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, Weak};
 use std::time::Duration;
 
 use ottla_operations::records::{Query, Scan};
 use ottla_operations::registry::{self, Decoder, ErrorKind};
+use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -15,6 +17,7 @@ use crate::api::{ApiError, Code, Result, User};
 use crate::platform::lower_thread_priority;
 
 const SCANS_MAX: usize = 8;
+const SCANS_PER_USER_MAX: usize = 4;
 /// How long a request waits for another scan to end.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -31,7 +34,11 @@ static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
 
 /// Admits the scans of one node.
 #[derive(Debug)]
-pub(crate) struct ScanPool(Arc<Semaphore>);
+pub(crate) struct ScanPool {
+    slots: Arc<Semaphore>,
+    /// By principal, or by address for anonymous users.
+    user_slots: Mutex<BTreeMap<String, Weak<Semaphore>>>,
+}
 
 /// A running scan. Dropping it cancels the scan and closes its connections.
 #[derive(Debug)]
@@ -39,7 +46,7 @@ pub(super) struct ScanTask<T>(JoinSet<Result<T>>);
 
 impl Default for ScanPool {
     fn default() -> Self {
-        Self(Arc::new(Semaphore::new(SCANS_MAX)))
+        Self { slots: Arc::new(Semaphore::new(SCANS_MAX)), user_slots: Mutex::default() }
     }
 }
 
@@ -55,10 +62,8 @@ impl ScanPool {
         let runtime = RUNTIME
             .as_ref()
             .map_err(|error| ApiError::new(Code::Failed, format!("cannot start the scan thread: {error}")))?;
-        let Ok(Ok(permit)) = timeout(QUEUE_TIMEOUT, Arc::clone(&self.0).acquire_owned()).await else {
-            let error = ApiError::new(Code::Busy, format!("this server is already running {SCANS_MAX} scans"));
-            return Err(error.hint("stop a search or a live tail, and try again"));
-        };
+        let permits =
+            self.admit(user.principal().map_or_else(|| user.address.to_string(), ToString::to_string)).await?;
         let registry = user.registry().map_err(|error| registry::Error {
             kind: ErrorKind::Other,
             message: error.to_string(),
@@ -68,13 +73,30 @@ impl ScanPool {
         let admin = user.new_admin();
         let permission = format!("READ on topic {}", query.topic);
         let run = async move {
-            let _permit = permit;
+            let _permits = permits;
             let scan = Scan::start(admin.build()?, Decoder::new(registry), query).await?;
             work(scan).await
         };
         let mut task = JoinSet::new();
         task.spawn_on(async move { Box::pin(run).await.map_err(|error| error.needs(&permission)) }, runtime.handle());
         Ok(ScanTask(task))
+    }
+
+    async fn admit(&self, user: String) -> Result<[OwnedSemaphorePermit; 2]> {
+        Ok([
+            acquire(self.slots_of(user), format!("you are already running {SCANS_PER_USER_MAX} scans")).await?,
+            acquire(Arc::clone(&self.slots), format!("this server is already running {SCANS_MAX} scans")).await?,
+        ])
+    }
+
+    fn slots_of(&self, user: String) -> Arc<Semaphore> {
+        let mut users = self.user_slots.lock();
+        users.retain(|_, slots| slots.strong_count() > 0);
+        users.get(&user).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let slots = Arc::new(Semaphore::new(SCANS_PER_USER_MAX));
+            users.insert(user, Arc::downgrade(&slots));
+            slots
+        })
     }
 }
 
@@ -85,5 +107,29 @@ impl<T: 'static> ScanTask<T> {
             Some(Ok(result)) => result,
             Some(Err(_)) | None => Err(ApiError::new(Code::Failed, "the scan ended unexpectedly")),
         }
+    }
+}
+
+async fn acquire(slots: Arc<Semaphore>, if_busy: String) -> Result<OwnedSemaphorePermit> {
+    let Ok(Ok(permit)) = timeout(QUEUE_TIMEOUT, slots.acquire_owned()).await else {
+        return Err(ApiError::new(Code::Busy, if_busy).hint("stop a search or a live tail, and try again"));
+    };
+    Ok(permit)
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn one_user_gets_only_half_of_the_slots() {
+        let pool = ScanPool::default();
+        let take_all =
+            |user: &str| Vec::from_iter(std::iter::from_fn(|| pool.admit(user.to_owned()).now_or_never()?.ok()));
+        assert_eq!(["a", "b", "c"].map(take_all).map(|permits| permits.len()), [4, 4, 0]);
+        assert_eq!(take_all("c").len(), 4);
+        assert_eq!(pool.user_slots.lock().len(), 1, "idle users are forgotten");
     }
 }
