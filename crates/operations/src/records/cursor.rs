@@ -126,6 +126,7 @@ impl Cursor {
 
     /// Examines the next chunk. Cancel safe.
     pub(super) async fn advance(&mut self, admin: &Admin, matcher: &mut Matcher) -> Result<(), ReadError> {
+        matcher.pacer.wait_to_read().await;
         let read = match self.order {
             Order::NewestFirst => self.reader.read_last(admin, self.unread.clone()).await,
             Order::OldestFirst => self.reader.read_at(admin, self.unread.start).await,
@@ -139,6 +140,7 @@ impl Cursor {
             }
             read => read?,
         };
+        matcher.pacer.count_read(chunk.size_bytes);
         if self.order == Order::NewestFirst {
             chunk.batches.reverse();
         }
@@ -166,11 +168,13 @@ impl Cursor {
     }
 
     async fn examine(&mut self, batch: &Batch, slice: Range<i64>, matcher: &mut Matcher) -> Result<(), ReadError> {
+        matcher.pacer.yield_if_due();
         let view = BatchView::parse(&batch.bytes).and_then(|view| view.check_crc().map(|()| view));
         let view = view.map_err(|error| ReadError::batch(slice.start, error))?;
         let body = view.decompressed(BATCH_BYTES_MAX).map_err(|error| ReadError::batch(slice.start, error))?;
         let mut records = Vec::new();
         for record in RecordIter::new(view.header(), &body) {
+            matcher.pacer.count_record();
             match record {
                 Ok(record) if record.offset.get() < slice.start => {}
                 Ok(record) if record.offset.get() < slice.end => records.push(record),
@@ -182,6 +186,7 @@ impl Cursor {
             records.reverse();
         }
         for record in &records {
+            matcher.pacer.count_record();
             if matcher.matches(record).await {
                 self.keep(record, view.header(), batch.transaction)?;
                 if self.matches_bytes >= MATCHES_BYTES_MAX {

@@ -9,6 +9,7 @@ use ottla_schema::Format;
 use ottla_schema::wire::{Framed, SchemaKey};
 
 use super::Filter;
+use super::pacer::Pacer;
 use crate::registry::{self, Decoder, Field};
 
 /// How long a scan computes before it lets other tasks run, such as another scan or its own timeout.
@@ -35,6 +36,7 @@ pub struct Decoding {
 #[derive(Debug)]
 pub(super) struct Matcher {
     pub(super) omissions: Omissions,
+    pub(super) pacer: Pacer,
     topic: Arc<str>,
     filter: Filter,
     /// The fields that the filter reads.
@@ -46,7 +48,15 @@ pub(super) struct Matcher {
 impl Matcher {
     pub(super) fn new(topic: Arc<str>, filter: Filter, decoder: Decoder) -> Self {
         let fields = [Field::Key, Field::Value].into_iter().filter(|field| filter.reads(*field)).collect();
-        Self { omissions: Omissions::default(), topic, filter, fields, decoder, yielded_at: Instant::now() }
+        Self {
+            omissions: Omissions::default(),
+            pacer: Pacer::new(),
+            topic,
+            filter,
+            fields,
+            decoder,
+            yielded_at: Instant::now(),
+        }
     }
 
     /// Data that cannot be decoded is matched as it is stored.
@@ -75,6 +85,7 @@ impl Matcher {
     }
 
     pub(super) async fn share_thread(&mut self) {
+        self.pacer.yield_if_due();
         if self.yielded_at.elapsed() >= TIME_SLICE {
             tokio::task::yield_now().await;
             self.yielded_at = Instant::now();

@@ -9,6 +9,7 @@ mod cursor;
 mod filter;
 pub mod json;
 mod matcher;
+mod pacer;
 mod reader;
 mod scan;
 
