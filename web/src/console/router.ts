@@ -15,7 +15,10 @@ export type Query = Record<string, string | number | boolean | null | undefined>
 
 /** A template tag that percent-encodes each value: url`groups/${id}`. For both page links and API paths. */
 export const url = (parts: TemplateStringsArray, ...values: (string | number | bigint)[]) =>
-  String.raw(parts, ...values.map((value) => encodeURIComponent(String(value))));
+  String.raw(
+    parts,
+    ...values.map((value, index) => (parts[index]?.endsWith("/") ? encode : encodeURIComponent)(String(value))),
+  );
 
 /** Returns `path` with the given query parameters set or removed. Its other parameters are kept. */
 export function withQuery(path: string, query: Query): string {
@@ -57,8 +60,14 @@ export function startRouter() {
   });
 }
 
+/** Browsers resolve the segments `.` and `..` even if they are percent-encoded, so a name of only dots gets two more. */
+function encode(name: string): string {
+  return /^\.+$/.test(name) ? `..${name}` : encodeURIComponent(name);
+}
+
 /** A hand-typed segment such as `100%` is not valid percent-encoding, and is taken literally. */
 function decode(segment: string): string {
+  if (/^\.{3,}$/.test(segment)) return segment.slice(2);
   try {
     return decodeURIComponent(segment);
   } catch {

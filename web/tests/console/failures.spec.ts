@@ -29,6 +29,9 @@ test("the pages show what a killed broker affects and what is unknown, until it 
       .replace(/.{1000}/g, "$&\n"),
   );
   await cluster.ottla("partition move moving -p 0 --to 1,2 --throttle 1KiB --no-wait --yes".split(" "));
+  await page.goto("topics/moving/partitions");
+  await expect(rowOf(page, "Reassigning")).toContainText("+2");
+  await follow(page, "Overview");
 
   cluster.writeLine("kill 2");
   const problems = page.getByRole("region", { name: "Problems" });

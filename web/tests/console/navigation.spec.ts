@@ -74,3 +74,18 @@ test("a remote visitor of an open cluster gets a read-only console, with the rea
   await page.getByText("Read-only", { exact: true }).click();
   await expect(page.getByText("ottla.console.anonymous.access")).toBeVisible();
 });
+
+test("groups and subjects whose names are only dots can be opened", async ({ page, cluster }) => {
+  for (const name of [".", "..", "..."]) {
+    await cluster.ottla(["group", "seek", name, "--create", "--to", "@latest", "--topic", "orders", "--yes"]);
+    await cluster.ottla(["schema", "register", "-", "--format", "avro", "--subject", name], '"int"');
+    for (const section of ["groups", "schemas"]) {
+      await page.goto(section);
+      await follow(page, name);
+      await page.reload();
+      await expect(page.getByRole("heading", { name, exact: true })).toBeVisible();
+      await expectLoaded(page);
+    }
+    await cluster.ottla(["group", "delete", name, "--yes"]);
+  }
+});

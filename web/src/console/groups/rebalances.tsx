@@ -1,6 +1,6 @@
 import { ago, dateTime, integer, timeSpan } from "../format";
+import { sentence } from "../api/client";
 import type { Group, TimelineEntry } from "../api/schema";
-import { useSession } from "../api/session";
 import { Name } from "../ui/name";
 import { ScenarioLink } from "../ui/status";
 import { Table, type Column } from "../ui/table";
@@ -55,24 +55,21 @@ const REPORTED: Column<TimelineEntry>[] = [
 ];
 
 /** A group's recent rebalances with their causes, newest first. */
-export function Rebalances({ group: { timeline, coordinator } }: { group: Group }) {
-  const { entries, is_from_coordinator } = timeline;
-  const isOnNode = useSession().node_id !== null;
+export function Rebalances({ group: { timeline } }: { group: Group }) {
+  const { entries, inferred_because } = timeline;
   return (
     <>
       {entries[0] && <p class="verdict">The last rebalance was {ago(entries[0].time_ms)}.</p>}
-      {!is_from_coordinator && (
+      {inferred_because && (
         <p class="callout">
-          This timeline compares the members between measurements, so it can miss a short-lived member.{" "}
-          {isOnNode && coordinator !== null
-            ? `The console of broker ${coordinator}, the group's coordinator, has the exact causes and durations.`
-            : "No Kafka API reports the exact causes and durations."}
+          {sentence(inferred_because)} This timeline compares the members between measurements, so it can miss a
+          short-lived member.
         </p>
       )}
       <Table
         name="Rebalances"
         rows={entries}
-        columns={is_from_coordinator ? REPORTED : OBSERVED}
+        columns={inferred_because ? OBSERVED : REPORTED}
         rowKey={(entry) => entries.indexOf(entry)}
         empty="No rebalance has been recorded."
       />

@@ -5,7 +5,7 @@ import type { Partition, TopicRow } from "../api/schema";
 import { Status } from "../ui/status";
 import type { Column } from "../ui/table";
 
-type Replication = Pick<Partition, "partition" | "leader" | "replicas" | "isr">;
+type Replication = Pick<Partition, "partition" | "leader" | "replicas" | "isr"> & { adding_replicas?: number[] };
 
 /** The state of a topic's worst partitions. */
 export function TopicStatus(topic: Pick<TopicRow, "offline_partitions" | "under_replicated_partitions">) {
@@ -34,20 +34,23 @@ export const REPLICATION_COLUMNS: Column<Replication>[] = [
   { name: "ISR", width: 84, hint: "The in-sync replicas", cell: ({ isr }) => isr.join(", ") || "none" },
 ];
 
-function PartitionStatus({ leader, isr, replicas }: Replication) {
+function PartitionStatus({ leader, isr, replicas, adding_replicas: adding = [] }: Replication) {
   if (leader === null) return <Status tone="bad">Offline</Status>;
-  return isr.length < replicas.length ? (
-    <Status tone="bad">Under-replicated</Status>
-  ) : (
-    <Status tone="ok">In sync</Status>
-  );
+  if (isr.length < replicas.length - adding.length) return <Status tone="bad">Under-replicated</Status>;
+  return adding.length > 0 ? <Status tone="busy">Reassigning</Status> : <Status tone="ok">In sync</Status>;
 }
 
-function Replicas({ leader, isr, replicas }: Replication) {
+function Replicas({ leader, isr, replicas, adding_replicas: adding = [] }: Replication) {
   return (
     <span title={replicas.join(", ")}>
       {replicas.map((id) =>
-        isr.includes(id) ? <span class={id === leader ? "tag accent" : "tag"}>{id}</span> : <s class="tag bad">{id}</s>,
+        isr.includes(id) ? (
+          <span class={id === leader ? "tag accent" : "tag"}>{id}</span>
+        ) : adding.includes(id) ? (
+          <span class="tag">+{id}</span>
+        ) : (
+          <s class="tag bad">{id}</s>
+        ),
       )}
     </span>
   );

@@ -1,9 +1,11 @@
+import type { SortingColumn } from "@tanstack/table-core";
 import type { ComponentChildren } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { queryParam, setQuery } from "../router";
+import { useTableModel } from "./table-model";
 import { ROW_HEIGHT_PX, useVirtualRows } from "./virtual-rows";
 
-const COLLATOR = new Intl.Collator("en", { numeric: true });
+const ARIA_SORT = { asc: "ascending", desc: "descending" } as const;
 const MIN_FLEXIBLE_WIDTH_PX = 140;
 /** A table that shares the window's height with other content does not shrink below this many rows. */
 const MIN_VISIBLE_ROWS = 6;
@@ -46,13 +48,14 @@ export function Table<Row>(props: TableProps<Row>) {
   const { name, columns, rowKey, sortParam, onRowClick, isSelected } = props;
   const [localSort, setLocalSort] = useState("");
   const sort = (sortParam ? queryParam(sortParam) : localSort) || (props.sort ?? "");
-  const rows = useMemo(() => sorted(props.rows, columns, sort), [props.rows, columns, sort]);
-  const { scroller, start, end } = useVirtualRows(rows.length);
+  const { scroller, start, end } = useVirtualRows(props.rows.length);
   const setSort = (next: string) => {
     if (sortParam) setQuery({ [sortParam]: next });
     else setLocalSort(next);
     scroller.current?.scrollTo({ top: 0 });
   };
+  const model = useTableModel(props.rows, columns, sort, setSort);
+  const { rows } = model.getRowModel();
   const minWidth = `${columns.reduce((sum, { width }) => sum + (width ?? MIN_FLEXIBLE_WIDTH_PX), 0)}px`;
   const minHeight = `${(Math.min(rows.length || 2, MIN_VISIBLE_ROWS) + 1) * ROW_HEIGHT_PX + 2}px`;
   return (
@@ -60,14 +63,14 @@ export function Table<Row>(props: TableProps<Row>) {
       <table aria-label={name} aria-rowcount={rows.length + 1} style={{ minWidth }}>
         <thead>
           <tr aria-rowindex={1}>
-            {columns.map((column) => (
-              <Heading column={column} sort={sort} setSort={setSort} />
+            {columns.map((column, index) => (
+              <Heading column={column} sorting={model.getAllColumns()[index]} />
             ))}
           </tr>
         </thead>
         <tbody class={onRowClick && "clickable"}>
           <Spacer rows={start} />
-          {rows.slice(start, end).map((row, index) => (
+          {rows.slice(start, end).map(({ original: row }, index) => (
             <tr
               key={rowKey(row)}
               aria-rowindex={start + index + 2}
@@ -87,19 +90,18 @@ export function Table<Row>(props: TableProps<Row>) {
   );
 }
 
-function Heading<Row>({ column, sort, setSort }: { column: Column<Row>; sort: string; setSort(sort: string): void }) {
-  const { name, width, isNumeric, sortBy, hint } = column;
-  const order = sort === name ? "ascending" : sort === `-${name}` ? "descending" : undefined;
-  const next = (order ? order === "ascending" : isNumeric) ? `-${name}` : name;
+function Heading<Row>({ column, sorting }: { column: Column<Row>; sorting?: SortingColumn<Row> }) {
+  const { name, width, isNumeric, hint } = column;
+  const order = sorting?.getIsSorted();
   return (
     <th
       class={isNumeric ? "numeric" : undefined}
-      aria-sort={order}
+      aria-sort={order ? ARIA_SORT[order] : undefined}
       title={hint}
       style={{ width: width && `${width}px` }}
     >
-      {sortBy ? (
-        <button type="button" onClick={() => setSort(next)}>
+      {sorting?.getCanSort() ? (
+        <button type="button" onClick={() => sorting.toggleSorting()}>
           {name}
         </button>
       ) : (
@@ -119,16 +121,4 @@ function Cell({ content, isNumeric }: { content: ComponentChildren; isNumeric?: 
 
 function Spacer({ rows }: { rows: number }) {
   return rows > 0 ? <tr aria-hidden="true" style={{ height: `${rows * ROW_HEIGHT_PX}px` }} /> : null;
-}
-
-function sorted<Row>(rows: readonly Row[], columns: Column<Row>[], sort: string): readonly Row[] {
-  const sortBy = columns.find(({ name }) => name === sort.replace(/^-/, ""))?.sortBy;
-  if (!sortBy) return rows;
-  const direction = sort.startsWith("-") ? -1 : 1;
-  return rows.toSorted((first, second) => {
-    const [a, b] = [sortBy(first), sortBy(second)];
-    if (a == null || b == null) return Number(a == null) - Number(b == null);
-    if (typeof a === "string" && typeof b === "string") return direction * COLLATOR.compare(a, b);
-    return direction * (Number(a > b) - Number(a < b));
-  });
 }

@@ -1,0 +1,67 @@
+// Adapts TanStack Table, which holds a table's rows and sorts them, to Preact.
+
+import {
+  createTable,
+  functionalUpdate,
+  getCoreRowModel,
+  getSortedRowModel,
+  type ColumnDef,
+} from "@tanstack/table-core";
+import { useMemo } from "preact/hooks";
+import type { Column } from "./table";
+
+// The library's alphanumeric order splits both names in every comparison, and cannot compare big integers.
+const COLLATOR = new Intl.Collator("en", { numeric: true });
+
+/** Returns the model of a table. `sort` is a column's name, with a leading `-` for descending order. */
+export function useTableModel<Row>(
+  rows: readonly Row[],
+  columns: Column<Row>[],
+  sort: string,
+  setSort: (sort: string) => void,
+) {
+  // Rows cache their values, so other columns need a new table.
+  const table = useMemo(
+    () =>
+      createTable<Row>({
+        data: [],
+        columns: columns.map(definitionOf),
+        state: {},
+        onStateChange: () => {},
+        renderFallbackValue: null,
+        enableMultiSort: false,
+        enableSortingRemoval: false,
+        getCoreRowModel: getCoreRowModel(),
+        getSortedRowModel: getSortedRowModel(),
+      }),
+    [columns],
+  );
+  const sorting = useMemo(() => {
+    const id = sort.replace(/^-/, "");
+    return columns.some(({ name, sortBy }) => sortBy && name === id) ? [{ id, desc: id !== sort }] : [];
+  }, [columns, sort]);
+  table.setOptions((options) => ({
+    ...options,
+    data: rows as Row[],
+    state: { ...table.initialState, sorting },
+    onSortingChange: (update) => {
+      const [next] = functionalUpdate(update, sorting);
+      if (next) setSort(next.desc ? `-${next.id}` : next.id);
+    },
+  }));
+  return table;
+}
+
+function definitionOf<Row>({ name, sortBy, isNumeric = false }: Column<Row>, index: number): ColumnDef<Row> {
+  if (!sortBy) return { id: String(index) };
+  return {
+    id: name,
+    accessorFn: (row) => sortBy(row) ?? undefined,
+    sortDescFirst: isNumeric,
+    sortUndefined: "last",
+    sortingFn: (first, second, id) => compare(first.getValue(id), second.getValue(id)),
+  };
+}
+
+const compare = (a: string | number | bigint, b: typeof a) =>
+  typeof a === "string" && typeof b === "string" ? COLLATOR.compare(a, b) : Number(a > b) - Number(a < b);
