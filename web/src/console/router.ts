@@ -60,7 +60,7 @@ export function startRouter() {
   });
 }
 
-/** Browsers resolve the segments `.` and `..` even if they are percent-encoded, so a name of only dots gets two more. */
+/** Browsers resolve the segments `.` and `..` even if percent-encoded, so a name of only dots gets two more. */
 function encode(name: string): string {
   return /^\.+$/.test(name) ? `..${name}` : encodeURIComponent(name);
 }

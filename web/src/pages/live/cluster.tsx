@@ -147,10 +147,12 @@ function Summary({ cluster, state, omitted }: Live) {
           { name: "Records per second", value: rates.length > 0 ? rates.reduce((sum, rate) => sum + rate) : null },
           { name: "Topics", value: state.topics.length + omitted.topics },
           { name: "Partitions", value: partitions.length + omitted.partitions },
-          { name: "Cluster ID", value: cluster.id },
           { name: "Reported by", value: `node ${cluster.node}, Ottla ${cluster.version}` },
         ]}
       />
+      <p>
+        Cluster ID <code>{cluster.id}</code>
+      </p>
       {omittedCounts.length > 0 && <p>The drawing, rate and lag omit {list(omittedCounts)}.</p>}
       <p>
         <NodeLinks />
