@@ -11,7 +11,7 @@ const SLICE_MAX: Duration = Duration::from_millis(10);
 const RECORDS_PER_CHECK: u32 = 32;
 /// Sending a megabyte occupies a network thread for longer than a produce request takes. Smaller fetches would not
 /// help, because a broker always sends a whole batch.
-const BYTES_PER_SECOND_MAX: f64 = 300e6;
+const BYTES_PER_SECOND_MAX: f64 = 200e6;
 const TIMER_RESOLUTION: Duration = Duration::from_millis(1);
 
 #[derive(Debug)]
