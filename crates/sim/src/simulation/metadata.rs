@@ -130,7 +130,7 @@ impl MetadataTracker {
 
     /// Returns whether a machine is a partition's leader according to its own metadata, but not according to the newest
     /// metadata.
-    fn is_deposed(&self, machine: &Machine) -> bool {
+    pub(super) fn is_deposed(&self, machine: &Machine) -> bool {
         let Some(image) = machine.node().map(|node| node.image()).filter(|image| image.end_offset < self.end) else {
             return false;
         };
