@@ -1,4 +1,4 @@
-"""The ACLs for `bench/security`: those of a cluster that many teams share."""
+"""The ACLs for `bench/security`, modeled on a cluster that many teams share."""
 
 import collections
 import itertools
@@ -23,7 +23,7 @@ def acl(user, operation, name, pattern_type=LITERAL, resource_type=TOPIC, host="
 
 
 def generate(count):
-    """Returns `count` distinct ACLs. The last one denies USER writes to DENIED_TOPIC."""
+    """Returns `count` distinct ACLs. The last one forbids USER to write to DENIED_TOPIC."""
     relevant = [
         *(acl(f"service-{n}", READ, USED_TOPIC) for n in range(50)),
         *(acl(f"service-{n}", DESCRIBE, "*") for n in range(50)),

@@ -60,7 +60,7 @@ def avro_payload(fields):
 
 
 def avro_datum(kind, datum):
-    """No number is negative, so zigzag encoding is just doubling."""
+    """Encodes an Avro value. No number is negative, so zigzag encoding is just doubling."""
     match kind:
         case "string":
             return varint(2 * len(datum)) + datum.encode()

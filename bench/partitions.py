@@ -27,7 +27,7 @@ def wait_for_each(topics, condition, expected, timeout):
 
 
 def count_served(node, topic, count):
-    """Returns the number of partitions that the node serves as their leader. Metadata can list a leader earlier."""
+    """Counts the partitions that the node serves as leader. Metadata can list a leader before it serves requests."""
     rows = b"".join(struct.pack(">iq", partition, -1) for partition in range(count))
     with Connection(node.port) as connection:
         response = connection.call(

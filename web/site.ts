@@ -21,7 +21,7 @@ const POLICY = "default-src 'self'; object-src 'none'; base-uri 'self'; form-act
  * `index.html` for each route.
  */
 export function site(): Plugin {
-  // gzip output would be 50% larger than xz, and Brotli requires support from the web host.
+  // Compress with xz: gzip output would be 50% larger, and Brotli requires support from the web host.
   const engine = execFileSync("xz", ["--check=crc32", "--lzma2=preset=6e,pb=0,lc=4", "--stdout", ENGINE], {
     maxBuffer: Infinity,
   });

@@ -65,7 +65,7 @@ def select_cases(patterns):
 
 
 def run_on(name, cases, options):
-    """Runs the cases on fresh brokers, first an open one and then a secured one. Returns {case: trace}."""
+    """Runs the cases on fresh brokers, first an unsecured one and then a secured one. Returns {case: trace}."""
     outcomes = {}
     if selected := [case for case in cases if case not in security.CASES]:
         is_single = options.nodes == 1

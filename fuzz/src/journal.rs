@@ -27,7 +27,7 @@ pub fn run(input: &[u8]) {
     edits.iter().take(MAX_EDITS).for_each(|edit| apply(&disk, *edit));
     let Ok(node) = start(&disk, JournalConfig::NONE) else {
         assert!(!edits.is_empty(), "an unmodified journal was rejected");
-        // A rejected journal must be kept.
+        // If startup rejects the journal, it must not delete the file.
         assert!(disk.file_len(Path::new(FILE)).is_ok());
         return;
     };

@@ -38,8 +38,8 @@ pub fn run(input: &[u8]) {
     }
     assert_eq!(count, accepted.summary.record_count);
     if rules.timestamp_type == TimestampType::CreateTime {
-        // Validation may have recompressed the batch with the topic's codec. That codec can be zstd, which older
-        // Produce versions do not allow.
+        // Revalidate with a recent Produce version. The first validation may have recompressed the batch with zstd,
+        // which older versions do not allow.
         let rules = ValidationRules { produce_version: 13, ..rules };
         let again = check(&accepted.bytes, &rules).expect("an accepted batch is accepted again");
         assert_eq!(again, accepted, "validation is idempotent");

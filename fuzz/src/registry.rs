@@ -8,7 +8,7 @@ const MAX_STEPS: usize = 32;
 
 /// # Panics
 /// If a rejected request writes, the registry cannot decode its own record, or an immediate response differs from the
-/// regular one.
+/// response of `Request::handle`.
 pub fn run(input: &[u8]) {
     let mut state = State::default();
     for line in input.split(|byte| *byte == b'\n').take(MAX_STEPS) {

@@ -1,4 +1,4 @@
-//! Fuzzes the parsers of SASL: JAAS, the messages of both sides, key sets and tokens.
+//! Fuzzes the SASL parsers: JAAS configs, client and server messages, key sets and tokens.
 //!
 //! Input: up to two messages, one per line. The whole input is also tried as each kind of document.
 
@@ -17,7 +17,7 @@ pub(crate) const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.Pl
 pub fn run(input: &[u8]) {
     let text = String::from_utf8_lossy(input);
     let _ = ClientConfig::from_properties(&properties(&[("sasl.mechanism", "PLAIN"), ("sasl.jaas.config", &text)]));
-    // Each entry may cost a password hash.
+    // Skip inputs with many credentials, because each one may need a slow password hash.
     if text.matches('[').count() <= 2 {
         let _ = jaas::bootstrap_credentials(&text);
     }

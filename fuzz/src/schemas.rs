@@ -6,12 +6,13 @@ use ottla_schema::{Budget, Comparison, Direction, Format, Policy, Reference, Sch
 
 /// A byte that never occurs in UTF-8.
 pub const SEPARATOR: u8 = 0xff;
-/// Far below the budget of a request, because instrumented code is slow.
+/// Much lower than the step budget of a real request, because code instrumented for fuzzing is slow.
 const BUDGET_STEPS: u64 = 100_000;
 const FIRST_MESSAGE: &[u32] = &[0];
 
 /// # Panics
-/// If printed text is not a fixed point, a schema is incompatible with itself, or a valid payload does not round-trip.
+/// If parsing and reprinting a printed schema changes its text, a schema is incompatible with itself, or a valid
+/// payload does not round-trip.
 pub fn run(input: &[u8]) {
     let Some((pick, rest)) = input.split_first() else { return };
     let format = Format::ALL[usize::from(*pick) % Format::ALL.len()];

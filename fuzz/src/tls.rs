@@ -1,10 +1,11 @@
 //! Fuzzes the subjects of client certificates, the principal mapping rules, and PEM keys and certificates.
 //!
-//! Input: a DER certificate; or text, which is used both as PEM data and as a line of rules followed by a name.
+//! Input: either a DER certificate or text. Text is tried both as PEM data and as one line of mapping rules followed by
+//! a name to map.
 
 use ottla_tls::{MappingRules, Properties, ServerTls, subject_name};
 
-/// Matching takes time in proportion to the product of the lengths of the rules and of the name.
+/// Limits the input size, because matching time is proportional to the rules' length times the name's length.
 const MAX_RULES_INPUT_BYTES: usize = 256;
 
 /// # Panics

@@ -11,7 +11,7 @@ import { expect, test } from "./harness/test";
 
 type Slug = (typeof CHAPTERS)[number]["slug"];
 
-/** The claims of each chapter with one figure, as patterns that the figure's captions must match. */
+/** For each single-figure chapter, the patterns that the figure's captions must match. */
 const CLAIMS = {
   "what-is-kafka": /Three days later.*at offset 0.*audit has read the same six/,
   topics: /offset 5 in P2.*lower offset 2 in P1/,
@@ -27,7 +27,7 @@ const CLAIMS = {
 
 type FigureClaims = [name: string, byDefault: RegExp, bySetting?: Record<string, RegExp>];
 
-/** The claims of the chapters with several figures, for each value of a figure's setting. */
+/** For each multi-figure chapter, the expected caption patterns for each value of a figure's setting. */
 const FIGURES: Record<Exclude<Slug, keyof typeof CLAIMS | "glossary">, FigureClaims[]> = {
   "exactly-once": [
     ["A retry after a lost ack", /contains the record twice/, { true: /without appending it again/ }],
@@ -134,7 +134,7 @@ test("a figure shows an error when its simulation cannot start, and can retry", 
   await expect(shown.getByRole("img", { name: "P0 on Broker 1, 4 records" })).toBeVisible();
 });
 
-// The Rust tests play every variant to its end, so they already prove that each step is reached.
+// This test need not check that every step is reachable: the Rust tests already play each variant to its end.
 test("every link from the guide names an existing scenario step, and opens at that step", async ({ page }) => {
   for (const place of Object.values(SCENARIO_STEPS)) {
     const { steps = [], variants = [] } = JSON.parse(

@@ -37,7 +37,7 @@ test("a link and a run file restore the position, and the run exports as test, p
   await press(page, "l");
   await expect(page.getByRole("status")).toContainText("the link to this moment");
   await waitForAddress(page);
-  // Selecting does not change the digest, so the address may still lack the selection.
+  // Wait for the selection to appear in the URL. Waiting for the digest is not enough: selecting does not change it.
   await expect(page).toHaveURL(/sel=/);
   const shared = await moment(page);
 
@@ -69,7 +69,7 @@ test("a link and a run file restore the position, and the run exports as test, p
 
 test("reload and Back restore a changed sandbox, and Start over resets it", async ({ page }) => {
   await open(page, "explore/sandbox?t=1");
-  // A new replication factor restarts the run with another spec, while a fault is a command.
+  // Cover both kinds of change: a new replication factor replaces the run's spec, and a fault adds a command.
   await choose(page, /^Replication factor/, "2");
   await advance(page, 1);
   await choose(page, "Break something", "Crash Broker 2");

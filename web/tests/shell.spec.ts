@@ -93,7 +93,7 @@ for (const scene of ["cluster", "sandbox"]) {
     await expectAccessible(page);
     await page.emulateMedia({ colorScheme: "dark" });
     await expect(page.getByRole("button", { name: "Light" })).toBeVisible();
-    // The theme only changes colors.
+    // Recheck only the color rules, because the theme changes nothing else.
     await expectAccessible(page, ["color-contrast", "link-in-text-block"]);
     for (const width of [1260, 1024, 960, 768, 390, 320]) {
       await page.setViewportSize({ width, height: 844 });

@@ -42,7 +42,7 @@ func newPoller() *poller {
 	}
 }
 
-// adopt takes over a connection. Its epoll events carry the given number.
+// adopt takes over a connection. The given number identifies the connection in epoll events.
 func (w *poller) adopt(l *syncConn, number int) *polledConn {
 	conn, err := l.conn.(*net.TCPConn).SyscallConn()
 	if err != nil {

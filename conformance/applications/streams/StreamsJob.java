@@ -30,7 +30,7 @@ public final class StreamsJob {
             "default.key.serde", Serdes.StringSerde.class,
             "default.value.serde", Serdes.StringSerde.class,
             "replication.factor", 3,
-            // The cache would merge updates, but the check needs one output for each input.
+            // Disable the cache: it would merge updates, and the check needs one output for each input.
             "statestore.cache.max.bytes", 0,
             // Expire the members of a killed process quickly.
             "main.consumer.session.timeout.ms", 6000));

@@ -226,7 +226,7 @@ def set_config(request):
 
 
 def authenticate(_):
-    """Connects, and reports the first error. The other operations retry a failed login until they time out."""
+    """Connects and reports the first error, unlike the other operations, which retry until they time out."""
     errors = []
     client = Producer({**CONNECTION, "error_cb": errors.append})
     while not errors:

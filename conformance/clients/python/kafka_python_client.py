@@ -60,7 +60,7 @@ def produce(request):
     try:
         result = [future.get(40).offset for future in futures]
     except KafkaError as error:
-        # Some errors leave the producer unusable.
+        # Discard the producer, because some errors leave it unusable.
         producers.pop(producer_key(request)).close(0)
         raise ClientError(type(error).__name__) from error
     return {"offsets": result if request["acks"] != "0" else []}

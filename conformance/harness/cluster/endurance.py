@@ -143,7 +143,7 @@ class Endurance(Runner):
         return Load(self.options.clients, self.cluster, "all", self.dir, ChurnHistory(), PLAN)
 
     def compared_partitions(self):
-        """Each replica applies retention and compaction to the other topics at its own pace."""
+        """Skips the additional topics, because each replica applies retention and compaction at its own pace."""
         return {f"{topic}-{index}" for topic, count in TOPICS.items() for index in range(count)}
 
     def idle(self, seconds):

@@ -26,7 +26,7 @@ class Usage:
         status = dict(line.split(":", 1) for line in (process / "status").read_text().splitlines())
         sample = {
             "seconds": time.monotonic() - self.start_time,
-            # Pages of the binary and of mapped files belong to the page cache, and cannot leak.
+            # Count only anonymous memory. The binary and mapped files are in the page cache, and cannot leak.
             "memory_mib": int(status["RssAnon"].split()[0]) / 1024,
             "descriptors": len(os.listdir(process / "fd")),
             "disk_mib": self.disk_bytes() / MIB,

@@ -37,7 +37,7 @@ def image(runtime):
 
 
 def compose(runtime):
-    """Clients use the published ports. A stopped service has no DNS name."""
+    """Tests the Compose file. Clients use the published ports, and a stopped service has no DNS name."""
     config = run("docker-compose", "--file", DEPLOY_DIR / "compose" / "compose.yaml", "config", "--format", "json")
     services, nodes = json.loads(config)["services"], {}
     relays = {name: publish(runtime, service["ports"]) for name, service in services.items()}
@@ -74,7 +74,7 @@ def compose(runtime):
 
 
 def publish(runtime, ports):
-    """Returns a relay for each published port, by its port in the container."""
+    """Returns a relay for each published port, keyed by container port."""
     relays = {port["target"]: Relay(port["target"], int(port["published"])) for port in ports}
     for relay in relays.values():
         runtime.cleanup.callback(relay.close)
@@ -87,7 +87,7 @@ def systemd(runtime):
     program, *args = shlex.split(re.search("^ExecStart=(.*)", text, re.MULTILINE)[1])
     unit = runtime.dir / "ottla.service"
     unit.write_text(text.replace(program, f"{runtime.root}{program}"))
-    # A misspelled directive causes only a warning.
+    # Fail on warnings too, because a misspelled directive causes only a warning.
     warnings = run("systemd-analyze", "verify", unit)
     expect(not warnings, warnings)
     run("systemd-analyze", "security", "--offline=true", f"--threshold={MAX_EXPOSURE}", unit)

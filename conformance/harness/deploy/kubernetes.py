@@ -124,7 +124,7 @@ class Kubelet:
                 self.set_ready(name, self.pods[name].probe("readinessProbe")[0] == 200)
 
     def start(self, name, manifest):
-        # The API server deletes a pod without a grace period unless it is bound to a machine.
+        # Bind the pod to a machine, because the API server deletes unbound pods without a grace period.
         self.api.call("POST", f"{CORE}/pods/{name}/binding", {"metadata": {"name": name}, "target": {"name": "test"}})
         (spec,) = manifest["spec"]["containers"]
         volumes = {volume["name"]: self.create_volume(name, volume) for volume in manifest["spec"]["volumes"]}

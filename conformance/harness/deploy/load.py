@@ -31,7 +31,7 @@ class Client:
         sent, stopping = [], threading.Event()
 
         def feed():
-            # The exit status reports a producer that has failed.
+            # Ignore a broken pipe: if the producer has failed, its exit status shows that.
             with contextlib.suppress(BrokenPipeError), producer.stdin:
                 while not stopping.wait(0.005):
                     sent.append(str(len(sent)))

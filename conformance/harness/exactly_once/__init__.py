@@ -1,1 +1,1 @@
-"""Checks that transactional applications write each output exactly once, although processes are killed."""
+"""Checks that transactional applications write each output exactly once, even when processes are killed."""

@@ -82,7 +82,7 @@ class Runner(Driver):
         ongoing = []
 
         def try_kill():
-            # A suspended process cannot end the transaction between the listing and the kill.
+            # Suspend the application, so that it cannot end the transaction between the listing and the kill.
             self.application.signal(signal.SIGSTOP)
             ongoing.extend(transaction for transaction in self.transactions() if transaction.state == "Ongoing")
             if ongoing:

@@ -1,4 +1,4 @@
-"""The faults, and the alerts that each must cause. A fault is a context manager that repairs it on exit."""
+"""The faults, and the alerts that each must cause. Each is a context manager that undoes its fault on exit."""
 
 import contextlib
 import dataclasses

@@ -30,7 +30,7 @@ class MonitoredCluster(nodes.Cluster):
     def __init__(self, directory):
         super().__init__(directory, [], ["ottla"] * 3, IgnoringFileSizeSignal(), SETTINGS)
         self.dir, self.clients = directory, {}
-        # With the short timeouts, a busy machine could fence a healthy node and so cause an alert.
+        # Avoid the short timeouts: on a busy machine, a healthy node could be fenced and trigger an alert.
         self.uses_short_timeouts = False
         for node in self.nodes:
             node.http_port = free_port()
@@ -41,7 +41,7 @@ class MonitoredCluster(nodes.Cluster):
         for node in self.nodes:
             node.start()
         self.await_recovery()
-        # The flushes give the dashboard's flush latency some data.
+        # Set `flush.messages`, so that the dashboard's flush latency panel has data.
         self.ottla("topic", "create", TOPIC, "-p", 6, "-r", 3, "--set", "flush.messages=100")
         self.start_load()
 

@@ -50,7 +50,7 @@ class Commands:
         try:
             return {"ok": {"write": self.write, "read": self.read}[op](**message)}
         except subprocess.CalledProcessError as error:
-            # The commands explain the registry's response instead of printing its status.
+            # The commands do not print the HTTP status, so infer it from the exit code.
             is_conflict = error.returncode == self.EXIT_CHECK_FAILED
             return {"error": "status 409" if is_conflict else error.stderr.strip()}
         except (subprocess.TimeoutExpired, json.JSONDecodeError) as error:

@@ -10,7 +10,7 @@ FORMATS = ("avro", "protobuf", "json")
 
 
 def order(format_name, *, has_note=False, id_type="int", has_reference=False):
-    """Returns a version of the schema. Adding `note` is backward compatible, and the `id_type` "string" is not."""
+    """Returns a version of the schema. Adding `note` is backward compatible; changing `id_type` is not."""
     build = {"avro": avro_order, "protobuf": protobuf_order, "json": json_order}[format_name]
     return {"format": format_name.upper(), "references": [], **build(has_note, id_type, has_reference)}
 
@@ -55,7 +55,7 @@ def json_order(has_note, id_type, has_reference):
         "type": "object",
         "properties": properties,
         "required": ["id", "item"],
-        # Adding a property to an open object would be incompatible.
+        # Use a closed content model, because adding a property to an open one is an incompatible change.
         "additionalProperties": False,
     }
     return {

@@ -71,7 +71,7 @@ def truststore(pem_file, store_type):
     """Returns Kafka's properties for a truststore. A PKCS12 store holds the first certificate of `pem_file`."""
     path = pem_file if store_type == "PEM" else pem_file.with_suffix(".pkcs12")
     if not path.exists():
-        # Java trusts only entries with an attribute that openssl cannot write before version 3.2.
+        # Use keytool: Java trusts only entries with an attribute that openssl cannot write before version 3.2.
         options = ["-keystore", path, "-storetype", store_type, "-storepass", STORE_PASSWORD]
         run("keytool", "-importcert", "-noprompt", "-alias", "ca", "-file", pem_file, *options)
     return store_properties("truststore", store_type, path)

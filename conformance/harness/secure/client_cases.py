@@ -100,7 +100,7 @@ class Session(Driver):
 
 
 def log_in(session, client, way):
-    """Uses the user's own topic and group, is denied another topic, and cannot log in with wrong credentials."""
+    """Checks that the user can use its own topic and group but no other topic, and that wrong credentials fail."""
     (listener, mechanism), user = WAYS[way], user_of(client, way)
     login, wrong_login = session.create_logins(user, listener, mechanism)
     rejected, denied = clients.ERRORS[client]

@@ -87,7 +87,7 @@ class Rotation(SecureRunner):
         return self.finish()
 
     def start(self):
-        # The load clients read their truststore only once.
+        # Trust both CAs from the start, because the load clients read their truststore only once.
         self.authorities = [self.cluster.authority, certificates.Authority(self.dir, "second-ca")]
         self.cluster.client_trust.write_text("".join(authority.cert.read_text() for authority in self.authorities))
         super().start()

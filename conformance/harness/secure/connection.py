@@ -36,7 +36,7 @@ def array(items):
 
 
 def compact(data):
-    """Encodes a string or bytes of up to 126 bytes for a flexible version."""
+    """Encodes up to 126 bytes as a compact string or compact bytes."""
     return bytes([len(data) + 1]) + data
 
 

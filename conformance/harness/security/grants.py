@@ -1,4 +1,4 @@
-"""The users of the authorization matrix. Each is named after its ACLs, which are created once."""
+"""The users of the authorization matrix. Each user is named after its ACLs, which are created once."""
 
 RESOURCE_TYPES = {"topic": 2, "group": 3, "cluster": 4, "txn": 5}
 OPERATIONS = {

@@ -4,7 +4,7 @@ from .matrix import EXISTING_TOPICS, GROUPS, TOPICS, Row, named, only, topic_ent
 
 TRANSACTIONS = ("acl.open", "acl.absent", "hidden.open", "hidden.absent")
 STRANGER = {"groupId": "acl.group", "memberId": "stranger", "generationId": 1}
-PRODUCER = {"transactionalId": "acl.txn", "producerId": 1 << 40, "producerEpoch": 0}  # not the ID's producer
+PRODUCER = {"transactionalId": "acl.txn", "producerId": 1 << 40, "producerEpoch": 0}  # a wrong producer ID
 OFFSET = {"partitions": [{"partitionIndex": 0, "committedOffset": 1}]}
 JOIN = {
     "groupId": "acl.group",

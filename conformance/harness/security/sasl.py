@@ -29,7 +29,7 @@ class Exchange:
 
     def __init__(self, s, label, listener="SASL"):
         self.s, self.connection = s, s.wire.connect(listener)
-        self.response = {}  # to the last step
+        self.response = {}  # the response to the last step
         self.label, self.steps, self.index = label, [], len(s.trace)
         s.trace.append(f"{label}:")
 
@@ -163,7 +163,7 @@ def scram(s):
         "wrong nonce": {"edit": lambda message: message + "x"},
     }.items():
         Exchange(s, label).scram(1, **options).probe()
-    # A broker may fail these at either step, for example to hide which users exist.
+    # A broker may reject these logins at either SCRAM step, for example to hide which users exist.
     for label, options in {
         "unknown user": {"user": "absent"},
         "static PLAIN user": {"user": "alice"},

@@ -25,7 +25,7 @@ struct Endpoint<'a> {
     property_names: Vec<&'a str>,
 }
 
-/// Logs whether other machines can reach the nodes, and one warning per risk. `config` is that of any of the nodes.
+/// Logs whether other machines can reach the nodes, and one warning per risk. `config` may come from any node.
 pub(crate) fn log(nodes: &[&Addresses], config: &NodeConfig) {
     let is_remote = |address: &&SocketAddr| !address.ip().is_loopback();
     let mut reachable: Vec<Endpoint<'_>> = nodes.iter().flat_map(|node| endpoints(node, config)).collect();

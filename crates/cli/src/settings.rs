@@ -22,7 +22,7 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     }
     read_environment(&mut sources);
     for (position, setting) in (1..).zip(&args.settings) {
-        // The text may be a password that was separated from its key.
+        // Keep the text out of the error: it may be a password that was separated from its key.
         let malformed = || vec![format!("--set number {position} has no '='; expected KEY=VALUE")];
         let (key, value) = setting.split_once('=').ok_or_else(malformed)?;
         sources.put(key.trim(), value.trim(), Origin::Set);
@@ -142,7 +142,7 @@ pub(crate) fn cluster_configs(
             && index > 0
             && !first.registry.is_listener_explicit
         {
-            // The ports after the default belong to other programs: 8083 is Kafka Connect's.
+            // Pick a free port, because other programs use the ports after the default (Kafka Connect uses 8083).
             *port = 0;
         }
         Ok(config)

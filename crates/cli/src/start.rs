@@ -347,7 +347,8 @@ async fn start_node(args: &StartArgs, plan: &Plan, console: &Console) -> anyhow:
     let completed = join::complete_config(plan.sources.clone(), config).await?;
     let config = NodeConfig { requires_cluster_listeners: true, ..completed };
     if let Some(secure) = &plan.secure {
-        // The address that this node advertises depends on the route to the controllers, which are known only now.
+        // Check the certificate again: the advertised address depends on the route to the controllers, which have only
+        // just been discovered.
         secure.renew_certificate(&config).await?;
     }
     let node = RunningNode::start(config.clone(), console.routes()).await?;

@@ -16,8 +16,8 @@ impl Clock {
         *self = Self { now_us: now_us.max(self.now_us), deadline_us: None, requested_us: None };
     }
 
-    /// Discards what `request_step` scheduled during this step. The step has checked every deadline, so `deadline_us`
-    /// already covers those times.
+    /// Discards the times that `request_step` scheduled during this step. The step has checked every deadline, so
+    /// `deadline_us` already covers those times.
     pub(crate) const fn end_step(&mut self) {
         self.requested_us = None;
     }

@@ -140,7 +140,7 @@ impl Metadata {
             Some((id, Broker { id, address: Address::from_wire(broker.host, broker.port)?, rack: broker.rack }))
         });
         let brokers: BTreeMap<_, _> = brokers.collect();
-        // A broker that is still starting returns an empty broker list.
+        // Ignore a response with an empty broker list. It comes from a broker that is still starting.
         self.is_stale = brokers.is_empty();
         if self.is_stale {
             return false;

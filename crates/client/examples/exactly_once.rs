@@ -32,7 +32,8 @@ async fn main() -> Result<()> {
     loop {
         records.clear();
         consumer.recv_many(&mut records, RECORDS_PER_TRANSACTION).await?;
-        // If the membership has just ended, the partitions' next owner copies these records.
+        // If this consumer has just lost its group membership, skip the records. The partitions' next owner copies
+        // them.
         let Some(group) = consumer.group_metadata() else { continue };
         match copy(&records, &consumer, group, &producer).await {
             Ok(()) => println!("copied {} records", records.len()),
@@ -45,7 +46,8 @@ async fn main() -> Result<()> {
                     consumer.seek(&record.partition, SeekTo::Offset(record.offset))?;
                 }
             }
-            // A restart completes or aborts the transaction, and resumes from the committed offsets.
+            // Exit on any other error. After a restart, the application completes or aborts the transaction and resumes
+            // from the committed offsets.
             Err(error) => return Err(error),
         }
     }

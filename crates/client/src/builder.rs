@@ -61,8 +61,8 @@ impl<C: Settings> Builder<C> {
         Self { config, security: BTreeMap::new(), connector: None, error: None }
     }
 
-    /// Sets a value by its Kafka property name. An unknown name is an error. This includes `security.protocol`, `ssl.*`
-    /// and `sasl.*`, whose values and files are read when the client is created.
+    /// Sets a value by its Kafka property name. An unknown name is an error. `security.protocol`, `ssl.*` and `sasl.*`
+    /// are accepted too. Their values, and the files that they name, are read when the client is created.
     pub fn set(mut self, key: impl AsRef<str>, value: impl AsRef<str>) -> Self {
         let (key, value) = (key.as_ref(), value.as_ref());
         let result = if Connector::is_property(key) {

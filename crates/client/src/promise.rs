@@ -11,7 +11,7 @@ struct Shared<T> {
     wakers: Mutex<Vec<Waker>>,
 }
 
-/// The side that sets the value. Its owner must not drop it unset while a [`Waiter`] may exist.
+/// The side that sets the value. If a [`Waiter`] may exist, the owner must set the value before dropping the promise.
 #[derive(Debug)]
 pub(crate) struct Promise<T>(Arc<Shared<T>>);
 
@@ -39,7 +39,7 @@ impl<T> Promise<T> {
 #[derive(Debug)]
 pub(crate) struct Waiter<T> {
     shared: Arc<Shared<T>>,
-    /// The place of this waiter's waker, so that polling again does not search the list.
+    /// The index of this waiter's waker in the shared list, so that a later poll does not have to search for it.
     waker_index: Option<usize>,
 }
 

@@ -53,7 +53,8 @@ pub(crate) async fn run(args: BrokerArgs, cx: &Context) -> Result<()> {
     }
 }
 
-/// Fails if the brokers have replicas that `plan` does not cover. A script may remove the brokers after a success.
+/// Fails if the brokers have replicas that `plan` does not cover. Otherwise, a script that trusts the exit code could
+/// remove brokers that still host replicas.
 async fn check_no_new_replicas(cx: &Context, brokers: &[i32], plan: &Plan) -> Result<()> {
     let planned: BTreeSet<_> = plan.moves.iter().map(|it| (&it.topic, it.partition)).collect();
     let mut new = Vec::new();

@@ -21,7 +21,7 @@ pub struct ClientArgs {
     connection: ConnectionArgs,
 }
 
-/// The clients that the flags, the environment and the profile configure. It contains secrets.
+/// The client settings from the flags, the environment and the profile. They contain secrets.
 pub struct Clients {
     /// Builds admin clients.
     pub admin: AdminBuilder,

@@ -20,7 +20,7 @@ impl DryRun {
         self.dry_run
     }
 
-    /// Returns whether the command must stop here, and if so notes that nothing was changed.
+    /// Returns whether the command must stop because this is a dry run. If so, prints a note that nothing was changed.
     pub(crate) fn stops(self, cx: &Context) -> bool {
         if self.dry_run {
             cx.note("Dry run: nothing was changed.");
@@ -66,7 +66,8 @@ impl Confirm {
     }
 }
 
-/// Has its own JSON code, because it is the only error of its class that `--yes` resolves.
+/// Builds the error for a missing confirmation. It has its own JSON error code, because it is the only `Exit::Unsafe`
+/// error that `--yes` resolves.
 fn not_confirmed(message: &str) -> Error {
     Error::new(Exit::Unsafe, message).code("NOT_CONFIRMED")
 }

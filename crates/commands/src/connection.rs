@@ -89,7 +89,8 @@ impl ConnectionArgs {
     pub(crate) fn flags(&self, connection: &Connection) -> String {
         let profile = self.profile.as_ref().map(|name| shell_flag("profile", name));
         let file = self.config_file.as_ref().map(|path| shell_flag("config", &path.display().to_string()));
-        // An address would disable the current profile, and with it the credentials.
+        // Omit `-b` if the address came from a profile. Passing `-b` would disable the current profile, including its
+        // credentials.
         let is_from_profile = connection.origin.as_ref().is_some_and(|origin| origin.starts_with("profile "));
         let bootstrap = (!is_from_profile).then(|| format!("-b {}", shell_word(connection.bootstrap())));
         Vec::from_iter([profile, file, bootstrap].into_iter().flatten()).join(" ")
@@ -165,7 +166,7 @@ impl Connection {
             ClientKind::Producer => {
                 vec![("max.block.ms", timeout), ("delivery.timeout.ms", timeout), ("request.timeout.ms", timeout / 2)]
             }
-            // Keep the default `request.timeout.ms`, because a consumer's requests wait at the broker on purpose.
+            // Keep the default `request.timeout.ms`, because a consumer's requests include long polls.
             ClientKind::Consumer => vec![("default.api.timeout.ms", timeout)],
         };
         let timeouts = timeouts.into_iter().map(|(key, value)| (key.to_owned(), value.as_millis().max(1).to_string()));

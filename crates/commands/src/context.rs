@@ -145,7 +145,7 @@ impl Context {
 
     /// Like `print`, but fails on a closed pipe. Use it in commands that would otherwise never end.
     pub(crate) fn print_to_reader(&self, report: &Report) -> Result<()> {
-        // The bootstrap address names the cluster, because asking for the cluster id would cost another request.
+        // Identify the cluster by its bootstrap address, because fetching the cluster id would cost another request.
         let cluster = self.connection.get().and_then(|it| it.as_ref().ok()).map(Connection::bootstrap);
         let text = report.render(self.format(), cluster, jiff::Timestamp::now());
         self.progress.suspend(|| output::write(&text))?;
@@ -173,7 +173,7 @@ impl Context {
     /// Starts to show the progress of a task, in the mode that the user chose.
     pub(crate) fn progress(&self, label: impl Into<String>, total: Option<u64>) -> Progress {
         let OutputArgs { quiet, verbose, progress, no_progress, .. } = self.args.output;
-        // Log lines would break up a bar.
+        // Draw no progress bar with `--verbose`, because log lines would break it up.
         let can_draw_bar = stderr().is_terminal() && !verbose;
         let is_hidden = quiet || no_progress || (progress == ProgressMode::Auto && !can_draw_bar);
         Progress::start(if is_hidden { ProgressMode::None } else { progress }, &self.progress, label.into(), total)

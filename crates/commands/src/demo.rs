@@ -100,7 +100,7 @@ const GROUPS: [(&str, u32, &str); 2] = [("billing", 3, "1000"), ("analytics", 2,
 /// Creates the topic on a new cluster of `brokers` brokers, and runs the clients until the future is dropped.
 /// Signals `running` once every consumer has received a record, which means that the groups have formed.
 ///
-/// The clients use the security settings among `properties`, also for the registry, and ignore the other properties.
+/// Only the security settings in `properties` are used. They apply to both the brokers and the schema registry.
 ///
 /// # Errors
 /// The schema cannot be registered, or the topic cannot be created. Later errors are logged, and the failed client

@@ -23,7 +23,7 @@ use crate::units::format_duration;
 const DUPLICATE_INTERVAL: Duration = Duration::from_millis(300);
 /// If stopping takes longer than this, a note says how to exit at once.
 const NOTE_DELAY: Duration = Duration::from_secs(1);
-/// How long each of the last writes may delay the exit. Standard error may be blocked too.
+/// The timeout for each final write to standard error, so that a blocked write cannot prevent the exit.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A signal that asks the command to stop.
@@ -42,8 +42,8 @@ impl Signal {
         }
     }
 
-    /// Ends the process by this signal. After a normal exit, whatever its code, a shell would assume that the signal
-    /// was handled, and would continue its script or loop with the next command.
+    /// Terminates the process by re-raising this signal. After a normal exit, whatever its code, a shell would assume
+    /// that the signal was handled, and would continue its script or loop with the next command.
     pub(crate) fn end_process(self) -> ! {
         let kind = match self {
             Self::Interrupt => SignalKind::interrupt(),

@@ -28,7 +28,8 @@ impl ProducerArgs {
     }
 }
 
-/// Converts the error of a record, and adds what to try. `is_small` says whether the record may have shared its batch.
+/// Converts a record's delivery error and adds hints. `is_small` is true if the record is small enough to have shared a
+/// batch with other records.
 pub(crate) fn delivery_error(error: ottla_client::Error, is_small: bool) -> Error {
     const RAISE_TOPIC_LIMIT: &str = "raise the topic's max.message.bytes, or add --compression zstd";
     let cause = error.produce_error();

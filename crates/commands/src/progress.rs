@@ -104,7 +104,8 @@ async fn print_lines(bar: ProgressBar, line: fn(&ProgressBar) -> String, interva
     tokio::time::sleep(DELAY).await;
     loop {
         {
-            // The lock keeps this line from following the last line, which another thread prints.
+            // Hold the lock, so that this update cannot appear after the task's final line, which another thread
+            // prints.
             let _stderr = std::io::stderr().lock();
             let line = line(&bar);
             if bar.is_finished() {
@@ -116,8 +117,8 @@ async fn print_lines(bar: ProgressBar, line: fn(&ProgressBar) -> String, interva
     }
 }
 
-/// The last line of a task has no counts, because `Progress::update` skips most of them. The command's result has the
-/// exact totals.
+/// The last line of a task has no counts, because `Progress::update` skips most updates and its counts may be stale.
+/// The command's result has the exact totals.
 fn plain_line(bar: &ProgressBar) -> String {
     let (task, elapsed) = (bar.prefix(), format_duration(bar.elapsed()));
     if bar.is_finished() {

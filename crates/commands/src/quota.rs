@@ -292,7 +292,7 @@ fn positive(rate: f64) -> Result<f64, String> {
     if rate > 0.0 && rate.is_finite() { Ok(rate) } else { Err("expected a rate above 0".to_owned()) }
 }
 
-/// Keeps the spelling, because Apache Kafka compares the names of entities as text.
+/// Validates an IP address without normalizing it, because Apache Kafka compares entity names as text.
 fn parse_ip(text: &str) -> Result<String, String> {
     text.parse::<IpAddr>().map(|_| text.to_owned()).map_err(|_| "expected an IP address".to_owned())
 }

@@ -164,7 +164,7 @@ async fn find_hanging(admin: &Admin, partition: &TopicPartition, offset: i64) ->
     let found = open.items.iter().find(|it| it.first_offset == offset);
     match found.map(|it| (it, &it.status)) {
         Some((transaction, TransactionStatus::Hanging)) => Ok(transaction.clone()),
-        // A marker in only one partition would break the atomicity of a transaction that can still commit.
+        // Reject a transaction that can still commit. An abort marker in only one partition would break its atomicity.
         Some((_, TransactionStatus::Open(id))) => {
             Err(Error::new(Exit::Unsafe, format!("the transaction at offset {offset} of {partition} is not hanging"))
                 .why(format!("it belongs to \"{id}\", and may still commit"))

@@ -68,7 +68,7 @@ pub(crate) fn parse_time(text: &str) -> Result<i64, String> {
         let local = || TimeZone::system().to_timestamp(text.parse::<DateTime>().ok()?).ok();
         text.parse::<Timestamp>().ok().or_else(local).map(|time| time.as_millisecond())
     };
-    // In requests, negative timestamps have special meanings.
+    // Reject times before 1970, because negative timestamps are sentinel values in requests.
     timestamp_ms.filter(|timestamp_ms| *timestamp_ms >= 0).ok_or_else(|| {
         "expected a time since 1970, such as now, -2h, 2026-11-30, 2026-11-30T12:00Z or @1796040000000".to_owned()
     })
@@ -129,7 +129,7 @@ pub(crate) fn format_duration(duration: Duration) -> String {
 pub(crate) fn format_time(timestamp_ms: i64) -> String {
     match Timestamp::from_millisecond(timestamp_ms) {
         Ok(time) => time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
-        // Producers can set any timestamp.
+        // Print an out-of-range timestamp as a number. Producers can set any value.
         Err(_) => format!("@{timestamp_ms}"),
     }
 }

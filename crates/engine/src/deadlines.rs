@@ -1,4 +1,4 @@
-//! Timers that are often postponed: a table keyed by purpose, and a queue ordered by time.
+//! Timers that are cheap to postpone. They are stored in a table keyed by purpose and in a queue ordered by time.
 //!
 //! Every heartbeat postpones a deadline, and few deadlines ever expire. Postponing therefore updates only the table,
 //! and the timer is requeued when its old queue entry comes due.

@@ -38,7 +38,7 @@ pub struct CheckJob {
     pub records: Bytes,
     /// The validation rules, from the topic's configuration.
     pub rules: ValidationRules,
-    /// The topic's rules for schemas, if it has any. They apply once the batch has passed the other rules.
+    /// The topic's schema validation rules, if any. They are checked after the batch has passed `rules`.
     pub schema_rules: Option<Box<SchemaRules>>,
 }
 
@@ -57,7 +57,7 @@ pub struct Denial {
     pub resource_type: ResourceType,
     /// The resource's name, as the client sent it.
     pub resource_name: String,
-    /// The deciding rule.
+    /// The rule that caused the denial.
     pub reason: String,
 }
 

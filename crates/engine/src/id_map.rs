@@ -5,8 +5,8 @@ use core::hash::Hash;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-/// A map that is faster than a `BTreeMap`, but cannot be iterated: its order differs between platforms, which would
-/// make the engine nondeterministic.
+/// A map that is faster than a `BTreeMap`, but offers no iteration. Iteration order differs between platforms, which
+/// would make the engine nondeterministic.
 ///
 /// The hash function has a fixed seed, so the keys must be ids that this node assigns, not values from a client.
 #[derive(Debug)]

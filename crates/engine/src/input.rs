@@ -32,7 +32,7 @@ pub struct Origin {
     pub connection: ConnectionId,
     /// The name of the listener that accepted the connection.
     pub listener: Arc<str>,
-    /// The host and port that the client connected to, used as the default advertised address.
+    /// The host and port that the client connected to. Advertised if the listener has no advertised address.
     pub dialled: (Arc<str>, u16),
     /// The client's address. Used in logs and events, and as a group member's client host.
     pub peer: Arc<str>,
@@ -76,7 +76,7 @@ pub enum Input {
     Disk(DiskReport),
     /// The result of [`Effect::Call`](crate::Effect::Call). `None` if the peer is unreachable, the connection broke,
     /// the request timed out or the peer does not support the request. Even with `None`, the peer may have executed the
-    /// request. For a response, use [`Input::peer_response`].
+    /// request. To build this input from a response, use [`Input::peer_response`].
     PeerResponse(CallId, Option<VerifiedResponse>),
     /// The result of [`Effect::Call`](crate::Effect::Call) if the connection was refused. The request was not sent.
     ConnectionRefused(CallId),

@@ -23,11 +23,11 @@ impl VerifiedResponse {
 }
 
 impl Input {
-    /// Creates the [`Input::PeerResponse`] for a call's response. In a response to a replica fetcher, each partition
-    /// with a wrong checksum loses its records and gets the error `CORRUPT_MESSAGE`.
+    /// Creates the [`Input::PeerResponse`] for a call's response. In a response to a replica fetcher, if a batch has a
+    /// wrong checksum, all records of its partition are replaced with the error `CORRUPT_MESSAGE`.
     #[must_use]
     pub fn peer_response(call: CallId, mut body: Box<ResponseBody>) -> Self {
-        // The quorum verifies the batches of the metadata log when it decodes them.
+        // Skip responses for the metadata log. The quorum verifies those batches when it decodes them.
         if call.link != Link::Quorum
             && let ResponseBody::Fetch(response) = &mut *body
         {
@@ -40,7 +40,8 @@ impl Input {
     }
 }
 
-/// Stops at the first partial or malformed batch, because a replica appends nothing from there on.
+/// Returns whether any batch has a wrong checksum. The check stops at the first partial or malformed batch, because a
+/// replica appends neither that batch nor any later one.
 fn has_wrong_checksum(partition: &PartitionData) -> bool {
     let bytes = partition.records.as_ref().and_then(Records::in_memory);
     bytes.is_some_and(|bytes| batches(bytes).flatten().any(|batch| batch.check_crc().is_err()))

@@ -28,9 +28,9 @@ use crate::time::Mono;
 /// What a producer's request version implies about its transaction protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ClientProtocol {
-    /// The producer adds partitions itself, and does not know TRANSACTION_ABORTABLE.
+    /// The producer adds partitions itself, and does not support TRANSACTION_ABORTABLE.
     Original,
-    /// The producer adds partitions itself, and knows TRANSACTION_ABORTABLE.
+    /// The producer adds partitions itself, and supports TRANSACTION_ABORTABLE.
     Abortable,
     /// `transaction.version` 2: the leader adds the partition.
     ImplicitAdd,
@@ -120,8 +120,8 @@ impl Verifier {
         };
         for verification in self.calls.complete(call) {
             let verdicts = verification.verdicts(results.get(verification.transactional_id.as_str()).copied());
-            // An Apache Kafka coordinator rejects a producer's next transaction until the markers of the previous
-            // transaction are written.
+            // Retry on CONCURRENT_TRANSACTIONS. An Apache Kafka coordinator returns that error until the markers of the
+            // producer's previous transaction are written.
             let is_early = verdicts.contains(&Err(VerificationError::Unavailable(ErrorCode::ConcurrentTransactions)));
             let may_wait = cx.now.mono < verification.started_at.plus_ms(cx.config.transactions.concurrent_wait_ms);
             if is_early && may_wait && verification.protocol == ClientProtocol::ImplicitAdd {
@@ -168,8 +168,8 @@ impl Verification {
     fn verdict(&self, code: ErrorCode) -> Result<(), VerificationError> {
         Err(match code {
             ErrorCode::None => return Ok(()),
-            // A producer can recover from INVALID_PRODUCER_EPOCH by aborting. If it really is fenced, the coordinator
-            // rejects the abort with PRODUCER_FENCED.
+            // Return INVALID_PRODUCER_EPOCH instead, from which the producer can recover by aborting. If the producer
+            // really is fenced, the coordinator rejects the abort with PRODUCER_FENCED.
             ErrorCode::ProducerFenced => VerificationError::Rejected(ErrorCode::InvalidProducerEpoch),
             ErrorCode::TransactionAbortable if self.protocol == ClientProtocol::Original => {
                 VerificationError::Rejected(ErrorCode::InvalidTxnState)
@@ -179,7 +179,7 @@ impl Verification {
             | ErrorCode::CoordinatorNotAvailable
             | ErrorCode::NotCoordinator
             | ErrorCode::NetworkException
-            // The topic may be so new that the coordinator's metadata does not have it yet.
+            // These errors are retriable: the topic may be so new that the coordinator's metadata does not have it yet.
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::OperationNotAttempted => VerificationError::Unavailable(code),
             code => VerificationError::Rejected(code),
@@ -200,8 +200,8 @@ impl CallItem for Verification {
         coordinator_log(image, TRANSACTION_TOPIC, &self.transactional_id)
     }
 
-    /// A response identifies transactions by transactional id, so a request has each id at most once. Further
-    /// verifications for the same id stay queued.
+    /// Takes at most one verification per transactional id, because the response identifies results only by that id.
+    /// Further verifications for the same id stay queued.
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
         let (mut batch, mut ids, mut partitions) = (Vec::new(), BTreeSet::new(), 0);
         for verification in core::mem::take(queue) {

@@ -15,9 +15,10 @@ const MIN_PERIOD_MS: i64 = 4_000;
 /// The period for which commits are kept. The last commit before this period is kept too, so that the commits span the
 /// whole period.
 const MAX_PERIOD_MS: i64 = 60_000;
-/// The least time between the commits that are kept, so that frequent measurements do not take more memory.
+/// The minimum time between retained commits. It bounds memory use when measurements are frequent.
 const SPACING_MS: i64 = 9_000;
-/// Growth that is too slow to show within [`MAX_PERIOD_MS`] is measured over one to two of these periods.
+/// Growth that is too slow to show within [`MAX_PERIOD_MS`] is measured against a baseline commit, which is between one
+/// and two of these periods old.
 const BASELINE_PERIOD_MS: i64 = 600_000;
 
 /// How far a group and the producers advanced between two of the group's commits.
@@ -38,7 +39,7 @@ pub(super) struct Commits {
     last: Option<(Option<Offset>, Offset)>,
     latest: Option<Commit>,
     commits: VecDeque<Commit>,
-    /// The baseline for slow growth, and its successor.
+    /// The baseline commit for detecting slow lag growth, and the commit that will replace it.
     baselines: Option<[Commit; 2]>,
 }
 

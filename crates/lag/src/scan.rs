@@ -1,4 +1,4 @@
-//! Follows a log from a group's position to the first batch that a consumer would receive.
+//! Scans a log from a group's position to the first batch that a consumer would receive.
 
 use alloc::vec::Vec;
 
@@ -12,7 +12,8 @@ use ottla_protocol::records::{Records, batches};
 pub struct Scan {
     /// Where the group resumes.
     pub position: (LogId, Offset),
-    /// The offsets from the position up to this one hold only markers and aborted records.
+    /// The offset that the scan has reached. Between `position` and this offset, there are only markers and aborted
+    /// records.
     pub offset: Offset,
     /// Whether the batch at `offset` was read, and has records to consume.
     pub has_found_records: bool,
@@ -33,7 +34,7 @@ impl Scan {
         self.position.0
     }
 
-    /// Advances through the complete batches of the response to a fetch at `self.offset`.
+    /// Advances through the complete batches in `data`, which must have been fetched from `self.offset`.
     #[must_use]
     pub fn advance(mut self, data: &PartitionData) -> Self {
         // The response lists only aborted transactions that end at or after the fetch offset. So once the scan reaches

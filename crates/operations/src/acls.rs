@@ -21,7 +21,7 @@ pub async fn list(admin: &Admin, principal: Option<&Principal>) -> Result<Vec<Ac
     Ok(acls)
 }
 
-/// Returns the `ottla acl` command with `verb` for exactly this ACL, or `None` if no flag names its type of resource.
+/// Returns the `ottla acl <verb>` command for exactly this ACL, or `None` if the CLI has no flag for its resource type.
 pub fn command(verb: &str, acl: &Acl) -> Option<String> {
     let resource = match acl.resource_type {
         ResourceType::Cluster => "--cluster".to_owned(),
@@ -69,7 +69,7 @@ pub const fn pattern_filter(pattern_type: PatternType) -> PatternFilter {
 /// Validates the host of a new ACL.
 ///
 /// # Errors
-/// Describes the expected input if no client could match it.
+/// Fails if no client address could match `text`. The message describes the expected input.
 pub fn parse_host(text: &str) -> Result<String, String> {
     if HostPattern::parse(text) == HostPattern::Unmatchable {
         return Err("expected an IP address, a CIDR range or '*'; brokers do not resolve host names".to_owned());

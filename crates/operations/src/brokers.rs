@@ -107,7 +107,7 @@ fn summarize(
                 broker.offline_log_dirs = dirs.iter().filter(|it| !it.is_online).map(|it| it.path.clone()).collect();
                 BrokerState::Up
             }
-            // A broker that rejects the request has responded.
+            // A rejection is still a response, so the broker is up.
             Some(Err(ottla_client::Error::Broker { .. })) => BrokerState::Up,
             Some(Err(_)) => BrokerState::Unreachable,
             // The broker has left the cluster since the metadata was read.

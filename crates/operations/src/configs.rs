@@ -1,4 +1,4 @@
-//! Config values and their documentation, as people write and read them.
+//! Parses human-readable config values, and converts config documentation to plain text.
 
 use crate::units::{parse_bytes, parse_duration};
 

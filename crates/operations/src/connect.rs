@@ -17,8 +17,9 @@ use crate::failure::Failure;
 use crate::registry::http::{Response, exchange};
 use crate::registry::{Url, escape};
 
-/// A worker, which responds for its whole Connect cluster. It is parsed from a URL that may contain credentials, which
-/// `Display` and `Debug` omit. An `https:` worker is verified with the system's root certificates.
+/// A Connect worker. Any worker can serve requests for its whole cluster. This type is parsed from a URL that may
+/// contain credentials, which `Display` and `Debug` omit. An `https:` worker is verified with the system's root
+/// certificates.
 #[derive(Debug, Clone)]
 pub struct Worker {
     url: Url,
@@ -110,7 +111,7 @@ impl Worker {
     /// # Errors
     /// Like [`Self::connectors`], and if the connector or the task does not exist.
     pub async fn control(&self, name: &str, action: Action, timeout: Duration) -> Result<(), Error> {
-        // These names would address another resource.
+        // Reject names that would make the URL path point to another resource.
         if matches!(name, "" | "." | "..") {
             return Err(self.error(Failure::Invalid, format!("cannot address a connector named \"{name}\"")));
         }

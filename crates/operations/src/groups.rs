@@ -46,7 +46,7 @@ pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
     });
     let mut items: Vec<_> = items.collect();
     items.sort_by(|a, b| a.group.cmp(&b.group));
-    // A former coordinator may still list a group.
+    // Remove duplicates: a group's former coordinator may still list it.
     items.dedup_by(|a, b| a.group == b.group);
     Ok(Listing { items, warnings })
 }

@@ -52,7 +52,7 @@ struct Snapshot {
 }
 
 /// Runs all checks. If the cluster does not support or permit a request that a check needs, that check is omitted or
-/// incomplete. A warning gives the reason, except for unsupported quorum, reassignment and config requests.
+/// incomplete. A warning gives the reason, unless the reason is an unsupported quorum, reassignment or config request.
 ///
 /// # Errors
 /// Fails if no broker returns the metadata.
@@ -158,7 +158,7 @@ impl Snapshot {
         let offline = matching(&|_, it| it.leader.is_none());
         let under_replicated = matching(&|name, it| it.leader.is_some() && it.isr.len() < replication_factor(name, it));
         let under_min_isr = matching(&|name, it| {
-            // Brokers never require more replicas than a partition has.
+            // Cap `min.insync.replicas` at the replication factor, as brokers do.
             let min_isr = self.min_isr.get(&*name.topic).map_or(0, |min| replication_factor(name, it).min(*min));
             it.leader.is_some() && it.isr.len() < min_isr
         });

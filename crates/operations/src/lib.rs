@@ -78,7 +78,7 @@ pub fn now_ms() -> i64 {
     SystemTime::UNIX_EPOCH.elapsed().map_or(0, |elapsed| elapsed.as_millis().try_into().unwrap_or(i64::MAX))
 }
 
-/// Returns the time since `timestamp`, or 0 if it comes from a clock that is ahead.
+/// Returns the time since `timestamp`, or 0 if `timestamp` is in the future because of clock skew.
 fn age_ms(timestamp: Timestamp) -> u64 {
     now_ms().saturating_sub(timestamp.get()).try_into().unwrap_or(0)
 }

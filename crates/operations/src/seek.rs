@@ -74,7 +74,7 @@ pub enum PositionError {
     /// A seek by a number of records needs a committed offset to start from.
     #[error("the group has no committed offset for {0} to count from")]
     NoCommittedOffset(TopicPartition),
-    /// A trim beyond the end is probably a mistake, and would delete everything.
+    /// The trim position is beyond the end of the log. This is probably a mistake, and would delete every record.
     #[error("offset {offset} is beyond the end of {partition}, which is {end}")]
     BeyondEnd {
         /// The partition.

@@ -6,8 +6,8 @@ pub fn shell_word(word: &str) -> String {
     if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }
 
-/// Writes an option of a suggested command. A value that starts with a hyphen is attached, so that it is not mistaken
-/// for another option.
+/// Formats an option of a suggested command. A value that starts with a hyphen is written as `--name=value`, so that it
+/// is not mistaken for another option.
 pub fn shell_flag(name: &str, value: &str) -> String {
     format!("--{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, shell_word(value))
 }

@@ -9,7 +9,7 @@ use ottla_client::{Admin, IsolationLevel, Result, TopicPartition};
 
 use crate::{DETAIL_TIMEOUT, Listing, topics};
 
-/// The ends and sizes of all logs at one time, except for those of internal topics.
+/// A snapshot of the end offsets and sizes of all logs, excluding internal topics.
 #[derive(Debug)]
 pub struct Reading {
     offsets: Counters,
@@ -26,7 +26,7 @@ struct Counters {
 }
 
 impl Reading {
-    /// Reads the high watermarks and, if `with_sizes`, the sizes, which need DESCRIBE on the cluster.
+    /// Reads the high watermarks, and also the log sizes if `with_sizes` is set. Sizes require DESCRIBE on the cluster.
     ///
     /// # Errors
     /// Fails if no broker returns the metadata.

@@ -8,7 +8,7 @@ use crate::error::{ApiResult, Code};
 use crate::request::{Operation, SubjectOperation};
 use crate::subject::SubjectName;
 
-/// Something that a client may be allowed to do, with the subjects of the named topic.
+/// An action that a client may be allowed to perform on the subjects of the named topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Permission<'a> {
     /// Read, look up, test against or reference their schemas.
@@ -27,10 +27,11 @@ pub enum Permission<'a> {
 
 /// The permissions of one client.
 pub trait Access {
-    /// Returns whether the client has [`Permission::Read`]. This filters results, so `false` is not worth logging.
+    /// Returns whether the client has [`Permission::Read`]. It is used only to filter results, so a denial need not be
+    /// logged.
     fn can_see(&self, topic: &str) -> bool;
 
-    /// Returns whether the client has a permission without which its request fails.
+    /// Returns whether the client has a permission that its request requires.
     fn check(&self, permission: Permission<'_>) -> bool;
 }
 
@@ -39,20 +40,21 @@ pub trait Access {
 pub(crate) struct Guard<'a>(pub(crate) Option<&'a dyn Access>);
 
 impl Guard<'_> {
-    /// Checks an operation other than one on a subject's schemas, which [`Self::check_subject`] covers.
+    /// Authorizes an operation. Operations on a subject's schemas are authorized by [`Self::check_subject`] instead.
     pub(crate) fn check(self, operation: &Operation) -> ApiResult<()> {
         match operation {
-            // The handlers of these filter their results.
+            // These operations need no permission, because their handlers return only what the client may see.
             Operation::ListSubjects | Operation::ListSchemas | Operation::ListContexts | Operation::Schema(..) => {
                 Ok(())
             }
             Operation::Constant(_) | Operation::Subject(..) => Ok(()),
-            // Every subject inherits these settings, so they are no secret.
+            // Any client may read a context's settings, because every subject inherits them.
             Operation::GetConfig(scope) | Operation::GetMode(scope) if scope.is_context() => Ok(()),
             Operation::GetConfig(scope) | Operation::GetMode(scope) => {
                 self.require(Permission::ReadSettings(topic_of(&scope.name)))
             }
-            // An import chooses ids, which all subjects of the context share.
+            // IMPORT mode needs `Administer`, because it lets the client choose ids, which all subjects of the context
+            // share.
             Operation::SetMode(_, Mode::Import) | Operation::DeleteContext(_) => self.require(Permission::Administer),
             Operation::UpdateConfig(scope, _)
             | Operation::DeleteConfig(scope)
@@ -90,7 +92,7 @@ impl Guard<'_> {
             }
         };
         permissions.into_iter().try_for_each(|permission| self.require(permission))?;
-        // A response can inline the referenced schemas, or describe them in an error.
+        // Require read access to the references too. A response can inline them, or describe them in an error.
         let mut references = submission.iter().flat_map(|submission| &submission.content.references);
         references.try_for_each(|reference| self.check_read(&reference.target(&target.context).0))
     }

@@ -49,7 +49,7 @@ pub(crate) fn handle(state: &State, operation: &Operation, query: &Query, guard:
             let call = Call::new(state, subject, query, guard);
             guard.check_subject(&SubjectName::parse(subject, query.context()), &call.subject, operation)?;
             let result = handle_subject(&call, operation);
-            // A handler that could not parse everything may have missed a version, so its result does not count.
+            // Discard the result if the handler exhausted its parsing allowance, because it may have missed a version.
             call.allowance.check().map_err(ApiError::invalid_schema)?;
             result?
         }
@@ -151,7 +151,7 @@ fn invalid_subject(subject: &SubjectName) -> ApiError {
     ApiError::invalid_value(Code::InvalidSubject, "subject", &subject.to_string(), expected)
 }
 
-/// Names a scope at the start of a sentence.
+/// Describes a scope, capitalized for use at the start of an error message.
 fn describe(scope: &SubjectName) -> String {
     if scope.is_context() { format!("Context '{}'", scope.context) } else { format!("Subject '{scope}'") }
 }

@@ -1,4 +1,4 @@
-//! Collects the records of one write, and adds those that keep the log safe to compact.
+//! Collects the records of one write, plus any extra records needed to keep the log safe to compact.
 
 use std::collections::BTreeSet;
 
@@ -89,8 +89,8 @@ impl<'a> Batch<'a> {
             )));
         };
         // Another registry may have left two problems to repair: the highest id is unrecorded, or a removed key still
-        // has a value under a different serialization. The repairs come first, so that they cannot undo this write.
-        // Those that do not fit wait for the next write.
+        // has a value under a different serialization. Put the repair records first, so that they cannot undo this
+        // write. Repairs that do not fit in the batch wait for the next write.
         let unrecorded = state.unrecorded_max_ids().iter().map(String::as_str);
         let markers = unrecorded.filter(|context| !needs_marker.contains(*context)).map(marker);
         for repair in markers.chain(state.orphans().iter().flat_map(|key| tombstones(state, key))) {

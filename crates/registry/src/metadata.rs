@@ -26,7 +26,7 @@ pub(crate) struct Metadata {
 }
 
 impl Metadata {
-    /// Merges layers, of which later ones take precedence. Returns `None` if the result is empty.
+    /// Merges layers of metadata. Later layers take precedence. Returns `None` if the result is empty.
     pub(crate) fn merge<'a>(layers: impl IntoIterator<Item = Option<&'a Self>>) -> Option<Self> {
         let mut merged = Self::default();
         for layer in layers.into_iter().flatten() {

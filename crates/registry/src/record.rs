@@ -60,14 +60,15 @@ impl Change {
 #[derive(Debug)]
 pub(crate) struct Update {
     pub(crate) key: Key,
-    /// The bytes of the key.
+    /// The serialized key. The same key can have several serializations ("spellings"), for example with another field
+    /// order.
     pub(crate) spelling: Vec<u8>,
     /// The variant that corresponds to the key, or `None` for a tombstone.
     pub(crate) value: Option<Value>,
     pub(crate) timestamp_ms: i64,
 }
 
-/// The meaning of a record's key.
+/// A decoded record key.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Key {
     /// A version of a subject.
@@ -83,7 +84,7 @@ pub(crate) enum Key {
     MaxId(String),
 }
 
-/// The meaning of a record's value.
+/// A decoded record value.
 #[derive(Debug)]
 pub(crate) enum Value {
     Schema {

@@ -70,7 +70,7 @@ impl Request {
         Some(Response { content_type: self.content_type, ..response })
     }
 
-    /// Decides on the request, given the state at the end of the log. May parse and compare schemas.
+    /// Handles the request. `state` must be caught up with the end of the log. May parse and compare schemas.
     #[must_use]
     pub fn handle(&self, state: &State) -> Decision {
         self.handle_as(state, None)

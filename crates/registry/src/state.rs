@@ -1,7 +1,8 @@
 //! The registry's state, and the queries on it.
 //!
 //! The state depends only on the last record of each key and on the order of those records, so compaction cannot change
-//! it. The exceptions are the highest id and keys with several spellings, which [`crate::batch`] keeps safe.
+//! it. There are two exceptions: the highest schema id, and keys that were serialized in several ways ("spellings").
+//! [`crate::batch`] writes extra records to make both safe to compact.
 
 mod allowance;
 mod apply;
@@ -32,7 +33,7 @@ pub struct State {
     clears: BTreeMap<SubjectName, u64>,
     /// For each subject and version, the versions that reference it, by sequence number. The target need not exist.
     referrers: BTreeMap<(SubjectName, i32), BTreeMap<u64, Arc<Version>>>,
-    /// For each key, the byte strings under which the compacted log still has a value.
+    /// For each key, the serializations ("spellings") that still have a value in the compacted log.
     spellings: BTreeMap<Key, Vec<Vec<u8>>>,
     /// The keys that a tombstone removed, but which still have a value under another spelling.
     orphans: BTreeSet<Key>,
@@ -55,7 +56,7 @@ pub struct Counts {
 impl State {
     /// Returns whether a live or soft-deleted version of `subject`, in the default context, has this schema.
     ///
-    /// An alias is followed. If it leads to another context, whose ids mean other schemas, nothing is registered.
+    /// Follows the subject's alias. Returns false if the alias points to another context, because ids are per context.
     #[must_use]
     pub fn is_registered(&self, key: SchemaKey, subject: &str) -> bool {
         let named = SubjectName { context: DEFAULT_CONTEXT.to_owned(), name: subject.to_owned() };
@@ -81,7 +82,7 @@ impl State {
         self.contexts.get(name)
     }
 
-    /// Returns all contexts in order, including those of which only the highest id remains.
+    /// Returns all contexts in order, including empty contexts that retain only their highest id.
     pub(crate) fn contexts(&self) -> impl Iterator<Item = (&str, &Context)> {
         self.contexts.iter().map(|(name, context)| (name.as_str(), context))
     }
@@ -133,7 +134,7 @@ impl State {
         self.own_config(subject)?.alias.as_deref().filter(|alias| !alias.is_empty() && !subject.is_context())
     }
 
-    /// Returns the config that applies to a scope. The first one found applies as a whole.
+    /// Returns the config that applies to a scope. The narrowest scope that has a config wins; configs are not merged.
     pub(crate) fn config(&self, scope: &SubjectName) -> &Config {
         static DEFAULT: LazyLock<Config> = LazyLock::new(Config::default);
         enclosing_scopes(scope).iter().find_map(|scope| self.configs.get(scope)).unwrap_or(&DEFAULT)

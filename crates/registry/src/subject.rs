@@ -54,7 +54,7 @@ impl SubjectName {
 
 impl fmt::Display for SubjectName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // A name that looks qualified needs its real context, or it would be parsed as a different subject.
+        // Omit the default context, unless the name itself looks qualified and would be parsed as a different subject.
         if self.context == DEFAULT_CONTEXT && split_context(&self.name).is_none() {
             f.write_str(&self.name)
         } else {

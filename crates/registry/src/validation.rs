@@ -67,7 +67,8 @@ pub fn validate<'a>(
         count += 1;
     }
     errors.into_result(count).map_err(|error| {
-        // Several clients show only the partition's message, so it repeats the first record's.
+        // Append the first record's error to the partition-level message, because several clients show only that
+        // message.
         let message = error.message.zip(first_error).map(|(summary, first)| format!("{summary}; {first}"));
         Rejection { error: ValidationError { message, ..error }, has_unknown_schema }
     })
@@ -97,7 +98,7 @@ impl Part {
     }
 }
 
-/// What is wrong with a key or a value. The text follows "the key" or "the value".
+/// What is wrong with a key or a value. Each message completes a sentence that starts with "the key" or "the value".
 #[derive(Debug, thiserror::Error)]
 enum Failure {
     #[error("has no schema id; produce it with a schema registry serializer")]

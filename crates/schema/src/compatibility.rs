@@ -1,4 +1,4 @@
-//! The terms in which all formats compare two schemas.
+//! The types that the compatibility checks of all schema formats share.
 
 use std::fmt;
 

@@ -148,7 +148,7 @@ async fn query_any_listener(connectors: &Connectors, node: &Endpoint, limit: Dur
     let is_plaintext = [brokers, controllers].iter().all(|it| it.protocol() == SecurityProtocol::Plaintext);
     let is_down = matches!(&first, QueryError::Peer(PeerError::Unreachable(error))
         if matches!(error.failure, ConnectionFailure::Resolve | ConnectionFailure::Connect));
-    // An impostor must not get a second attempt without TLS, which could even reveal a password.
+    // Do not retry without TLS after a rejection. The peer may be an impostor, and the retry could reveal a password.
     let is_rejected = matches!(&first, QueryError::Peer(error) if error.is_rejection());
     let is_downgrade = is_rejected && brokers.tls().is_some() && controllers.tls().is_none();
     if is_plaintext || is_down || is_downgrade {

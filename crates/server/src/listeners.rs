@@ -77,7 +77,8 @@ pub(crate) async fn bind(config: &mut NodeConfig) -> Result<Bound, ListenError> 
 /// client connected to. In a cluster, all nodes must report the same address for a given broker, and that address must
 /// be reachable from other machines.
 async fn advertise(config: &mut NodeConfig) {
-    // The other voters know this node by its entry in a static quorum, and its certificate names that host.
+    // In a static quorum, advertise the host from this node's voter entry. The other voters connect to that host, and
+    // the node's certificate names it.
     let voters = &config.quorum.voters;
     if let Some((_, own)) = voters.iter().find(|(id, _)| *id == config.node_id).filter(|_| voters.len() > 1) {
         let listeners = config.listeners.iter_mut().filter(|it| it.is_controller && it.is_wildcard());

@@ -362,7 +362,7 @@ async fn cluster_to_join(config: &NodeConfig, connectors: &Connectors) -> Result
     if controllers.is_empty() {
         return Ok(String::new());
     }
-    // These endpoints are known to be controller listeners.
+    // Use only the controller connector, because these endpoints are known to be controller listeners.
     let connectors = Connectors { brokers: connectors.controllers.clone(), ..connectors.clone() };
     Ok(find_cluster(&connectors, &controllers, NO_CONTROLLER_ADVICE).await?.id)
 }

@@ -26,7 +26,7 @@ pub async fn own_names(config: &NodeConfig) -> BTreeSet<String> {
     let mut bound: BTreeSet<String> = config.listeners.iter().map(|it| &it.host).chain(http).cloned().collect();
     bound.retain(|host| !host.is_empty() && !host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()));
     for host in bound {
-        // The ready file and the banner show the bound addresses rather than the name.
+        // Include the host's IP addresses too, because the ready file and the banner show those instead of its name.
         let addresses = tokio::net::lookup_host((host.as_str(), 0)).await.into_iter().flatten();
         names.extend(addresses.map(|address| address.ip().to_string()));
         names.insert(host);

@@ -25,7 +25,7 @@ pub(crate) fn cpu_time() -> Duration {
 /// Returns the number of open file descriptors of this process, or `None` if they cannot be listed.
 pub(crate) fn open_descriptors() -> Option<usize> {
     let path = if cfg!(target_os = "linux") { "/proc/self/fd" } else { "/dev/fd" };
-    // The listing includes the descriptor that reads it.
+    // Subtract the descriptor that is used to read the directory.
     std::fs::read_dir(path).ok()?.count().checked_sub(1)
 }
 

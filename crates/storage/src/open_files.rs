@@ -1,6 +1,6 @@
 //! Limits on the segment and index files that a node keeps open, independent of the number of partitions and segments.
 //!
-//! A file can be open for four reasons, and the number of files is bounded for each of them:
+//! A file can be open for four reasons, each with its own limit:
 //!
 //! - It was used recently ([`FileLimits::cached`]). At the limit, the file that was opened first is closed, and is
 //!   reopened on demand.

@@ -1,4 +1,4 @@
-//! Checks on single X.509 certificates.
+//! Validation of individual X.509 certificates.
 
 use rustls::pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;
@@ -12,7 +12,7 @@ pub(crate) fn parse(der: &[u8]) -> Result<X509Certificate<'_>, String> {
     }
 }
 
-/// Rejects the versions that `rustls` accepts only for a trust anchor.
+/// Rejects X.509 versions other than v3, because `rustls` accepts them only as trust anchors.
 pub(crate) fn check_version(certificate: &X509Certificate<'_>) -> Result<(), String> {
     if certificate.version() == X509Version::V3 {
         return Ok(());
@@ -25,7 +25,7 @@ pub(crate) fn check_version(certificate: &X509Certificate<'_>) -> Result<(), Str
     ))
 }
 
-/// Checks the chain that this side presents. Returns its earliest expiry, in seconds since the Unix epoch.
+/// Checks the chain that is presented to peers. Returns its earliest expiry, in seconds since the Unix epoch.
 pub(crate) fn check_own_chain(chain: &[CertificateDer<'_>]) -> Result<i64, String> {
     let now = ASN1Time::now();
     let mut expires_at_seconds = i64::MAX;

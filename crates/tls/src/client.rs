@@ -34,10 +34,11 @@ impl ClientTls {
         self.0.current()
     }
 
-    /// Reads the key store and the trust store again, which blocks. Returns whether they changed and now apply.
+    /// Reloads the key store and the trust store, using blocking I/O. Returns whether a new configuration took effect.
     ///
     /// # Errors
-    /// As [`Self::from_properties`], on every call until the files are fixed. The previous configuration stays in use.
+    /// Same as [`Self::from_properties`]. Every call fails until the files are fixed, and the previous configuration
+    /// stays in use.
     pub fn reload(&self) -> Result<bool, TlsError> {
         self.0.reload()
     }
@@ -70,13 +71,13 @@ fn load(properties: &Properties, stores: &Stores) -> Result<Arc<ClientConfig>, T
         Some(identity) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity.key))),
         None => builder.with_no_client_auth(),
     };
-    // Kafka connections last long, so resumption would save little, and it would skip the verification.
+    // Disable session resumption. It skips certificate verification, and saves little on long-lived Kafka connections.
     config.resumption = Resumption::disabled();
     Ok(Arc::new(config))
 }
 
 fn checks_host_name(properties: &Properties) -> Result<bool, TlsError> {
-    // Unlike in other properties, an empty value has a meaning here.
+    // For this property, an empty value does not mean "unset": it disables hostname verification.
     match properties.get(ENDPOINT_IDENTIFICATION).map(|value| value.trim().to_ascii_lowercase()).as_deref() {
         None | Some("https") => Ok(true),
         Some("" | "none") => Ok(false),

@@ -13,7 +13,7 @@ use x509_parser::time::ASN1Time;
 use crate::settings::KEYSTORE_LOCATION;
 use crate::{TlsError, certificate, pem};
 
-/// How long before its creation an authority is valid, for machines whose clocks are behind.
+/// How far a CA certificate is backdated, so that machines whose clocks are behind accept it.
 const AUTHORITY_BACKDATING: Duration = Duration::from_secs(24 * 60 * 60);
 const AUTHORITY_LIFETIME: Duration = Duration::from_secs(20 * 365 * 24 * 60 * 60);
 
@@ -26,7 +26,7 @@ pub struct Authority {
 /// A certificate with its private key.
 #[derive(Clone)]
 pub struct Issued {
-    /// The certificate, without that of the authority.
+    /// The leaf certificate, without the CA certificate.
     pub certificate_pem: String,
     /// The key, as unencrypted PKCS#8.
     pub key_pem: String,
@@ -50,7 +50,7 @@ impl Authority {
     /// Restores an authority from its [certificate](Self::certificate_pem) and its [key](Self::key_pem).
     ///
     /// # Errors
-    /// If either is malformed, or they do not belong together.
+    /// If the certificate or the key is malformed, or they do not match.
     pub fn from_pem(certificate_pem: &str, key_pem: &str) -> Result<Self, TlsError> {
         let key = KeyPair::try_from(&pem::private_key(key_pem, None).map_err(failure)?).map_err(failure)?;
         let der = pem::certificates(certificate_pem).map_err(failure)?.swap_remove(0);

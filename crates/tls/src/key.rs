@@ -30,8 +30,8 @@ pub(crate) fn certify(
     }
 }
 
-/// Adds the public key of `leaf` to an elliptic curve key (RFC 5915). Java omits it, but `ring` requires it, and checks
-/// that the two belong together.
+/// Adds the public key of `leaf` to an elliptic curve private key (RFC 5915). Java omits the public key, but `ring`
+/// requires it and checks that it matches the private key.
 fn with_public_key(key: &PrivateKeyDer<'_>, leaf: &[u8]) -> Option<PrivateKeyDer<'static>> {
     const VERSION_1: &[u8] = b"\x02\x01\x01";
     let sec1 = PrivateKeyInfoRef::try_from(key.secret_der()).map_or(key.secret_der(), |key| key.private_key.as_bytes());

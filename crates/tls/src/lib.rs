@@ -35,9 +35,9 @@ pub use self::settings::{CLIENT_KEYS, Properties};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {message}")]
 pub struct TlsError {
-    /// The property at fault.
+    /// The property that caused the error.
     pub key: String,
-    /// The problem and, where there is one, the next step. Never contains a secret.
+    /// Describes the problem and, if possible, how to fix it. Never contains a secret.
     pub message: String,
 }
 

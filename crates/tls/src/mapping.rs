@@ -54,7 +54,7 @@ impl MappingRules {
         }
     }
 
-    /// Returns the name of the principal with the distinguished name `name`.
+    /// Maps the distinguished name `name` to a principal name.
     ///
     /// # Errors
     /// If no rule matches.
@@ -85,7 +85,7 @@ fn parse_rule(text: &str) -> Result<(Rule, &str), String> {
     Ok((Rule::Replace(Replacement { pattern, whole, template, convert_case }), rest))
 }
 
-/// Splits `text` around the first slash that no backslash escapes.
+/// Splits `text` at the first unescaped slash.
 fn split_at_slash(text: &str) -> Option<(&str, &str)> {
     let mut escaped = false;
     text.split_once(|character| {
@@ -110,7 +110,7 @@ fn parse_template(template: &str, pattern: &Regex) -> Option<Vec<Piece>> {
             // If the referenced group does not exist, Kafka treats the reference as literal text.
             '$' if characters.peek().and_then(digit)? >= pattern.captures_len() => Piece::Literal('$'),
             '$' => {
-                // The reference is the longest run of digits that names a group.
+                // Consume digits for as long as they form the number of an existing group.
                 let mut group = 0;
                 while let Some(longer) = characters.peek().and_then(digit).map(|digit| group * 10 + digit)
                     && longer < pattern.captures_len()
@@ -127,7 +127,8 @@ fn parse_template(template: &str, pattern: &Regex) -> Option<Vec<Piece>> {
 }
 
 impl Replacement {
-    /// Behaves like Java's `replaceAll`, which unlike Rust's also replaces an empty match right after another match.
+    /// Behaves like Java's `replaceAll`. Unlike Rust's `replace_all`, it also replaces an empty match that directly
+    /// follows another match.
     fn replace_all(&self, name: &str) -> String {
         let mut result = String::new();
         let (mut copied, mut start) = (0, 0);

@@ -1,4 +1,4 @@
-//! PEM (RFC 7468). Line breaks are optional, because a value in a properties file has lost them.
+//! PEM parsing (RFC 7468). Line breaks are optional, because multi-line values in a properties file lose them.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -16,7 +16,7 @@ struct Block<'a> {
     body: &'a str,
 }
 
-/// Returns the certificates in `text`, of which there is at least one.
+/// Returns the certificates in `text`. Fails if there are none.
 pub(crate) fn certificates(text: &str) -> Result<Vec<CertificateDer<'static>>, String> {
     let blocks = blocks(text)?;
     let certificates = blocks.iter().filter(|block| block.label == "CERTIFICATE");
@@ -76,7 +76,7 @@ fn blocks(mut text: &str) -> Result<Vec<Block<'_>>, String> {
 impl Block<'_> {
     fn decode(&self) -> Result<Vec<u8>, String> {
         let base64: String = self.body.split_whitespace().collect();
-        // The decoder's error quotes a byte, which may be part of a key.
+        // Discard the decoder's error, because it quotes an input byte that may be part of a private key.
         STANDARD.decode(base64).map_err(|_| "a PEM block is not valid Base64".to_owned())
     }
 }

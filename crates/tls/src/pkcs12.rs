@@ -9,7 +9,7 @@ use crate::der::{EXPLICIT_0, OCTET_STRING, SEQUENCE, encode};
 pub(crate) struct Archive(Pkcs12Archive);
 
 impl Archive {
-    /// `password_key` is the property to name in an error.
+    /// Parses and decrypts a PKCS#12 file. `password_key` is the name of the password property, for error messages.
     pub(crate) fn open(bytes: &[u8], password: Option<&str>, password_key: &str) -> Result<Self, String> {
         Pkcs12Archive::from_pkcs12(bytes, password.unwrap_or_default()).map(Self).map_err(|error| {
             if matches!(error, Error::MacError(_) | Error::UnpadError | Error::Pkcs5Error(_)) {
@@ -40,10 +40,10 @@ impl Archive {
         Ok((chain, PrivateKeyDer::Pkcs8(key.key.as_der().to_vec().into())))
     }
 
-    /// Returns the certificates to trust, of which there is at least one.
+    /// Returns the trusted certificates. Fails if there are none.
     ///
-    /// As in Java, a key entry contributes its own certificate but not its issuers. OpenSSL does not mark certificates
-    /// as trusted, so a file without keys contributes all of them.
+    /// As in Java, a key entry's own certificate is trusted, but its issuers are not. In a file without keys, all
+    /// certificates are trusted, because OpenSSL does not mark them as such.
     pub(crate) fn trusted(&self) -> Result<Vec<CertificateDer<'static>>, String> {
         let is_trusted = |bag: &&CertificateBag| bag.trusted || bag.local_key_id.is_some() || self.0.keys.is_empty();
         let trusted: Vec<_> = self.0.certs.iter().filter(is_trusted).map(|bag| der(&bag.cert)).collect();
@@ -58,7 +58,7 @@ fn der(certificate: &Certificate) -> CertificateDer<'static> {
     certificate.as_der().to_vec().into()
 }
 
-/// Decrypts a PKCS#8 key that has one of the ciphers of PKCS#12, such as `PBE-SHA1-3DES`.
+/// Decrypts a PKCS#8 key that is encrypted with a PKCS#12 cipher, such as `PBE-SHA1-3DES`.
 ///
 /// Such keys are common, because Kafka cannot read the newer PBES2. Only the PKCS#12 library implements these ciphers,
 /// so the key is wrapped in a minimal archive.

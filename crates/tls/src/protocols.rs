@@ -9,7 +9,8 @@ use rustls::{SupportedCipherSuite, SupportedProtocolVersion};
 use crate::TlsError;
 use crate::settings::{CIPHER_SUITES, ENABLED_PROTOCOLS, PROTOCOL, Properties, get, items};
 
-/// Old configurations list these beside TLS 1.2. Current versions of Java disable them too.
+/// Versions that are ignored rather than rejected, because old configurations list them alongside TLS 1.2. Current
+/// versions of Java disable them too.
 const OBSOLETE_VERSIONS: [&str; 4] = ["TLSv1.1", "TLSv1", "SSLv3", "SSLv2Hello"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -32,7 +33,7 @@ pub(crate) fn versions(
         }
     }
     match get(properties, PROTOCOL).unwrap_or("TLSv1.3") {
-        // As in Kafka, this limits only clients.
+        // As in Kafka, `ssl.protocol` limits the TLS version only for clients.
         "TLSv1.2" if side == Side::Client => versions.retain(|version| **version == TLS12),
         "TLSv1.2" | "TLSv1.3" | "TLS" | "SSL" => {}
         name => return Err(TlsError::new(PROTOCOL, format!("{name} is not supported; use TLSv1.2 or TLSv1.3"))),
@@ -48,7 +49,7 @@ pub(crate) fn versions(
 pub(crate) fn provider(properties: &Properties) -> Result<Arc<CryptoProvider>, TlsError> {
     #[allow(deprecated, reason = "deprecated only because `ring` has no post-quantum key exchange")]
     let mut provider = ring::default_provider();
-    // AES-128-GCM is the fastest suite on processors with AES instructions.
+    // Prefer AES-128-GCM, the fastest suite on processors with AES instructions.
     provider.cipher_suites.sort_by_key(|suite| !iana_name(suite).contains("AES_128"));
     if let Some(names) = get(properties, CIPHER_SUITES) {
         let supported = provider.cipher_suites;

@@ -13,7 +13,8 @@ type Build<T> = fn(&Properties, &Stores) -> Result<T, TlsError>;
 pub(crate) struct Reloadable<T> {
     properties: Properties,
     build: Build<T>,
-    /// What `current` was built from. Locked throughout a reload, so that older content cannot replace newer content.
+    /// The stores that `current` was built from. Locked throughout a reload, so that concurrent reloads cannot replace
+    /// newer content with older content.
     stores: Mutex<Stores>,
     current: RwLock<T>,
 }
@@ -30,7 +31,8 @@ impl<T: Clone> Reloadable<T> {
         self.current.read().clone()
     }
 
-    /// Compares contents, because modification times miss a swapped symbolic link, as in a Kubernetes secret.
+    /// Rebuilds the configuration if the files' content has changed. Comparing modification times could miss a swapped
+    /// symbolic link, which is how Kubernetes updates a secret.
     pub(crate) fn reload(&self) -> Result<bool, TlsError> {
         let mut applied = self.stores.lock();
         let stores = Stores::read(&self.properties)?;

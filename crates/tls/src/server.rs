@@ -47,10 +47,11 @@ impl ServerTls {
         self.loaded.current().config
     }
 
-    /// Reads the key store and the trust store again, which blocks. Returns whether they changed and now apply.
+    /// Reloads the key store and the trust store, using blocking I/O. Returns whether a new configuration took effect.
     ///
     /// # Errors
-    /// As [`Self::from_properties`], on every call until the files are fixed. The previous configuration stays in use.
+    /// Same as [`Self::from_properties`]. Every call fails until the files are fixed, and the previous configuration
+    /// stays in use.
     pub fn reload(&self) -> Result<bool, TlsError> {
         self.loaded.reload()
     }
@@ -60,8 +61,8 @@ impl ServerTls {
         self.loaded.current().expires_at_seconds
     }
 
-    /// Returns the client's subject after `ssl.principal.mapping.rules`, or `None` if it presented no certificate.
-    /// The handshake must be complete.
+    /// Maps the subject of the client's certificate to a principal name with `ssl.principal.mapping.rules`. Returns
+    /// `None` if the client presented no certificate. The handshake must be complete.
     ///
     /// # Errors
     /// If no rule matches the subject.
@@ -90,7 +91,7 @@ fn load(properties: &Properties, stores: &Stores) -> Result<Loaded, TlsError> {
         .with_client_cert_verifier(verifier)
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(identity.key)));
     config.ignore_client_order = true;
-    // A resumed session would skip the verification of a client certificate that has expired since.
+    // Disable session resumption. It skips verification, so it could admit a client whose certificate has expired.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     Ok(Loaded { config: Arc::new(config), expires_at_seconds: identity.expires_at_seconds })
@@ -108,7 +109,8 @@ fn client_verifier(
         "required" => true,
         other => return Err(TlsError::new(CLIENT_AUTH, format!("expected required, requested or none, not {other}"))),
     };
-    // Java would use the public authorities, and so admit anyone who has a public certificate.
+    // Require a trust store. Java falls back to the public CAs, which admits any client with a publicly issued
+    // certificate.
     let trust = trust.ok_or_else(|| {
         let message = format!("verifying clients needs {TRUSTSTORE_LOCATION} or {TRUSTSTORE_CERTIFICATES}");
         TlsError::new(CLIENT_AUTH, message)

@@ -65,14 +65,15 @@ pub(crate) fn items(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
 
-/// Rejects the settings that ask for an implementation that does not exist here.
+/// Rejects settings that select an implementation that Ottla does not support.
 pub(crate) fn check_supported(properties: &Properties) -> Result<(), TlsError> {
     for key in ["ssl.provider", "ssl.engine.factory.class", "ssl.secure.random.implementation", "ssl.crl.location"] {
         if get(properties, key).is_some() {
             return Err(TlsError::new(key, "this setting is not supported; remove it"));
         }
     }
-    // The content decides the format: Kafka's default type is JKS, under which Java also reads PKCS#12.
+    // Only check that the store type is known. The actual format is detected from the content, because Java also reads
+    // PKCS#12 files when the type is JKS, Kafka's default.
     for key in [KEYSTORE_TYPE, TRUSTSTORE_TYPE] {
         if let Some(name) = get(properties, key)
             && !["PEM", "PKCS12", "JKS", "JCEKS"].iter().any(|known| known.eq_ignore_ascii_case(name))

@@ -23,7 +23,7 @@ const JCEKS_MAGIC: &[u8] = b"\xce\xce\xce\xce";
 #[derive(PartialEq, Eq)]
 pub(crate) struct Stores {
     key: Option<Source>,
-    /// `None` also if the chain is in the same file as the key.
+    /// `None` if no chain is configured, or if the chain is in the same file as the key.
     chain: Option<Source>,
     trusted: Option<Source>,
 }
@@ -109,7 +109,7 @@ impl Source {
         if !property.ends_with(".location") {
             return Ok(Some(Self { property, path: None, bytes: value.into() }));
         }
-        // The error below quotes the value, which must not be a key.
+        // Reject inline PEM data first. The error for an unreadable file quotes the value, and could leak a key.
         if pem::detect(value.as_bytes()).is_some() {
             return Err(TlsError::new(property, "expected the path of a file, but found PEM data"));
         }

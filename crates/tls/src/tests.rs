@@ -33,7 +33,7 @@ fn text(name: &str) -> String {
     fs::read_to_string(fixture(name)).unwrap()
 }
 
-/// Later pairs override earlier ones. Relative locations name fixtures.
+/// Merges `parts`, with later pairs overriding earlier ones. Relative paths refer to test fixtures.
 fn properties(parts: &[Pairs<'_>]) -> Properties {
     let resolve = |key: &str, value: &str| if key.ends_with(".location") { fixture(value) } else { value.to_owned() };
     parts.concat().into_iter().map(|(key, value)| (key.to_owned(), resolve(key, value))).collect()
@@ -114,7 +114,7 @@ fn pkcs12_trust_stores_follow_java() {
     let keytool = trusting("keytool.p12");
     assert_eq!(principal(Arc::clone(&keytool), &server(&[RSA])), Ok(None));
     assert_eq!(principal(keytool, &server(&[&[(KEYSTORE_LOCATION, "keytool.p12")], PASSWORDS])), Ok(None));
-    // A key entry contributes its own certificate, but not its issuer.
+    // A key entry's own certificate is trusted, but its issuer is not.
     assert_eq!(principal(trusting("openssl.p12"), &server(&[EC])), Ok(None));
     assert!(principal(trusting("openssl.p12"), &server(&[RSA])).is_err());
 }
@@ -172,7 +172,7 @@ fn client_certificates_become_principals() {
 
 #[test]
 fn only_the_host_name_check_can_be_disabled() {
-    // The first has the common name "ec" beside a DNS name. The second has only the common name "localhost".
+    // The EC certificate has the common name "ec" and a DNS name. The RSA one has only the common name "localhost".
     for server in [server(&[EC]), server(&[RSA])] {
         assert!(handshake(client(&[TRUST_CA]), &server, "ec").is_err());
         for off in ["", "none"] {

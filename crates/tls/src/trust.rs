@@ -1,4 +1,4 @@
-//! Verification of a peer's certificate, with Java's rules where they differ from those of the web.
+//! Verifies a peer's certificate. Where Java's rules differ from the Web PKI's, Java's apply.
 
 use std::sync::Arc;
 
@@ -20,10 +20,11 @@ use crate::certificate;
 /// The content of a trust store.
 #[derive(Debug)]
 pub(crate) struct Trust {
-    /// A peer that presents one of these needs no chain.
+    /// Directly trusted certificates. If a peer presents one of these, its chain is not verified.
     certificates: Vec<CertificateDer<'static>>,
     subjects: Vec<DistinguishedName>,
-    /// The certificates that may issue others. A trusted peer must not be able to issue itself another name.
+    /// The CA certificates. Trusted leaf certificates are excluded, or a peer could use its own to sign a certificate
+    /// for another name.
     authorities: Arc<RootCertStore>,
     algorithms: WebPkiSupportedAlgorithms,
     /// Whether these are the operating system's roots.
@@ -59,8 +60,9 @@ impl Trust {
         })
     }
 
-    /// Returns whether a common name may stand for a host. Name constraints are enforced only on alternative names, so
-    /// a constrained authority could otherwise vouch for any host. Public authorities always issue alternative names.
+    /// Returns whether hostname verification may fall back to the common name. It may not if a CA has name constraints,
+    /// because those are enforced only on subject alternative names (SANs) and the fallback would bypass them. Public
+    /// CAs always issue SANs, so they get no fallback either.
     fn accepts_common_name(&self, intermediates: &[CertificateDer<'_>]) -> bool {
         let is_unconstrained = |der: &CertificateDer<'_>| {
             certificate::parse(der).is_ok_and(|it| matches!(it.name_constraints(), Ok(None)))
@@ -150,7 +152,8 @@ impl ServerCertVerifier for ServerVerifier {
     verify_handshake_signatures!();
 }
 
-/// Java compares the host with the most specific common name if a certificate has no DNS names (RFC 2818, 3.1).
+/// Returns whether the host matches the certificate's most specific common name. As in Java, this applies only if the
+/// certificate has no DNS names (RFC 2818, 3.1).
 fn common_name_matches(certificate: &X509Certificate<'_>, name: &ServerName<'_>) -> bool {
     let (ServerName::DnsName(host), Ok(alternatives)) = (name, certificate.subject_alternative_name()) else {
         return false;
@@ -172,7 +175,7 @@ fn common_name_matches(certificate: &X509Certificate<'_>, name: &ServerName<'_>)
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
     trust: Trust,
-    /// `None` if the trust store contains no authority.
+    /// Verifies certificate chains. `None` if the trust store contains no CA certificate.
     chains: Option<Arc<dyn ClientCertVerifier>>,
     required: bool,
 }

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 
-/** The number and the value of a customer's orders. Both jobs use this class. */
+/** A customer's order count and total order value. Both jobs use this class. */
 public record Total(String customer, long orders, long cents) {
     private static final ObjectMapper JSON = new ObjectMapper();
     /** The JDBC sink needs a schema, which Connect's JsonConverter expects next to each payload. */
@@ -12,7 +12,7 @@ public record Total(String customer, long orders, long cents) {
         {"schema": {"type": "struct", "fields": [{"field": "customer", "type": "string"}, \
         {"field": "orders", "type": "int64"}, {"field": "cents", "type": "int64"}]}, "payload": %s}""";
 
-    /** Returns the total of one record from the topic "orders". */
+    /** Converts one record from the topic "orders" into a total that covers only that order. */
     public static Total ofOrder(String json) {
         JsonNode order = parse(json.getBytes(StandardCharsets.UTF_8));
         return new Total(order.get("customer").asText(), 1, order.get("cents").asLong());

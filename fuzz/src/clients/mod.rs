@@ -21,7 +21,8 @@ pub use self::workloads::WORKLOAD_COUNT;
 
 /// The number of rounds of one run. Each round serves one request or lets time pass.
 pub const ROUNDS: usize = 100;
-/// The most time that passes in one round. The application acts once per round, and must not miss its poll interval.
+/// The maximum time that passes in one round. The application acts only once per round, so this must stay below the
+/// consumer's maximum poll interval.
 const ROUND_US_MAX: u64 = 10_000_000;
 
 /// What happens to one response. The variants are selected by the first byte, modulo 8.

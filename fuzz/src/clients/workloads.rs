@@ -112,7 +112,7 @@ impl Producing {
         let partition = TopicPartition::new(TOPIC, 0);
         let offset = PartitionOffset { partition, topic_id: None, offset: Offset::new(1), leader_epoch: None };
         let group = GroupMetadata { group_id: "g".into(), member: None };
-        // Both calls fail if the transaction has already failed.
+        // Ignore the results: both calls return an error if the transaction has already failed.
         let _ = self.producer.send_offsets_to_transaction(now, [offset], group);
         let _ = self.producer.commit_transaction(now);
     }

@@ -33,7 +33,7 @@ type PictureProps = ConsumerProgressProps & TopicPartition & { group?: Group; wi
 
 const WIDE_FROM = 800;
 const DAY_MS = 86_400_000;
-/** The room for a log's title: to its left in the wide layout, and otherwise above it. */
+/** The space for a log's title. The title is left of the log in the wide layout, and above the log otherwise. */
 const TITLE = { width: 156, height: 32 };
 
 /** Shows one group's progress on one partition: the log, the consumer, the committed offsets and the group's output. */

@@ -1,4 +1,4 @@
-// Chooses which partition or group a close-up shows: the selected one, then the highlighted one, then the first.
+// Chooses which partition or group a close-up shows: the selected one, else the highlighted one, else the first.
 
 import { useContext } from "preact/hooks";
 import { lookUp, partitionsOf, type TopicPartition } from "../cluster/entities";

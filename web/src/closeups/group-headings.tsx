@@ -20,7 +20,7 @@ interface HeadingProps extends Point {
   highlight?: string | null;
 }
 
-/** Names a group. `summary` lists alternatives for the last line, which by default shows the group's lag. */
+/** Draws a group's heading. `summary` lists alternative captions for the last line (default: the group's lag). */
 export function GroupHeading({ group, x, y, width, highlight, summary }: HeadingProps & { summary?: string[] }) {
   const [id, assignor, availableWidth] = [`group:${group.id}`, assignorOf(group), width - 12];
   const title = fit([`Consumer group ${group.id}`, group.id], availableWidth, "name");
@@ -42,7 +42,7 @@ export function GroupHeading({ group, x, y, width, highlight, summary }: Heading
   );
 }
 
-/** Names a partition and shows the group's lag on it, which grows also while no consumer is assigned. */
+/** Draws a partition's name and the group's lag on it. The lag grows even while no consumer is assigned. */
 export function PartitionHeading({ group, log, x, y, width, highlight }: HeadingProps & { log: TopicPartition }) {
   const { id, records } = log.partition;
   const { lag = null, owner } = group.offsets[id] ?? {};

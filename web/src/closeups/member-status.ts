@@ -72,7 +72,7 @@ export const assignorOf = ({ config }: Group): string | undefined =>
     ? config["group.remote.assignor"] || "uniform"
     : config["partition.assignment.strategy"];
 
-/** KIP-848 replaces the generation with the group epoch. */
+/** Returns the protocol's term for a generation. KIP-848 calls it the group epoch. */
 export const generationName = ({ config }: Group) =>
   config["group.protocol"] === "consumer" ? "group epoch" : "generation";
 

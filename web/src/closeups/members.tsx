@@ -254,7 +254,7 @@ function MemberRow({ lastOwners, ...row }: Row & { lastOwners: LastOwners }) {
   );
 }
 
-/** Marks a consumer that has revoked its partitions, in the place where they were. */
+/** Draws a pause marker in place of the partitions that a consumer has revoked. */
 function Pause({ y, left, width, chip: { height } }: Row) {
   return (
     <g data-word="Eager rebalance">

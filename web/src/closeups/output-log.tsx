@@ -36,7 +36,7 @@ export function OutputLog(props: Point & { right: number; partition: Partition; 
       <OffsetNumbers axis={axis} y={y + 30} />
       <Cells {...row} from={start} to={leo} isLeader hw={hw} cells={cells} highlight={open} />
       {cells.map(({ offset, txn, is_duplicate }) => {
-        // A repeated record is harmless in a transaction, because the earlier one was aborted.
+        // Never label a transactional record as a duplicate, because the earlier attempt was aborted.
         const words = txn ? TXN_LABELS[txn] : is_duplicate ? ["duplicate", "dup."] : [];
         return <CellLabel axis={axis} offset={offset} y={y + 79} words={words} appearance={txn ? "" : "bad"} />;
       })}

@@ -25,7 +25,7 @@ interface ProgressProps extends Point {
   isTall?: boolean;
   /** Labels the cells with their keys instead of their status, which is useful for compacted logs. */
   showsKeys?: boolean;
-  /** Names the segments, in a row of `SEGMENT_LABELS_HEIGHT` above `y`. */
+  /** Labels the segments, in a row of height `SEGMENT_LABELS_HEIGHT` above `y`. */
   showsSegments?: boolean;
   /** Returns whether an offset was redelivered to the group. Default: whether it is in `offsets.redelivered`. */
   again?: (offset: number) => boolean;

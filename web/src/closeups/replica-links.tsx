@@ -12,7 +12,7 @@ import { FOLLOWER_HEIGHT, LEADER_HEIGHT, type Layout, type Row } from "./replica
 const LABEL_GAP = 16;
 const PARTITION_LABEL = "network partition";
 
-/** Draws a line between each two adjacent brokers that cannot reach each other. */
+/** Draws a line between adjacent brokers that cannot reach each other. */
 export function NetworkPartitions({ rows, gap, ringX, right }: Layout) {
   const x = ringX + 16;
   const hasLabel = gap >= LABEL_GAP;
@@ -95,7 +95,7 @@ function RecordKey(layout: Layout & { tracked: Cell; leader: Row; x: number }) {
   );
 }
 
-/** Returns the vertical path of a replication event, unless either broker has failed since. */
+/** Returns the vertical path of a replication event, unless either broker has failed since the event. */
 function replicationPath({ part, rows, tracked, axis }: Layout, event: Event) {
   if (event.kind !== "log.copied" || event.d.part !== part) return null;
   const [from, to] = [event.d.from, event.d.broker].map((id) => rows.find(({ replica }) => replica.id === id));

@@ -58,8 +58,8 @@ export function ReplicaProducer(layout: Layout & { producer: Producer }) {
 }
 
 /**
- * Returns the target of the producer's last request, or the leader if that request has finished and leadership has
- * changed since.
+ * Returns the row of the broker that the producer last sent a request to. If that request has finished and leadership
+ * has since changed, returns the new leader's row instead.
  */
 function connectedRow(layout: Layout & { producer: Producer }) {
   const { producer, part, rows, leader, past } = layout;

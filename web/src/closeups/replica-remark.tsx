@@ -1,4 +1,4 @@
-// The remark beside a replica's log, which explains why it differs from the other replicas.
+// The remark beside a replica's log. It explains why that log differs from those of the other replicas.
 
 import { replicaLag } from "../cluster/entities";
 import { fit, textWidth } from "../marks/measure";

@@ -1,4 +1,4 @@
-// Lengths that are proportional to a number of records. The scale is fixed, so that growth is visible.
+// Draws bars whose length is proportional to a record count. The scale is fixed, so that growth is visible.
 
 import type { Point } from "../marks/geometry";
 

@@ -13,7 +13,7 @@ export function SegmentEdges({ axis, y, height, partition }: CellRow & { partiti
   return <path class="mark" d={bases.map((base) => `M${axis.x(base) - 1} ${y - height / 2}v-20`).join("")} />;
 }
 
-/** Names each segment, and the offsets below the log start offset. `y` is the bottom of the row. */
+/** Labels each segment and the deleted range below the log start offset. `y` is the bottom of the row. */
 export function SegmentLabels({ axis, y, partition }: { axis: Axis; y: number; partition: Partition }) {
   const bases = segmentsOf(partition);
   const spans = [

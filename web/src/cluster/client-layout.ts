@@ -46,7 +46,7 @@ export function producersAbove(producers: Producer[], availableWidth: number): P
   }));
 }
 
-/** Spreads the producers along the brokers' rows, and beyond them if necessary, down to `floor`. */
+/** Spreads the producers beside the brokers' rows. If they do not fit there, they extend down as far as `floor`. */
 export function producersBeside(producers: Producer[], x: number, floor: number, matrix: Box): ProducerLayout[] {
   const share = (floor - HEADING_HEIGHT) / producers.length;
   const apart = Math.floor(Math.max(36, Math.min(share, clamp(matrix.height / producers.length, 70, 124))));

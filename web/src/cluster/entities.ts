@@ -36,7 +36,7 @@ export const ledBy = (state: State, broker: number) =>
   partitionsOf(state).filter(({ partition }) => partition.leader === broker);
 export const memberId = (group: Group, member: Member): Id => `cons:${group.id}/${member.id}`;
 
-/** Returns the consumer that owns a partition (by default the group's first), or else the group's first consumer. */
+/** Returns the consumer that owns the partition of `offsets`, or the group's first consumer if none does. */
 export const consumerOf = (group: Group, offsets: GroupOffset | undefined = group.offsets[0]): Member | undefined =>
   group.members.find(({ id }) => id === offsets?.owner) ?? group.members[0];
 
@@ -131,7 +131,7 @@ export const memberStatus = ({ state, faults, error }: Member) =>
 export const memberCaption = (member: Member) =>
   [memberStatus(member), partitionNames(member.assigned)].filter(Boolean).join(", ");
 
-/** What the simulated connectors and processors stand in for. */
+/** The names of the real systems that the simulated connectors and processors represent. */
 export const SOURCE_ROLE = "Kafka Connect source";
 export const GROUP_ROLES = { sink: "Kafka Connect sink", processor: "Stream processor" };
 
@@ -157,7 +157,7 @@ export function controllerCaption({ controller, brokers }: State): string {
 /** Describes where a coordinator runs. */
 export const hostCaption = (broker: number | null) => (broker === null ? "unavailable" : `on Broker ${broker}`);
 
-/** The coordinator's states, whose names are Kafka's, in plain words. */
+/** A plain-language caption for each of Kafka's transaction states. */
 export const TRANSACTION_STATES: Record<Transaction["state"], string> = {
   Empty: "no transaction",
   Ongoing: "transaction open",

@@ -1,4 +1,5 @@
-// Describes an entity's active fault and its consequence. Both come from the state, so they stay true as it changes.
+// Describes an entity's active fault and its consequence. The text is derived from the current state, so it never goes
+// stale.
 
 import type { ActiveFault, Broker, Fault, Group, Id, Member, Producer, State } from "../contract";
 import { duration, number, type NarrationText } from "../text/format";

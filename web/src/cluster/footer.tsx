@@ -29,7 +29,7 @@ interface Role {
   id: Id;
   word: GlossaryTerm;
   name: string;
-  /** The alternatives for each line, longest first. */
+  /** Alternative captions for each line, longest first. */
   captions: string[][];
   isBroken: boolean;
   isHighlighted: boolean;

@@ -40,7 +40,7 @@ const FACTS: Record<Fact, { word: GlossaryTerm; names: string[]; values: (column
   },
 };
 
-/** Names an area of the drawing. `y` is its top edge. */
+/** Draws the heading of an area of the drawing. `y` is the heading's top edge. */
 export function AreaHeading({ x, y, width, names }: Point & { width: number; names: string[] }) {
   return (
     <>
@@ -114,7 +114,7 @@ function TopicHeading({ layout, highlight, topic }: Layer & { topic: Topic }) {
   );
 }
 
-/** Returns the ways to state a partition's rate or size, longest first. */
+/** Returns alternative captions for a partition's rate or size, longest first. */
 const amountsOf = ({ partition: { rate, records } }: Column) =>
   rate ? [`${number(rate)} records/s`, `${number(rate)}/s`] : [count(records, "record"), `${number(records)} rec.`];
 
@@ -127,7 +127,7 @@ function PartitionHeading({ layout, highlight, column }: Layer & { column: Colum
   const label = [`${name} of ${topic.id}`, records, leader === null && "offline", loss].filter(Boolean).join(", ");
   const indent = textWidth(name, "strong") + 5;
   const room = layout.columnWidth - indent - 10;
-  // All columns use the same form, or their numbers would seem to mean different things.
+  // Use the same caption format in every column, so that the numbers are clearly comparable.
   const form = [0, 1].find((index) => layout.columns.every((each) => textWidth(amountsOf(each)[index] ?? "") <= room));
   return (
     <Selectable id={id} label={label} box={{ x: x - 6, y: y - 15, width: layout.columnWidth - 2, height: 20 }}>

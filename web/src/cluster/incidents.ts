@@ -67,11 +67,14 @@ export function leadingIncident(events: Event[]): Event | undefined {
   return leading;
 }
 
-/** An abort ranks with a failed transaction, so that it does not replace the timeout or fencing that caused it. */
+/**
+ * Returns an incident's priority. An abort has the same priority as a failed transaction, so that it does not replace
+ * the narration of the timeout or fencing that caused it.
+ */
 const rankOf = (event: Event) =>
   KINDS.indexOf(event.kind === "txn.state" && event.d.state === "CompleteAbort" ? "txn.failed" : event.kind);
 
-/** A subject's first version is registered by the first send, which is part of the setup. */
+/** Whether an event is part of the setup. This includes the registration of a subject's first schema version. */
 const isRoutine = (event: Event) => event.t_us === 0 || (event.kind === "schema.registered" && event.d.version === 1);
 
 /** Returns `null` if the event is not an incident, or if what it reported no longer holds in `state`. */
@@ -216,7 +219,7 @@ function narrateGroup(event: Event, state: State): Narration | null {
   const id = `group:${group.id}`;
   const isRebalancing = group.rebalance?.ended_us === null;
   const isDeserted = group.members.every(({ state }) => state === "dead");
-  // A consumer that keeps crashing on a poison pill also keeps rebalancing. The status narrates the cause instead.
+  // A consumer that keeps crashing on a poison pill causes repeated rebalances. Narrate its error instead of them.
   const error = narrateConsumerError(group, state);
   switch (event.kind) {
     case "consumer.poisoned": {

@@ -69,7 +69,7 @@ const RINGS_FROM = 480;
 /** The live cluster gets more width: real group and member ids are long, and it shows no producers. */
 const GROUP_WIDTH = { sim: 156, live: 260 };
 const NARROWEST_COLUMN = 34;
-/** From this width, the caption of each replica includes its log end offset. */
+/** In columns at least this wide, each replica's caption includes its log end offset. */
 export const WIDE_COLUMN = 124;
 /** The height of the topic and partition headings. */
 const HEADINGS_HEIGHT = 44;
@@ -145,7 +145,7 @@ export function layoutCluster(state: State, availableWidth: number, height: numb
     captionDrop: leaderHeight / 2 + 14,
     columns,
     rows,
-    // The footer has nothing below the producers, so they can use its height too.
+    // The footer is empty below the producers, so the producers can extend into it.
     producers: isStacked ? above : producersBeside(producers, inset, height - (hasRegistry ? 20 : 0), matrix),
     groups: placedGroups,
     bottom: bottomOf([matrix, ...placedGroups]),
@@ -170,7 +170,7 @@ function factsOf(logs: TopicPartition[], columnWidth: number, room: number, brok
     ({ partition: { top_key, records } }) => top_key && top_key.records >= Math.max(4, records / 2),
   );
   const fits = (lines: number, rowHeight: number) => room - lines * LINE_HEIGHT >= rowHeight * brokers;
-  // The key replaces another line if there is one, so that the rows do not move when it appears.
+  // The dominant key's line replaces an existing line if possible, so that the rows do not move when it appears.
   const lines = columnWidth < WIDE_COLUMN && fits(3, 68) ? 3 : fits(2, 50) ? 2 : Number(hasDominantKey);
   const facts: Fact[] = hasDominantKey ? ["key", "isr", "hw"] : ["isr", "hw", "leo"];
   return facts.slice(0, lines);

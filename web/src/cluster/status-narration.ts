@@ -125,7 +125,7 @@ const SERIALIZER_ERRORS: Record<string, NarrationText> = {
 };
 
 function narrateSerializerError(producer: Producer): Narration | null {
-  // The error remains until the next ack, even if the serializer has an id by now.
+  // Also check `schema_id`: `error` stays set until the next ack, even if the serializer has since obtained an id.
   const text = producer.schema && producer.schema_id === null && SERIALIZER_ERRORS[producer.error ?? ""];
   return text ? makeNarration(`prod:${producer.id}`, `${producerTitle(producer)} ${text[0]}.`, text[1]) : null;
 }
@@ -158,7 +158,7 @@ export function narrateOverview(state: State, invitation: string): NarrationText
   return [describeTopology(state), invitation];
 }
 
-/** Describes the layout instead of the traffic, because a producer with a rate may have reached its limit. */
+/** Describes the topology only. Traffic is omitted, because a producer may have stopped at its record limit. */
 function describeTopology(state: State): string {
   const logs = partitionsOf(state);
   const [used, all] = [
@@ -180,7 +180,7 @@ function narrateCompaction({ id, partitions }: Topic, { producers, groups }: Sta
       "It is compacted, and compaction needs a key for every record.",
     ];
   const explanation = "The latest record of each key is kept, at its original offset.";
-  // Transaction markers also take up offsets, so the removed records cannot be counted.
+  // Give no count of removed records for a group's output topic, where transaction markers also take up offsets.
   if (groups.some(({ output }) => output === id)) return [`Topic ${id} is compacted.`, explanation];
   const removed = partitions.reduce((sum, { start, leo, records }) => sum + leo - start - records, 0);
   return removed > 0

@@ -17,7 +17,7 @@ import { registryPath } from "./registry";
 const pathOfRead = (layout: ClusterLayout, { d }: EventOf<"consumer.polled">) =>
   readPath(layout, d.from, `cons:${d.group}/${d.member}`, d.part);
 
-/** The sender is a producer, or the consumer of a stream processor. */
+/** Returns the SVG path of a write, which starts at a producer or at a stream processor's consumer. */
 const pathOfWrite = (
   layout: ClusterLayout,
   { node, d }: { node: string; d: { prod: string } },

@@ -38,7 +38,7 @@ export default function Console() {
   const { Page } = SECTIONS[section];
   const main = useRef<HTMLElement>(null);
   const pageKey = `${section}/${path[0]}`;
-  // As after a document load, keyboard and screen reader users continue at the top of the new page.
+  // After navigation, move keyboard and screen reader users to the top of the page, as a full page load would.
   useEffect(() => {
     main.current?.scrollTo({ top: 0 });
     if (!main.current?.contains(document.activeElement)) main.current?.focus();

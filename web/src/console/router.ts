@@ -46,7 +46,7 @@ export function navigate(href: string, entry: "push" | "replace" = "push") {
 
 /** Handles Back, Forward and clicks on links to console pages for the lifetime of the document. */
 export function startRouter() {
-  // The server sends a relative base, which would be wrong after navigating to a path of a different depth.
+  // Make `<base>` absolute. The server's relative URL would break after navigating to a path of a different depth.
   document.querySelector("base")?.setAttribute("href", BASE.href);
   addEventListener("popstate", () => (address.value = new URL(location.href)));
   addEventListener("click", (event) => {
@@ -60,7 +60,10 @@ export function startRouter() {
   });
 }
 
-/** Browsers resolve the segments `.` and `..` even if percent-encoded, so a name of only dots gets two more. */
+/**
+ * Encodes a path segment. A name that consists only of dots gets two extra dots, because browsers resolve the segments
+ * `.` and `..` even when they are percent-encoded.
+ */
 function encode(name: string): string {
   return /^\.+$/.test(name) ? `..${name}` : encodeURIComponent(name);
 }

@@ -74,8 +74,9 @@ export interface Details {
   /** The producer crashed. `recs` are the records that were still unacknowledged. */
   "producer.stopped": { prod: string };
   /**
-   * For a group's output, the `prod` of this and the following events is the group, and `node` is the consumer. `input`
-   * is the record that it was derived from. `is_manual` means that the user sent the record.
+   * When a group produces output, `prod` is the group in this and the other `producer.*` events, and `node` is the
+   * consumer. `input` is the consumed record that the output record was derived from. `is_manual` means that the user
+   * sent the record.
    */
   "producer.send": { prod: string; key: string | null; value: string; input: Rec | null; is_manual: boolean };
   "producer.serialized": { prod: string; key_bytes: number | null; value_bytes: number; schema_id: number | null };
@@ -208,17 +209,21 @@ export interface Details {
   "txn.timed_out": { id: string; timeout_us: number };
   /** The coordinator fenced a producer, because a newer one has the same transactional id. */
   "txn.fenced": { id: string };
-  /** The application's transaction failed. It aborts and rewinds, or restarts if `is_fatal`. */
+  /** The application's transaction failed. The application aborts and rewinds, or restarts if `is_fatal`. */
   "txn.failed": OfMember & { code: string; is_fatal: boolean };
 
   "registry.started": object;
   "registry.stopped": object;
-  /** `_schemas` ends before the records that the registry has read, so the registry reads it from the start. */
+  /**
+   * `_schemas` has lost records that the registry had already read, so the registry reloads the topic from the start.
+   */
   "registry.reloaded": object;
   /** The leader of `_schemas` changed. */
   "registry.leader_moved": { to: number | null };
   "registry.configured": { compatibility: Compatibility };
-  /** A serializer requests the id of `schema`, or a deserializer the schema with `id`. `node` is the client. */
+  /**
+   * A serializer requests the id of `schema`, or a deserializer requests the schema with `id`. `node` is the client.
+   */
   "schema.requested": { subject: string | null; schema: OrderSchema | null; id: number | null };
   /** The registry stored a new version in `_schemas`. */
   "schema.registered": { subject: string; version: number; id: number; schema: OrderSchema };

@@ -109,7 +109,7 @@ export interface Frame {
    * The state after event `seq`. If a controller decision spans several events, the state includes the whole decision.
    */
   state: State;
-  /** The last 200 events passed by a forward move or a command, oldest first. */
+  /** The last 200 events that occurred during a forward move or a command, oldest first. */
   events: Event[];
   /** The last 20 events that match `watch.list` (default: level "info"), newest first. */
   recent: Event[];

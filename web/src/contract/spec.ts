@@ -65,8 +65,9 @@ export interface ProducerSpec {
   limit?: number;
   keys?: Keys;
   /**
-   * Stands in for a Kafka Connect source connector that reads this external table. Rows keep arriving at `rate` while
-   * the connector is down. It stores its source offset every 2 s, and after a crash sends the later rows again.
+   * Simulates a Kafka Connect source connector that reads this external table. Rows keep arriving at `rate` while the
+   * connector is down. The connector stores its source offset every 2 s. After a crash, it resends the rows that follow
+   * the stored offset.
    */
   source?: string;
   /** Serializes values with this schema, which it first registers under `<topic>-value`. Requires a registry. */
@@ -84,7 +85,7 @@ export type Keys =
   | { dist: "counter"; prefix: string; from: number }
   | { dist: "uniform"; prefix: string; n: number }
   /**
-   * `percent` of the records use `key`. If `salts` > 1, one of that many suffixes is appended to it. The keys of the
+   * `percent` of the records use `key`. If `salts` > 1, the key gets one of `salts` different suffixes. The keys of the
    * other records are uniformly distributed.
    */
   | { dist: "hot"; key: string; percent: number; salts?: number; prefix: string; n: number };
@@ -125,7 +126,7 @@ export interface GroupSpec {
   is_idempotent?: boolean;
   /** What the group stands in for: a Kafka Connect sink connector, or a stream processor. Affects only the drawing. */
   role?: GroupRole;
-  /** The name of the external system in which processing has its effect, such as "email". Affects only the drawing. */
+  /** The name of the external system that the consumers write to, such as "email". Affects only the drawing. */
   external?: string;
   /**
    * Each processed record yields one record with the same key in `topic`, serialized with `schema` if that is set. A

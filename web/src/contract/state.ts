@@ -42,8 +42,8 @@ export interface State {
    */
   metrics: { id: string; value: number; from: number; moved_us: number | null }[];
   /**
-   * The latest scenario step that has narration. `text` describes this frame. It is `null` whenever the step's
-   * preconditions do not hold or a fault by the user is active, and the page must then derive a narration itself.
+   * The latest scenario step that has narration. `text` describes this frame. It is `null` while the step's
+   * preconditions do not hold or a user-injected fault is active. The page must then derive its own narration.
    */
   narration: { id: string; text: [string, string] | null; highlight: string | null; t_us: number } | null;
   /** Set once the scenario's last step has finished. */
@@ -185,7 +185,7 @@ export interface Registry {
   compatibility: Compatibility;
   /** `id` is the subject's name. A version's `id` is its schema id. */
   subjects: { id: string; versions: { version: number; id: number; schema: OrderSchema }[] }[];
-  /** The number of responses that serializers and deserializers have received from it. */
+  /** The number of responses that serializers and deserializers have received from the registry. */
   requests: number;
   /** The last schema that was rejected as incompatible, with the registry's message. */
   rejection: { subject: string; schema: OrderSchema; message: string } | null;
@@ -283,7 +283,7 @@ export interface Group {
   skipped: number;
   /** Failed attempts to deserialize a record. */
   deserialization_errors: number;
-  /** Records that were skipped, or copied to the dead letter topic, after such a failure. */
+  /** Records that were skipped, or copied to the dead letter topic, because they could not be deserialized. */
   discarded: number;
   dead_lettered: number;
   /** Records that were processed after a later record with the same key. */

@@ -152,7 +152,8 @@ function Time({ player, time, controls, faults }: SceneProps) {
 }
 
 function Panel({ player, view, panel, extras, hasLedger = true }: SceneProps & { view: View }) {
-  // A comparison draws the state after the last event at this time, and the panel must agree with it.
+  // When comparing runs, use the comparison's state (after the last event at this time), so that the panel matches the
+  // drawing.
   const [{ state, t_us }, selected] = [view.comparison?.own ?? view, player.selected.value];
   return (
     <>

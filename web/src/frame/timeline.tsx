@@ -103,8 +103,8 @@ function merged(flags: Flag[]): Flag[] {
 }
 
 /**
- * Returns the flags whose labels fit without overlapping. Faults take priority, and a fault replaces an earlier one of
- * the same entity, as it does in the drawing. Otherwise the earlier flag wins, because it is usually the cause.
+ * Returns the flags whose labels fit without overlapping. Faults take priority. Of two faults on the same entity, the
+ * later one wins, as in the drawing. In all other cases the earlier flag wins, because it is usually the cause.
  */
 function named(flags: Flag[], x: (t_us: number) => number, availableWidth: number): Flag[] {
   const right = (flag: Flag) => x(flag.t_us) + textWidth(flag.text) + 12;

@@ -1,4 +1,4 @@
-// The scenes' drawings, reduced for use in the guide's figures.
+// Simplified versions of the scenes' drawings, for the guide's figures.
 
 import { Members as MemberRows } from "../closeups/members";
 import { ConsumerProgress } from "../closeups/consumer-progress";

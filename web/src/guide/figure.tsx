@@ -58,7 +58,7 @@ export function Figure({
   const steps = recording.steps.value.filter(({ narrationStep }) => narrationSteps.includes(narrationStep));
   const total = narrationSteps.filter(({ text }) => text).length;
   const { index, step, moment, show } = usePlayback(steps, total, isInView);
-  // Kept across script changes, so that the figure keeps its height while the new script is recorded.
+  // Remember the last step across script changes, so that the figure keeps its height while a new script is recorded.
   const newest = useRef(step);
   const last = (newest.current = steps.at(-1) ?? newest.current);
   const failure = recording.failure.value;

@@ -14,7 +14,7 @@ const BASE_HOLD_MS = 1200;
 const HOLD_PER_CHAR_MS = 40;
 const END_HOLD_MS = 3000;
 /**
- * The real time that one simulated second takes in the transition between two steps. A whole transition takes at most
+ * Wall-clock time per simulated second during the transition between two steps. A whole transition takes at most
  * `APPROACH_MS`.
  */
 const SECOND_MS = 250;

@@ -30,7 +30,7 @@ export class Recording {
 
   private static readonly known = new WeakMap<Script, Recording>();
 
-  /** Returns the script's recording, which all figures that use the script share. */
+  /** Returns the script's recording. Figures that use the same script share one recording. */
   static of(script: Script): Recording {
     const recording = this.known.get(script) ?? new Recording(script);
     this.known.set(script, recording);

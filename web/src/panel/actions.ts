@@ -82,7 +82,7 @@ function sendsTo(id: Id, state: State): CommandOption[] {
   const { log, broker } = lookUp(state, id);
   const producer = state.producers.find(({ topic }) => topic === log?.topic.id);
   if (!log || !producer || !broker?.is_running || [null, broker.id].includes(log.partition.leader)) return [];
-  // A compacted topic rejects records without a key.
+  // Set a key if the topic is compacted, because it would reject a record without one.
   const key = log.topic.config["cleanup.policy"]?.includes("compact") ? "manual" : null;
   return [
     {

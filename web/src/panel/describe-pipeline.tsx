@@ -87,7 +87,7 @@ export function summarizeRole({ role, topic, output, external, is_transactional 
   return `A stand-in for Kafka Streams or Flink. It consumes ${topic}${output ? ` and writes one record to ${output} for each` : ""}. ${guarantee}`;
 }
 
-/** The values that matter if a group deserializes with a schema, or has effects outside Kafka. */
+/** Returns the extra facts for a group that deserializes with a schema or writes to an external system. */
 export function pipelineFacts(group: Group): (Fact | false)[] {
   const { role, schema, external, on_error, applied_twice, absorbed, deserialization_errors: errors } = group;
   const isolation = group.config["isolation.level"];

@@ -31,7 +31,7 @@ const KINDS: Partial<Record<GlossaryTerm, string[]>> = {
 };
 
 function marksOf(word: GlossaryTerm): Element[] {
-  // A path without segments is in the document, but draws nothing.
+  // Exclude empty SVG paths, which are in the document but draw nothing.
   const marked = `[data-word="${word}"]:not([d=""])`;
   const selectors = [marked, ...(KINDS[word] ?? []).map((kind) => `[data-id^="${kind}:"]`)];
   return (
@@ -120,7 +120,8 @@ function TermMenu({ selected, onSelect }: { selected?: GlossaryTerm; onSelect(te
             onInput={(event) => setQuery(event.currentTarget.value)}
             onKeyDown={(event) => {
               if (event.key !== "Enter") return;
-              // Otherwise the key would also press the button, which regains the focus, and reopen the menu.
+              // Closing the menu focuses its button. Stop this key press from activating the button and reopening the
+              // menu.
               event.preventDefault();
               choose(terms[0]);
             }}

@@ -72,7 +72,7 @@ export function LagCharts({ series, ...scale }: { series: Series[]; length_us?: 
 }
 
 function throughput({ name, isHighlighted, samples }: Series): Chart {
-  // The counter resets when a group is removed and added again.
+  // Skip samples where the counter has decreased. It resets when a group is removed and added again.
   const points: Chart["points"] = ofKind(samples, "lag.sampled").flatMap(({ t_us, d }, index, all) => {
     const before = all[index - 1]?.d.processed ?? Infinity;
     return before <= d.processed ? [[t_us, d.processed - before]] : [];

@@ -35,14 +35,14 @@ export function keepInAddress(player: Player) {
   let [href, hash] = [location.href, location.hash];
   // Links are encoded ahead of time, because encoding is asynchronous and could not finish during unload.
   effect(() => {
-    // In the middle of an action, the run and the position may not belong together.
+    // Skip the update during an action, when the run and the position may be inconsistent.
     if (player.isBusy.value) return;
     let isLatest = true;
     void linkTo(player, otherVariant.value).then((link) => isLatest && (href = link));
     return () => void (isLatest = false);
   });
   const write = () => {
-    // The user has navigated to another fragment, and the page is about to reload.
+    // Do not overwrite the address if the user has navigated to another fragment. The page is about to reload.
     if (location.hash !== hash) return;
     const playing_us = player.isPlaying.value ? player.view.value?.t_us : undefined;
     const state: HistoryState = { pace: player.pace.value, playing_us };

@@ -11,7 +11,7 @@ import type { Snapshot } from "./simulation";
 function usePlayer(playback?: PlaybackConfig): Player {
   const player = useMemo(() => new Player(playback), []);
   useEffect(() => {
-    // The back/forward cache preserves the page but not its connections.
+    // Suspend the player on `pagehide`, because the back/forward cache preserves the page but not its connections.
     const suspend = () => player.suspend();
     addEventListener("pagehide", suspend);
     return () => {
@@ -52,13 +52,13 @@ export function useScenePlayer(
       if (link.otherVariant) await player.compare(link.otherVariant);
       if (pace) player.pace.value = pace;
       const isPaused = link.run.t_us !== undefined;
-      // `begin` may execute a command, which would discard the link's later commands.
+      // Skip `begin` if the link has commands. `begin` may execute a command, which would discard the later ones.
       if (playing_us !== undefined || (!isPaused && link.run.commands)) player.play();
       else if (!isPaused) begin(player);
       keepInAddress(player);
     };
     open().catch((error: unknown) => (player.failure.value = messageOf(error)));
-    // The browser does not reload the page when only the fragment changes.
+    // Reload explicitly, because the browser does not reload when only the fragment changes.
     const reload = () => location.reload();
     addEventListener("hashchange", reload);
     return () => removeEventListener("hashchange", reload);

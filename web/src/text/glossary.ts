@@ -388,7 +388,7 @@ export type GlossaryTerm = keyof typeof TERMS;
 export const GLOSSARY: Record<GlossaryTerm, GlossaryEntry> = TERMS;
 export const GLOSSARY_TERMS = Object.keys(GLOSSARY) as GlossaryTerm[];
 
-/** Returns the terms that mention `query`: by name, then by synonym, then in their definition. */
+/** Returns the terms that match `query`. Name matches come first, then synonym matches, then definition matches. */
 export function searchGlossary(query: string): GlossaryTerm[] {
   const mentions = (texts: string[] = []) => texts.some((text) => text.toLowerCase().includes(query.toLowerCase()));
   const byName = GLOSSARY_TERMS.filter((term) => mentions([term]));

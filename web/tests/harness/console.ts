@@ -30,7 +30,7 @@ export const test = base.extend<object, { cluster: Node; clusterFlags: string }>
   viewport: { width: 1280, height: 720 },
 });
 
-/** Returns the table rows that contain `text`, in the table named `table` or in any. */
+/** Returns the table rows that contain `text`. If `table` is given, searches only the table with that name. */
 export const rowOf = (page: Page, text: string | RegExp, table?: string) =>
   page.getByRole("table", { name: table, exact: true }).getByRole("row").filter({ hasText: text });
 

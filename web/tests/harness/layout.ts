@@ -40,7 +40,8 @@ export async function expectPresentable(page: Page) {
  */
 export const findViewportProblems = (page: Page) =>
   page.evaluate(async () => {
-    // The stage's height reaches a drawing one frame after the resize, and can change the drawing's width.
+    // Wait for the layout to stabilize. A drawing gets its new height one frame after a resize, and its width may then
+    // change too.
     for (let frame = 0; frame < 6; frame++) await new Promise(requestAnimationFrame);
     const found: string[] = [];
     const [root, stage] = [document.documentElement, document.querySelector(".stage")!];
@@ -63,7 +64,7 @@ export const findViewportProblems = (page: Page) =>
 
 /** Runs in the browser. */
 async function findLayoutProblems(): Promise<string[]> {
-  // A drawing resizes one frame after its container.
+  // Wait a few frames, because a drawing resizes one frame after its container.
   for (let frame = 0; frame < 3; frame++) await new Promise(requestAnimationFrame);
   const found: string[] = [];
   const isShown = (element: Element) =>
@@ -75,7 +76,7 @@ async function findLayoutProblems(): Promise<string[]> {
       .filter((text) => text.textContent && isShown(text))
       .map((text) => ({ text: text.textContent, box: text.getBoundingClientRect() }));
     words.forEach(({ text, box }, index) => {
-      // A text's bounding box is a few pixels taller than its glyphs.
+      // Allow some tolerance, because a text's bounding box is a few pixels taller than its glyphs.
       if (
         box.left < edge.left - 2 ||
         box.right > edge.right + 2 ||

@@ -21,7 +21,7 @@ export interface Server {
 export interface Node extends Server {
   /** The Kafka address of the first node. */
   bootstrap: string;
-  /** The directory with the files of `--secure`. */
+  /** The directory with the files that `--secure` generates. */
   secureDir: string;
   /** Runs a client command, as the admin if the cluster is secured. Returns its output, and throws if it fails. */
   ottla(args: string[], stdin?: string | Buffer): Promise<string>;
@@ -55,7 +55,7 @@ export async function startConsole(bootstrap: string, ...args: string[]): Promis
   return serve(["console", "-b", bootstrap, "--listen", `127.0.0.1:${await freePorts()}`, ...args], dir);
 }
 
-/** Starts `ottla`, and waits for its URL. `dir` takes its temporary files, and is removed when it exits. */
+/** Starts `ottla`, and waits for its URL. `dir` holds temporary files, and is removed when the process exits. */
 async function serve(args: string[], dir: string): Promise<Server> {
   const child = spawn(OTTLA, args, { env: { ...process.env, TMPDIR: dir } });
   const exited = once(child, "exit").finally(() => rmSync(dir, { recursive: true, force: true }));

@@ -61,7 +61,7 @@ func runTransaction(client *kgo.Client, c *churn, number int) (outcome string, e
 		return "aborted", err
 	}
 	if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		return "aborted", err // by the coordinator, when it times out
+		return "aborted", err // the coordinator aborts the transaction when it times out
 	}
 	if rand.IntN(5) == 0 {
 		return "aborted", client.EndTransaction(ctx, kgo.TryAbort)

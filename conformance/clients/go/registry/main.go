@@ -70,7 +70,7 @@ func (s *session) write(r *conformance.Request) (any, error) {
 	if s.format == sr.TypeProtobuf {
 		index = []int{0}
 	}
-	// The codec is built from the registry's form of the schema, as it is for a reader.
+	// Build the codec from the schema that the registry returns, as a reader would.
 	stored, err := s.registry.SchemaByID(s.lookupContext(), registered.ID)
 	if err != nil {
 		return nil, err

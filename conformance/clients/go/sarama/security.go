@@ -25,7 +25,7 @@ func secure(config *sarama.Config) {
 	sasl.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &scramClient{hash: scramHashes[login.Mechanism]} }
 }
 
-// authenticate connects once. The other operations retry a failed login many times.
+// authenticate makes a single login attempt, unlike the other operations, which retry many times.
 func authenticate(*conformance.Request) (any, error) {
 	config := settings()
 	config.Metadata.Retry.Max = 0

@@ -20,7 +20,7 @@ pub use index::Acls;
 
 /// The name of the only resource of type [`ResourceType::Cluster`].
 pub const CLUSTER_NAME: &str = "kafka-cluster";
-/// The literal resource name, or the host, that matches any other.
+/// As a literal resource name, matches every resource. As a host, matches every host.
 pub const WILDCARD: &str = "*";
 /// The principal that matches any other.
 pub const WILDCARD_PRINCIPAL: &str = "User:*";
@@ -40,7 +40,7 @@ coded_enum! {
 coded_enum! {
     /// How an ACL's resource name is matched.
     PatternType: i8 {
-        /// The name is equal, or the ACL's name is [`WILDCARD`].
+        /// The resource's name equals the ACL's name, or the ACL's name is [`WILDCARD`].
         Literal = 3, "LITERAL";
         /// The name starts with the ACL's name.
         Prefixed = 4, "PREFIXED";

@@ -28,7 +28,7 @@ coded_enum! {
 /// The name of a user, a client id or an IP address in a quota.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EntityName {
-    /// Each name that has no quota of its own. It is null on the wire.
+    /// The default entity, which applies to every name without a quota of its own. It is null on the wire.
     Default,
     /// One name.
     Named(String),

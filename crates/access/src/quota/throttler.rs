@@ -34,7 +34,7 @@ impl TokenBucket {
         rate * burst_seconds - self.used
     }
 
-    /// Returns how long it takes to repay the debt if `tokens` are left, in ms.
+    /// Returns the time in ms until a negative balance of `tokens` refills to zero.
     #[must_use]
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates, as intended")]
     pub fn delay_ms(tokens: f64, rate: f64) -> u32 {
@@ -69,7 +69,7 @@ impl Throttler {
         Self { burst_seconds, buckets: BTreeMap::new(), sweep_at: MIN_BUCKETS_TO_SWEEP }
     }
 
-    /// Records usage, in the unit of the quota times seconds. Returns the tokens that are left; see
+    /// Records usage, for example bytes for a quota in bytes per second. Returns the tokens that are left; see
     /// [`TokenBucket::delay_ms`]. An `amount` of 0 only reads the bucket.
     pub fn record(&mut self, limit: &Limit, amount: f64, now_micros: u64) -> f64 {
         if let Some(bucket) = self.buckets.get_mut(&limit.bucket) {

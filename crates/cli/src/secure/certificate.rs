@@ -18,10 +18,10 @@ const DAY_SECONDS: u64 = 24 * 60 * 60;
 const LIFETIME: Duration = Duration::from_secs(5 * 365 * DAY_SECONDS);
 /// A certificate is replaced at startup if it expires within this time.
 const RENEWAL_PERIOD: Duration = Duration::from_secs(90 * DAY_SECONDS);
-/// For clients whose clocks are behind.
+/// How far a certificate is backdated, so that clients whose clocks are behind accept it.
 const BACKDATING: Duration = Duration::from_secs(60 * 60);
 
-/// Issues a certificate for `names` if the one in `dir` is missing, unusable, about to expire or lacks one of them.
+/// Issues a certificate for `names` if the one in `dir` is missing, is unusable, expires soon or lacks a name.
 pub(super) fn renew(dir: &Path, authority: &Authority, mut names: BTreeSet<String>) -> anyhow::Result<()> {
     // A machine's host name may not be a valid DNS name, in which case no client could verify it.
     names.retain(|name| server_name(name).is_ok());

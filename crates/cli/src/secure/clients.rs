@@ -1,4 +1,4 @@
-//! Ready client settings for the admin: two files and a profile.
+//! Ready-to-use client settings for the admin: two files and a profile.
 
 use std::path::{Path, PathBuf};
 
@@ -93,7 +93,7 @@ fn java_properties(dir: &Path, password: &str, bootstrap: &str, registry: Option
     found
 }
 
-/// The format has no escapes.
+/// Values are written verbatim, because librdkafka's file format has no escape sequences.
 fn librdkafka_settings(dir: &Path, password: &str, bootstrap: &str) -> String {
     format!(
         "{HEADER}bootstrap.servers={bootstrap}\nsecurity.protocol=SASL_SSL\nsasl.mechanisms={MECHANISM}\n\

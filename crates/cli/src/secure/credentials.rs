@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::files::{self, ADMIN_PASSWORD, AUTHORITY, CLUSTER_SECRETS, JOIN_BUNDLE};
 
-/// These need no escaping in a JAAS configuration, a list of SCRAM credentials or a librdkafka file.
+/// Punctuation that needs no escaping in a JAAS configuration, a list of SCRAM credentials or a librdkafka file.
 const PASSWORD_PUNCTUATION: &str = "-_.+/!@%^*~:";
 
 /// The passwords consist of ASCII letters, digits and [`PASSWORD_PUNCTUATION`].
@@ -41,7 +41,7 @@ impl Credentials {
             }
             (Some(stored), None) => stored,
             (Some(stored), Some(bundle)) => {
-                // The operator may have deleted the bundle after the first start, and kept the command line.
+                // Accept a missing bundle: the operator may have deleted it after the first start but kept the flag.
                 ensure!(
                     Self::read(bundle)?.is_none_or(|given| given.to_bundle() == stored.to_bundle()),
                     "{} belongs to a different cluster than the credentials in {}; to join that cluster, start with \

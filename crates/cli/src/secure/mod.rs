@@ -142,7 +142,7 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
          nodes, and add --join-bundle FILE",
         files::JOIN_BUNDLE
     );
-    // Otherwise each node of the quorum would create its own authority, and none would trust the others.
+    // The voters must share one certificate authority. If each created its own, none would trust the others.
     let has_other_voters = node.quorum.endpoints().count() > usize::from(node.is_controller);
     ensure!(
         has_credentials || !has_other_voters,

@@ -16,7 +16,7 @@ const LISTENER_NAMES: [&str; 2] = ["SASL_SSL", "CONTROLLER"];
 const LISTENER_PREFIXES: [&str; 2] = ["listener.name.sasl_ssl.", "listener.name.controller."];
 const BOOTSTRAP_CREDENTIALS: &str = "ottla.sasl.scram.bootstrap.credentials";
 
-/// The operator may repeat these values, but not change them.
+/// The operator may also set these properties explicitly, but only to the same values.
 const FIXED: [(&str, &str); 8] = [
     ("listener.security.protocol.map", "SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL"),
     ("inter.broker.listener.name", "SASL_SSL"),

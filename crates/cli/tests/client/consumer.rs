@@ -53,7 +53,7 @@ async fn read(consumer: &mut Consumer, count: usize) -> Vec<i32> {
     in_time(consumer.take(count).map(|record| number(&record.unwrap())).collect()).await
 }
 
-/// Returns the next change of the assignment, except empty ones.
+/// Returns the next assignment change that involves at least one partition.
 async fn next_change(consumer: &mut Consumer) -> Rebalance {
     loop {
         if let ConsumerEvent::Rebalance(change) = in_time(consumer.recv_event()).await.unwrap()
@@ -64,7 +64,7 @@ async fn next_change(consumer: &mut Consumer) -> Rebalance {
     }
 }
 
-/// Receives with both consumers, until each of them has one partition.
+/// Polls both consumers until each of them has one partition.
 async fn share_two_partitions(first: &mut Consumer, second: &mut Consumer) {
     while (first.assignment().len(), second.assignment().len()) != (1, 1) {
         let event = async {
@@ -301,7 +301,7 @@ async fn read_committed_skips_aborted_transactions() {
     }
 }
 
-/// Each node is killed in turn, so the test loses the coordinator and every leader.
+/// Each node is killed in turn, so the coordinator and every partition leader fail over.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn exclusive_groups_keep_reading_and_committing_while_brokers_are_killed() {
     let cluster = Cluster::exclusive();

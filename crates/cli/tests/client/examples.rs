@@ -29,7 +29,7 @@ const FIXTURE: [&str; 4] = [
     "seq 21 30 | sed 's/.*/user-&:&/' | ottla produce orders --key-sep :",
 ];
 
-/// The examples of these commands run on one node, which sees each change at once. It has an authorizer.
+/// The examples of these commands run on a single node with an authorizer, so each change is visible at once.
 const SECURITY_COMMANDS: [&str; 3] = ["ottla acl", "ottla quota", "ottla user"];
 const AUTHORIZER: [&str; 4] = [
     "--set",

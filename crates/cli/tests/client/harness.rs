@@ -55,7 +55,7 @@ impl Cluster {
         Self::external().unwrap_or_else(|| Self::own(3))
     }
 
-    /// Returns the brokers 1 to 3, which no other test uses meanwhile and which the test may kill. They have no topics
+    /// Returns brokers 1 to 3 for this test's exclusive use, so the test may kill them. They have no topics
     /// except internal ones. The name of the test must start with `exclusive_`.
     pub(crate) fn exclusive() -> Self {
         Self::exclusive_with(&[])
@@ -159,7 +159,7 @@ impl Cluster {
     pub(crate) fn ottla_with_input(&self, args: &[&str], input: impl AsRef<[u8]>) -> Outcome {
         let mut running = self.spawn(args);
         let (mut stdin, input) = (running.process.0.stdin.take().unwrap(), input.as_ref().to_vec());
-        // A command that fails may not read all of its input.
+        // Ignore write errors, because a failing command may exit before it has read all of its input.
         thread::spawn(move || stdin.write_all(&input));
         running.wait()
     }
@@ -321,7 +321,7 @@ impl Running {
     }
 }
 
-/// What a command did.
+/// The exit code and output of a command.
 #[derive(Debug)]
 pub(crate) struct Outcome {
     /// The exit code, as a shell reports it. If a signal ended the command, this is 128 plus the signal's number.

@@ -4,7 +4,7 @@ use std::io::{self, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::thread;
 
-/// Forwards the connections to `address` to `broker`, until the test process ends. `edit` gets each request and its
+/// Listens on `address` and proxies to `broker` until the test process ends. `edit` gets each request and its
 /// response, both without the size prefix. Every request must have a response.
 pub(crate) fn start(address: &str, broker: &str, edit: impl Fn(&[u8], &mut [u8]) + Clone + Send + 'static) {
     let (listener, broker) = (TcpListener::bind(address).unwrap(), broker.to_owned());

@@ -211,7 +211,7 @@ fn broker_names_the_record_and_the_field_of_a_poison_pill() {
     let it = Fixture::new();
     it.run("topic create strict -p 1 -c ottla.value.payload.validation=true").success();
     it.run(&format!("produce strict --schema ./order.avsc {ORDER}")).success();
-    // The second record has a valid id, but ends before its field. Lingering puts both records into one batch.
+    // The second record has a valid schema id but no payload. Lingering puts both records into one batch.
     let error = it.pipe("produce strict -X linger.ms=10000", "\0\0\0\0\u{1}\u{18}\n\0\0\0\0\u{1}\n").failure(1);
     assert!(error.contains("the broker rejected line 2") && error.contains("total"), "{error}");
     assert_eq!(it.run("consume strict -e").success(), format!("{ORDER}\n"));

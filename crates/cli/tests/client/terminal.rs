@@ -36,7 +36,7 @@ impl Terminal {
         let (mut reader, (sender, output)) = (keyboard.try_clone().unwrap(), mpsc::channel());
         thread::spawn(move || {
             let mut buffer = [0; 4096];
-            // Once the command has exited, Linux reports an error, and macOS the end of the file.
+            // Once the command has exited, the read fails on Linux and returns EOF on macOS.
             while let Ok(count @ 1..) = reader.read(&mut buffer) {
                 let _ = sender.send(buffer[..count].to_vec());
             }
@@ -44,7 +44,7 @@ impl Terminal {
         Self { process, keyboard, output, screen: String::new(), deadline: Instant::now() + TEST_TIMEOUT }
     }
 
-    /// Waits for more output. Returns false at its end.
+    /// Waits for more output. Returns false at EOF.
     fn read(&mut self) -> bool {
         assert!(Instant::now() < self.deadline, "the command timed out: {:?}", self.screen);
         let received = self.output.recv_timeout(self.deadline.saturating_duration_since(Instant::now()));
@@ -84,7 +84,7 @@ fn terminal_shows_colours_progress_and_prompts() {
     assert!(produce.screen.contains(&topic) && produce.screen.contains('%'), "{:?}", produce.screen);
     drop(produce);
 
-    // The second prompt appears only if the first reply has kept the topic.
+    // The second run prompts only if the topic still exists, which proves that "n" did not delete it.
     for (reply, code) in [("n", 11), ("y", 0)] {
         let mut delete = Terminal::spawn(&cluster, &["topic", "delete", &topic], &[]);
         delete.wait_for("[y/N] ");

@@ -85,7 +85,7 @@ impl Drop for KillOnDrop {
     }
 }
 
-/// Opens a pseudo-terminal. Returns the side at which the test types and reads, and the device for a child process.
+/// Opens a pseudo-terminal. Returns the master side for the test, and the terminal device for a child process.
 pub(crate) fn open_terminal() -> (File, File) {
     let terminal = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
     grantpt(&terminal).unwrap();
@@ -131,7 +131,7 @@ pub(crate) fn command(args: &[&str]) -> Command {
     // Without this flag, the nodes of all tests would compete for the registry's default port.
     let registry_settings = ["--registry-port", "--no-registry", "ottla.registry."];
     if !args.iter().any(|arg| registry_settings.iter().any(|setting| arg.contains(setting))) {
-        // A node of an in-process cluster binds the same port again when it restarts, so it must not be ephemeral.
+        // A node of an in-process cluster binds the same port again when it restarts, so avoid ephemeral ports.
         let port = if args.contains(&"--nodes") { super::ports::free_port() } else { 0 };
         command.arg(format!("--registry-port={port}"));
     }

@@ -100,7 +100,7 @@ fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
     let before = files();
     let _node = home.start("data", &["--secure"]);
     assert_eq!(files(), before);
-    // The profile follows the node to its new port.
+    // The restart has updated the profile with the node's new port.
     assert!(home.success(&["consume", "orders", "--from", "@earliest", "--exit-at-end"]).contains("hello"));
 }
 

@@ -104,7 +104,7 @@ impl Consumer {
     }
 
     pub(super) fn handle_lookup_error(&mut self, error: ErrorCode) {
-        // The commits would otherwise wait for a coordinator until they time out.
+        // Fail the pending commits now. Otherwise they would wait for a coordinator until they time out.
         if error == ErrorCode::GroupAuthorizationFailed {
             self.fail_commits(error);
         }

@@ -20,8 +20,8 @@ const RECORD_BYTES_MIN: usize = 7;
 
 /// A consumed record.
 ///
-/// Its key, value and headers share the memory of the fetch response or of the decompressed batch. Copy them if you
-/// keep a few records for long.
+/// Its key, value and headers share the memory of the fetch response or of the decompressed batch. If you keep a record
+/// for a long time, copy these fields so that the shared buffer can be freed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsumerRecord {
     /// The record's topic and partition.
@@ -85,8 +85,8 @@ pub(super) struct CompletedFetch {
 }
 
 impl CompletedFetch {
-    /// Verifies and keeps the batches before the first corrupt one. If those batches advance the position past `from`,
-    /// the corrupt batch is ignored for now. Otherwise it is an error.
+    /// Verifies the fetched batches, and keeps those before the first corrupt one. The corrupt batch is reported as an
+    /// error only if the batches before it do not advance the position past `from`.
     pub(super) fn new(
         bytes: &Bytes,
         mut aborted: AbortedTransactions,

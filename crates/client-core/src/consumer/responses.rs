@@ -31,7 +31,7 @@ impl Consumer {
             if partition.request.take_if(|awaited| *awaited == number).is_none() {
                 continue;
             }
-            // A response with records is progress, so the next request need not wait.
+            // Skip the retry backoff if the response contained records.
             if has_records {
                 partition.retry_us = 0;
             }
@@ -54,7 +54,8 @@ impl Consumer {
         // A follower may just be lagging, so only `OFFSET_OUT_OF_RANGE` from the leader resets the position.
         let is_from_leader = partition.read_replica.take().is_none();
         if error == ErrorCode::OffsetOutOfRange && is_from_leader {
-            // A reset would discard the buffered records, which may no longer exist anywhere else.
+            // Delay the reset until the application has read the buffered records. A reset would discard them, and the
+            // broker may no longer have them.
             partition.must_drain = partition.has_records();
             if !partition.must_drain {
                 self.reset(slot, Some(PositionReason::OutOfRange));
@@ -153,8 +154,8 @@ impl Consumer {
             {
                 self.set_position(slot, end, PositionReason::Truncated);
             }
-            // Either the position is valid, or the leader does not know its leader epoch. In the second case, the next
-            // fetch detects whether the position is out of range.
+            // Either the position is valid, or the leader has no entry for the position's leader epoch. In the second
+            // case, the next fetch detects whether the position is out of range.
             (PartitionResponse::EpochEnd(_), ..) => partition.is_validated = true,
             (PartitionResponse::PreferredReadReplica(replica), ..) => {
                 partition.read_replica = Some((replica, self.network.clock.now_us()))

@@ -29,7 +29,7 @@ pub(super) enum PartitionResponse {
         end_offset: Option<Offset>,
     },
     PreferredReadReplica(NodeId),
-    /// An incremental fetch has nothing new about the partition.
+    /// An incremental fetch response omitted the partition, because nothing has changed.
     Unchanged,
 }
 
@@ -43,7 +43,7 @@ type Key<'a> = (TopicId, &'a str, i32);
 pub(super) struct PartitionResults<'a> {
     /// Sorted by key.
     listed: Vec<(Key<'a>, PartitionResult)>,
-    /// The result for every other partition.
+    /// The result for partitions that are not in `listed`.
     omitted: PartitionResult,
 }
 

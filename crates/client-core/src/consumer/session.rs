@@ -10,7 +10,7 @@ use crate::topic::TopicPartition;
 
 /// The first Fetch version with sessions.
 pub(super) const FIRST_VERSION_WITH_SESSIONS: i16 = 7;
-/// The session id that means that there is no session.
+/// The session id for "no session".
 const NO_SESSION: i32 = 0;
 /// The epoch of a full fetch that replaces the session, if any, with a new one.
 const OPENING_EPOCH: i32 = 0;

@@ -152,7 +152,8 @@ impl Consumer {
     pub(super) fn handle_topic_list(&mut self, response: Response) {
         let Selection::Pattern(pattern) = &mut self.selection else { return };
         let listed = match response {
-            // A broker that is still starting lists neither brokers nor topics.
+            // Treat an empty broker list as a failure. A broker that is still starting lists neither brokers nor
+            // topics.
             Ok(ResponseBody::Metadata(response)) if !response.brokers.is_empty() => response.topics,
             _ => {
                 pattern.list_us = Some(self.network.retry_at(1));

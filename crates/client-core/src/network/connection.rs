@@ -61,8 +61,8 @@ impl<T> Connection<T> {
         self.versions.is_some() && clock.is_due(self.throttled_until_us)
     }
 
-    /// Pauses the connection. The broker does not read from it during that time, so the requests in flight get that
-    /// much longer to complete.
+    /// Pauses the connection. The broker does not read from it during that time, so the timeouts of in-flight requests
+    /// are extended by the same amount.
     pub(super) fn throttle(&mut self, throttle_time_ms: u32, now_us: u64) {
         let until_us = add_ms(now_us, throttle_time_ms);
         let added_us = until_us.saturating_sub(self.throttled_until_us.max(now_us));

@@ -186,7 +186,7 @@ impl<T> Network<T> {
         }
         let address = self.address_of(peer);
         let is_unresponsive = self.connections.get(&peer).is_some_and(|it| it.is_unresponsive(&mut self.clock));
-        // The broker may be down, and its partitions may have new leaders.
+        // Refresh the metadata, because the broker may be down and its partitions may have new leaders.
         if address.is_none() || is_unresponsive || self.is_failing(peer) {
             self.metadata.request_update();
         }

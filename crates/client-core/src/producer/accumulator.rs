@@ -22,7 +22,7 @@ use crate::network::Network;
 /// Maximum memory that a new batch preallocates for later records. `buffer.memory` does not account for it.
 const PREALLOCATED_BYTES_MAX: usize = 64 * 1024;
 
-/// The place of a record in its batch.
+/// The batch and position at which a record was appended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Appended {
     /// The batch. Exactly one `Acked` or `Failed` event names it.
@@ -130,8 +130,8 @@ impl Producer {
         self.queues.add_topic(topic).used_us = Some(self.network.clock.now_us());
     }
 
-    /// Implements [`Self::forget_idle_topics`]. No timer is needed, because an idle topic affects only the next
-    /// metadata refresh. Every step calls this method before it refreshes the metadata.
+    /// Implements [`Self::forget_idle_topics`]. Every step calls this method before it refreshes the metadata. No timer
+    /// is needed, because tracking an idle topic has no effect until the next refresh.
     pub(super) fn untrack_idle_topics(&mut self) {
         let Some(max_idle_ms) = self.max_idle_ms else { return };
         let now_us = self.network.clock.now_us();
@@ -161,7 +161,7 @@ impl Producer {
     }
 
     pub(super) fn fail_transaction(&mut self, error: ProduceError) {
-        // These two errors concern records that never became part of a transaction.
+        // These two errors do not fail the transaction, because the record never became part of one.
         if !matches!(error, ProduceError::NoTransaction | ProduceError::Closed)
             && let Some(transactions) = &mut self.transactions
         {
@@ -255,8 +255,8 @@ fn close_full_batch(queue: &mut Queue, network: &mut Network<Request>, config: &
     }
 }
 
-/// Schedules a step to send a batch. If the leader is busy, the batch must wait for a response, which causes a step
-/// anyway.
+/// Schedules a step to send a batch, unless the leader is busy. In that case the batch must wait for a response, which
+/// triggers a step anyway.
 fn request_send(queue: &Queue, delay_ms: u32, network: &mut Network<Request>, config: &ProducerConfig) {
     if !network.metadata.find_leader(&queue.partition).is_some_and(|leader| is_busy(network, leader.node, config)) {
         network.clock.request_step(delay_ms);

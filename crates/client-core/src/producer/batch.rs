@@ -47,7 +47,7 @@ pub(super) struct Batch {
     pub(super) producer: Option<ProducerBatch>,
     pub(super) attempts: u32,
     pub(super) in_flight_to: Option<NodeId>,
-    /// The last attempt was sent while an earlier batch was still incomplete.
+    /// Whether the last attempt was sent while an earlier batch was still incomplete.
     pub(super) is_pipelined: bool,
     /// Whether a failed attempt may have appended the batch. Only `NOT_ENOUGH_REPLICAS`, `OUT_OF_ORDER_SEQUENCE_NUMBER`
     /// and `UNKNOWN_PRODUCER_ID` are taken as proof that an attempt appended nothing.

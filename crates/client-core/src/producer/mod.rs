@@ -137,7 +137,7 @@ impl Producer {
     }
 
     /// Stops refreshing the metadata of a topic that has had no record for `max_idle_ms` (KIP-526). On a cluster that
-    /// creates topics automatically, a refresh would bring a deleted topic back.
+    /// creates topics automatically, a refresh would re-create a deleted topic.
     pub const fn forget_idle_topics(&mut self, max_idle_ms: u32) {
         self.max_idle_ms = Some(max_idle_ms);
     }
@@ -211,8 +211,8 @@ impl Producer {
         self.events.pop_front()
     }
 
-    /// Returns the records for which the broker rejected a batch, with its reasons (KIP-467). Call this while handling
-    /// the batch's [`ProducerEvent::Failed`].
+    /// Returns the records that caused the broker to reject a batch, and the reason for each (KIP-467). Call this while
+    /// handling the batch's [`ProducerEvent::Failed`].
     pub fn take_record_errors(&mut self, batch: BatchId) -> Vec<BatchIndexAndErrorMessage> {
         self.record_errors.remove(&batch).unwrap_or_default()
     }

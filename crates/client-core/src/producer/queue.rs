@@ -52,7 +52,7 @@ impl Queues {
         self.0.values().flat_map(|topic| topic.queues.values()).filter(|queue| !queue.batches.is_empty())
     }
 
-    /// Like [`Self::active`].
+    /// Like [`Self::active`], but returns mutable references.
     pub(super) fn active_mut(&mut self) -> impl Iterator<Item = &mut Queue> {
         self.0.values_mut().flat_map(|topic| topic.queues.values_mut()).filter(|queue| !queue.batches.is_empty())
     }

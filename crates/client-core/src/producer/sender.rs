@@ -209,7 +209,7 @@ impl Producer {
     }
 
     fn retry_or_fail(&mut self, partition: &TopicPartition, id: BatchId, error: ErrorCode) {
-        // A timeout can mean that the broker has already been replaced as leader.
+        // Refresh the metadata after a timeout too, because the partition may already have a new leader.
         if error.is_invalid_metadata() || error == ErrorCode::RequestTimedOut {
             self.network.metadata.request_update();
         }

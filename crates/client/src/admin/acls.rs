@@ -17,7 +17,8 @@ impl Admin {
     /// Creates ACLs. An ACL that already exists is not an error.
     ///
     /// # Errors
-    /// The first error of any ACL; the others may have been created. SECURITY_DISABLED without an authorizer.
+    /// Returns the error of the first ACL that failed. The other ACLs may still have been created.
+    /// Fails with SECURITY_DISABLED if the cluster has no authorizer.
     pub async fn create_acls(&self, acls: &[Acl]) -> Result<()> {
         let operation = self.operation("creating ACLs");
         let request = &CreateAclsRequest { creations: acls.iter().map(creation).collect(), ..Default::default() };
@@ -58,7 +59,8 @@ impl Admin {
     /// was repeated, the result omits the ACLs that the first request deleted.
     ///
     /// # Errors
-    /// The first error of any filter; the others may have been applied. SECURITY_DISABLED without an authorizer.
+    /// Returns the error of the first filter that failed. The other filters may still have been applied.
+    /// Fails with SECURITY_DISABLED if the cluster has no authorizer.
     pub async fn delete_acls(&self, filters: &[AclFilter]) -> Result<Vec<Acl>> {
         let operation = self.operation("deleting ACLs");
         let request = &DeleteAclsRequest { filters: filters.iter().map(wire_filter).collect(), ..Default::default() };

@@ -47,7 +47,7 @@ pub struct QuorumReplica {
     pub log_end_offset: Option<Offset>,
     /// When it last fetched, by the leader's clock. Also `None` before Kafka 3.3 (KIP-836).
     pub last_fetch: Option<Timestamp>,
-    /// When it last had the leader's whole log, by the same clock.
+    /// When it was last caught up with the leader, by the leader's clock.
     pub last_caught_up: Option<Timestamp>,
 }
 

@@ -17,10 +17,10 @@ use crate::{Error, Result};
 const RESOURCES_PER_REQUEST: usize = 100;
 /// The first DescribeConfigs version with types and documentation (KIP-569).
 const FIRST_VERSION_WITH_DOCUMENTATION: i16 = 3;
-/// The names of the config types, from type 1 on.
+/// The names of the config types, in order of their wire codes, which start at 1.
 const TYPE_NAMES: [&str; 9] = ["boolean", "string", "int", "short", "long", "double", "list", "class", "password"];
 
-/// Something that has configs.
+/// A resource that has configs.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ConfigResource {
     /// A topic.
@@ -50,18 +50,18 @@ pub struct ConfigEntry {
     pub type_name: Option<&'static str>,
     /// What the config does; `None` before Kafka 2.6.
     pub documentation: Option<String>,
-    /// Every place that sets the value, in order of precedence.
+    /// The config's value in each source that sets it, in order of precedence.
     pub synonyms: Vec<ConfigSynonym>,
 }
 
-/// One place that sets a config.
+/// A config's name and value in one config source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigSynonym {
-    /// The config's name there, such as `log.retention.hours` for `retention.ms`.
+    /// The config's name in this source, such as `log.retention.hours` for `retention.ms`.
     pub name: String,
-    /// The value there.
+    /// The value in this source.
     pub value: Option<String>,
-    /// The place.
+    /// The config source.
     pub source: ConfigSource,
 }
 
@@ -95,8 +95,8 @@ impl Admin {
         self.describe_named_configs(resources, &[]).await
     }
 
-    /// Like [`Self::describe_configs`], but returns only the configs in `names`, unless that is empty. This also finds
-    /// the configs that a broker lists only while they are set.
+    /// Like [`Self::describe_configs`], but returns only the configs in `names`, or all configs if `names` is empty. A
+    /// named config is returned even if the broker omits it from the full list while it is unset.
     pub async fn describe_named_configs(
         &self,
         resources: impl IntoIterator<Item = ConfigResource>,

@@ -7,14 +7,15 @@ use ottla_protocol::messages::DescribeClusterRequest;
 
 use super::{Admin, Error, Result, Target};
 
-// Apache Kafka numbers its tags from 0, and ignores those that it does not know (KIP-482).
+// These tags are high to avoid collisions with Apache Kafka, which numbers its tags from 0 and ignores unknown tags
+// (KIP-482).
 const DENIALS_TAG: u32 = 20_300;
 const REBALANCES_TAG: u32 = 20_301;
 
 /// A report that an Ottla broker keeps in memory.
 ///
-/// A tagged field of DescribeCluster requests it. The response has the same tag, which holds a 16-bit error code and,
-/// unless that is an error, a JSON array.
+/// A client requests the report with a tagged field in DescribeCluster. The response has a field with the same tag,
+/// which holds a 16-bit error code followed, on success, by a JSON array.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Diagnostic<'a> {
     /// The actions that the broker has recently denied, newest first. Needs DESCRIBE on the cluster.

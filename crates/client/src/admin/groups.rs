@@ -26,7 +26,7 @@ pub struct GroupListing {
     pub id: String,
     /// The group type: `classic`, `consumer` (KIP-848), `share` or `streams`.
     pub group_type: String,
-    /// What the members are, such as `consumer` or `connect`. Empty if the group only stores offsets.
+    /// The members' protocol type, such as `consumer` or `connect`. Empty if the group only stores offsets.
     pub protocol_type: String,
     /// The state, such as `Stable`; `None` before Kafka 2.6 (KIP-518).
     pub state: Option<String>,

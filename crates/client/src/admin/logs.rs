@@ -47,7 +47,7 @@ impl Admin {
                 timestamp: match specs[it] {
                     OffsetSpec::Earliest => -2,
                     OffsetSpec::Latest => -1,
-                    // Negative values select the special offsets.
+                    // Clamp to 0, because negative timestamps are sentinels such as earliest and latest.
                     OffsetSpec::Timestamp(timestamp) => timestamp.get().max(0),
                 },
                 ..Default::default()

@@ -196,7 +196,7 @@ impl Operation<'_> {
         };
         let response = self.call_with(target, i16::MAX, build).await?;
         Error::check(response.error_code, None)?;
-        // A broker that is still starting knows no brokers, and no topics either.
+        // Treat an empty broker list as a retriable error. A broker that is still starting lists no brokers or topics.
         if response.brokers.is_empty() { Err(ErrorCode::LeaderNotAvailable.into()) } else { Ok(response) }
     }
 }
@@ -213,7 +213,7 @@ fn metadata(response: MetadataResponse) -> Result<Metadata> {
         port: it.port,
         rack: it.rack,
     });
-    // A topic may be deleted while the broker builds the response.
+    // Skip unknown topics, because a topic may be deleted while the broker builds the response.
     let topics = response.topics.into_iter().filter(|it| it.error_code != ErrorCode::UnknownTopicOrPartition.code());
     let mut metadata = Metadata {
         cluster_id: response.cluster_id,

@@ -18,14 +18,14 @@ pub type Results<K, V> = BTreeMap<K, Result<V>>;
 pub(super) const ITEMS_PER_REQUEST: usize = 1_000;
 /// Maximum number of in-flight requests per call.
 pub(super) const CONCURRENT_REQUESTS: usize = 32;
-/// The first retry is early, because most transient errors end as soon as a broker has applied a metadata change.
+/// The first backoff is short, because most transient errors end as soon as a broker has applied a metadata change.
 const FIRST_BACKOFF: Duration = Duration::from_millis(10);
 
 /// A typed call in progress.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Operation<'a> {
     admin: &'a Admin,
-    /// What the call does, for its timeout error.
+    /// A description of the call, used in its timeout error.
     name: &'static str,
     deadline: Instant,
 }
@@ -107,7 +107,7 @@ impl Operation<'_> {
                     requests.push((rank, async move { complete(items, response.await) }));
                 }
             }
-            // Alternate between the brokers, so that they work at the same time.
+            // Interleave the requests by broker, so that the brokers work in parallel.
             requests.sort_by_key(|(rank, _)| *rank);
             let (_, requests): (Vec<_>, Vec<_>) = requests.into_iter().unzip();
             outcomes.extend(concurrently(requests).await.into_iter().flatten());
@@ -122,7 +122,8 @@ impl Operation<'_> {
         results
     }
 
-    /// Counts a failure and waits for the next attempt. Returns false at once if that would be after the deadline.
+    /// Counts a failure and waits for the next attempt. Returns false at once if the backoff would end after the
+    /// deadline.
     pub(super) async fn back_off(self, failures: &mut u32) -> bool {
         let max = Duration::from_millis(self.admin.config().client.retry_backoff_max_ms.into());
         let backoff = FIRST_BACKOFF.saturating_mul(2_u32.saturating_pow(*failures)).min(max);

@@ -28,12 +28,12 @@ pub struct CreatedTopic {
     /// The number of partitions; `None` before Kafka 2.4, or if the client is not authorized to describe the topic's
     /// configs.
     pub partitions: Option<i32>,
-    /// The replication factor; `None` in the same cases.
+    /// The replication factor; `None` whenever `partitions` is `None`.
     pub replication_factor: Option<i16>,
 }
 
 impl NewTopic {
-    /// Starts a topic with this name.
+    /// Starts defining a topic with this name.
     pub fn new(name: impl Into<String>) -> Self {
         Self(CreatableTopic { name: name.into(), num_partitions: -1, replication_factor: -1, ..Default::default() })
     }

@@ -47,8 +47,8 @@ impl Admin {
     /// password. A request may change only one credential of a user, so the mechanisms change one after another.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] if the password is empty or `iterations` is not in [`ITERATIONS`]. After any other
-    /// error, the earlier mechanisms have the new password.
+    /// [`Error::InvalidArgument`] if the password is empty or `iterations` is not in [`ITERATIONS`]. After any
+    /// other error, the mechanisms that were already updated keep the new password.
     pub async fn set_password(
         &self,
         user: &str,

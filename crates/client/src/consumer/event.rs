@@ -12,10 +12,10 @@ use ottla_protocol::ids::Offset;
 pub enum ConsumerEvent {
     /// The next record.
     Record(ConsumerRecord),
-    /// The assignment of a subscribed consumer changes.
+    /// A change to the assignment of a subscribed consumer.
     Rebalance(Rebalance),
-    /// The position was no longer in the log, so the consumer has moved it and skips or repeats records. Either
-    /// retention has deleted the records at the position and `auto.offset.reset` applied, or an unclean election has
+    /// The consumer has reset a position that was no longer in the log, so records may be skipped or repeated. Either
+    /// retention deleted the records at the position and `auto.offset.reset` was applied, or an unclean election
     /// truncated the log.
     PositionReset {
         /// The partition.

@@ -77,9 +77,9 @@ impl Consumer {
         Builder::new(bootstrap_servers).set("allow.auto.create.topics", "false")
     }
 
-    /// Replaces the subscription. With a `group.id`, the consumer joins the group when the application next receives,
-    /// and reads its share of the partitions. Without one, it reads all partitions. It waits for topics that do not
-    /// exist yet.
+    /// Replaces the subscription. With a `group.id`, the consumer joins the group during the next receive call, and
+    /// reads its share of the partitions. Without one, it reads all partitions. It waits for topics that do not exist
+    /// yet.
     ///
     /// # Errors
     /// Fails after [`Self::assign`].
@@ -131,9 +131,9 @@ impl Consumer {
         self.driver.with(|state, _| state.core.assignment().cloned().collect())
     }
 
-    /// Returns the membership with which a transactional producer commits this consumer's [positions](Self::positions)
-    /// (KIP-447). Returns `None` without a `group.id`, and while a subscribed consumer is not a member of its group. In
-    /// the second case, an open transaction must be aborted.
+    /// Returns the group metadata that a transactional producer needs to commit this consumer's
+    /// [positions](Self::positions) (KIP-447). Returns `None` without a `group.id`, and while a subscribed consumer is
+    /// not a member of its group. In the second case, an open transaction must be aborted.
     #[must_use]
     pub fn group_metadata(&self) -> Option<GroupMetadata> {
         self.driver.with(|state, _| state.core.group_metadata())

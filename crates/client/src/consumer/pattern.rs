@@ -21,7 +21,7 @@ impl TopicPattern {
     /// # Errors
     /// [`Error::InvalidArgument`] if the expression is invalid.
     pub fn new(expression: &str) -> Result<Self> {
-        // Check the bare expression first, because the group around it would hide unbalanced parentheses.
+        // Check the bare expression first, because wrapping it in `(?:...)` could hide unbalanced parentheses.
         let anchored = Regex::new(expression).and_then(|_| Regex::new(&format!("^(?:{expression})$")));
         anchored
             .map(Self)

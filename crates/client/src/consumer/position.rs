@@ -15,8 +15,8 @@ impl Consumer {
     /// latest offset, the consumer looks up the target in the background. [`Self::position`] waits for the result.
     ///
     /// # Errors
-    /// Fails if the partition is not assigned or the offset is negative. A subscribed consumer gets its partitions
-    /// while it receives, so seek in [`Self::on_rebalance`].
+    /// Fails if the partition is not assigned or the offset is negative. A subscribed consumer is assigned partitions
+    /// only during receive calls, so seek in [`Self::on_rebalance`].
     pub fn seek(&mut self, partition: &TopicPartition, to: SeekTo) -> Result<()> {
         self.seek_all([(partition.clone(), to)])
     }
@@ -75,9 +75,8 @@ impl Consumer {
         Ok(position.map_err(|_| self.driver.timed_out("looking up the position"))???)
     }
 
-    /// Returns the position of each assigned partition that has one. A position is past every record that the
-    /// application has received, and before every other record. Pass the positions to a producer to commit them in a
-    /// transaction.
+    /// Returns the position of each assigned partition that has one. A position covers exactly the records that the
+    /// application has received. Pass the positions to a producer to commit them in a transaction.
     #[must_use]
     pub fn positions(&self) -> Vec<PartitionOffset> {
         self.driver.with(|state, _| state.core.positions().collect())

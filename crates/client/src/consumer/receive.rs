@@ -1,7 +1,8 @@
 //! The ways to receive records and events.
 //!
-//! A record leaves the core's buffer, which advances the position, in the same poll that returns it to the application.
-//! That makes every method cancel-safe, and keeps commits from covering records that the application never saw.
+//! A single poll removes a record from the core's buffer, advances the position and returns the record to the
+//! application. That makes every method cancel-safe, and keeps commits from covering records that the application never
+//! saw.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -93,7 +94,7 @@ impl Consumer {
             && let Some(mut callback) = self.on_rebalance.take()
         {
             callback(self, rebalance);
-            // The callback may have replaced itself.
+            // Put the callback back, unless it installed a new one while it ran.
             self.on_rebalance.get_or_insert(callback);
         }
     }
@@ -119,7 +120,8 @@ impl Consumer {
         limit: usize,
         sink: impl FnMut(ConsumerRecord),
     ) -> Poll<Result<Option<ConsumerEvent>>> {
-        // Buffered records are always ready. Without yielding, the application could starve the heartbeats.
+        // Yield to the runtime periodically. Buffered records are always ready, so a receive loop could otherwise
+        // starve the task that sends heartbeats.
         let budget = ready!(coop::poll_proceed(cx));
         let notice = ready!(self.driver.poll_until(cx, |state, now| match state.notices.pop_front() {
             Some(notice) => Some(Some(notice)),

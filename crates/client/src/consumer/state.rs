@@ -1,4 +1,4 @@
-//! The sans-IO consumer, and the events that wait for the application.
+//! The sans-IO consumer, and the events queued for the application.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -15,7 +15,7 @@ use super::event::{ConsumeError, ConsumerEvent, Rebalance};
 use crate::driver::{Machine, Status};
 use crate::error::{Error, Result};
 
-/// An event other than a record, or an error.
+/// Either an error or a non-record event.
 pub(super) type Notice = Result<ConsumerEvent, ConsumeError>;
 
 pub(super) struct State {

@@ -93,7 +93,8 @@ impl Connection {
         self.reader.has_seen_frame()
     }
 
-    /// Returns whether the client has not authenticated, and the broker has responded to nothing but ApiVersions.
+    /// Returns whether the broker may require SASL: the client has not authenticated, and only ApiVersions has received
+    /// a response.
     pub(super) fn may_need_sasl(&self) -> bool {
         self.response_count == 1 && self.request_count > 1 && !self.connector.protocol().uses_sasl()
     }
@@ -217,7 +218,7 @@ impl Connection {
         if self.held.is_empty() { Poll::Ready(Ok(())) } else { Poll::Pending }
     }
 
-    /// Passes responses to `receive`, until one belongs to the re-authentication. Returns that one.
+    /// Passes responses to `receive` until a re-authentication response arrives, and returns that response.
     fn poll_read(&mut self, cx: &mut Context<'_>, receive: &mut impl FnMut(Bytes)) -> Poll<Result<Bytes>> {
         let Socket::Open(stream) = &mut self.socket else { return Poll::Pending };
         let failed = |failure| ConnectionError::new(self.address.clone(), failure);

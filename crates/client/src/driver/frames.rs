@@ -8,8 +8,7 @@ const READ_BYTES: usize = 16 * 1024;
 /// The size limit for the first response, which is the ApiVersions response. It detects other protocols: the first four
 /// bytes of an HTTP response, a TLS alert or any text exceed this limit when read as a length prefix.
 const FIRST_FRAME_BYTES_MAX: usize = 1024 * 1024;
-/// The most memory that a length prefix can reserve before the frame's bytes have arrived. It covers the default
-/// `fetch.max.bytes`.
+/// Maximum memory to preallocate for a frame based on its length prefix alone. It covers the default `fetch.max.bytes`.
 const RESERVED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// The stream does not consist of Kafka responses.

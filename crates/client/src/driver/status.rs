@@ -45,8 +45,8 @@ impl Status {
         self.connection_error_since(0)
     }
 
-    /// Like [`Self::connection_error`], but ignores old failures. `since` is an earlier value of
-    /// [`Self::failure_count`], and only failures that occurred after that value was read count.
+    /// Like [`Self::connection_error`], but ignores the first `since` failures. Pass an earlier value of
+    /// [`Self::failure_count`] to consider only the failures after that point.
     pub(crate) fn connection_error_since(&self, since: u64) -> Option<ConnectionError> {
         let recent = self.failures.iter().filter(|(number, _)| *number >= since);
         recent.max_by_key(|(number, error)| (error.is_rejection(), *number)).map(|(_, error)| error.clone())
@@ -83,7 +83,7 @@ impl Status {
     }
 
     pub(super) fn record_failure(&mut self, error: ConnectionError) {
-        // A client that retries in the background would otherwise hide a wrong password. Warn once per address.
+        // Warn about a rejection, once per address. Otherwise background retries would hide a wrong password.
         if error.is_rejection() && !self.failure_of(&error.address, 0).is_some_and(ConnectionError::is_rejection) {
             tracing::warn!(%error, "connection failed");
         } else {

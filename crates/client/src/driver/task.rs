@@ -23,7 +23,7 @@ const DEADLINE_SLACK_US: u64 = 10;
 enum Report {
     Input(Input),
     Responded(Address),
-    /// A broker serves the client, as far as the client knows.
+    /// A broker has responded, and appears to have accepted the client.
     Admitted,
     Failed(ConnectionError),
     /// A connection has ended before a Produce request was written.

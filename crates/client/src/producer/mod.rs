@@ -57,7 +57,7 @@ pub struct Producer {
     driver: Arc<Driver<State>>,
     config: Arc<ProducerConfig>,
     line: Arc<Line>,
-    /// The number of failures that this handle need not report any more.
+    /// The number of failures that were already reported, and that this handle's next flush ignores.
     seen_failures: AtomicU64,
 }
 
@@ -148,9 +148,8 @@ impl Producer {
         result
     }
 
-    /// Repeats a call while it would block, for at most `max.block.ms`. Then it calls `give_up`. If `blocked_by` is
-    /// set, the call starts as blocked by that cause, so that it does not overtake the calls that are already queued
-    /// for memory.
+    /// Retries a call while it would block, and calls `give_up` after `max.block.ms`. If `blocked_by` is set, the
+    /// immediate first attempt is skipped, so that the call does not overtake those already queued for memory.
     async fn retry<T>(
         &self,
         blocked_by: Option<ProduceError>,

@@ -68,7 +68,8 @@ impl State {
         Ok(Delivery { batch: batch.outcome.waiter(), record })
     }
 
-    /// Returns whether the first `record_count` records have completed and left the process.
+    /// Returns whether the first `record_count` records have completed and, with `acks=0`, no request is still
+    /// unwritten.
     pub(super) fn is_flushed(&self, record_count: u64) -> bool {
         self.core.has_completed(record_count) && self.unwritten_bytes == 0
     }

@@ -84,7 +84,8 @@ impl Connector {
         Self { resolved: Some(Arc::new((address, socket))), ..self }
     }
 
-    /// Returns a connector whose connections all fail with `error`, for settings that may never be needed.
+    /// Returns a connector whose connections all fail with `error`. Use it to defer a configuration error until a
+    /// connection is actually needed.
     #[must_use]
     pub fn unusable(error: SecurityConfigError) -> Self {
         Self { defect: Some(Arc::new(error)), ..Self::default() }
@@ -113,7 +114,8 @@ impl Connector {
         self.tls.as_ref()
     }
 
-    /// Rereads the TLS files, which blocks. Returns whether they have changed. Only new connections use them.
+    /// Rereads the TLS files with blocking I/O, and returns whether they have changed. Changes affect only new
+    /// connections.
     ///
     /// # Errors
     /// Fails if the new files cannot be used. The previous certificates then remain in use.

@@ -121,7 +121,7 @@ fn tls_error(error: &io::Error) -> Option<&rustls::Error> {
     error.get_ref()?.downcast_ref()
 }
 
-/// Returns what to check, if one end has rejected the other's certificate or TLS parameters.
+/// Returns a troubleshooting hint if one end has rejected the other's certificate or TLS parameters.
 #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors are not caused by a setting")]
 fn certificate_hint(error: &rustls::Error) -> Option<&'static str> {
     use AlertDescription as Alert;

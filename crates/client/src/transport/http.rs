@@ -65,7 +65,7 @@ pub async fn connect(address: &Address, tls: Option<&ClientTls>) -> Result<Sende
     let handshake = http1::handshake(TokioIo::new(open(address, tls).await?)).await;
     let (sender, connection) =
         handshake.map_err(|cause| ConnectionError::broken(address.clone(), std::io::Error::other(cause)))?;
-    // The sender reports the connection's errors.
+    // The task's result can be ignored, because `sender` also reports connection errors.
     tokio::spawn(connection);
     Ok(sender)
 }
@@ -132,7 +132,7 @@ async fn send(url: &str, tls: Option<&ClientTls>, request: Builder, body: Bytes)
 async fn connect_with_system_roots(address: &Address) -> Result<Sender, Failure> {
     let tls = blocking(|| ClientTls::from_properties(&[].into()).map_err(|error| error.message)).await;
     connect(address, Some(&tls.map_err(Failure::permanent)?)).await.map_err(|error| {
-        // The usual hints name `ssl.*` properties, which do not apply here.
+        // Replace the usual TLS hint, which names `ssl.*` properties that do not apply here.
         let hint = "the server is verified with the system's root certificates, which SSL_CERT_FILE replaces";
         let hint = (error.failure == ConnectionFailure::Tls).then_some(hint);
         error.with_hint(hint).into()

@@ -39,7 +39,7 @@ impl Login {
         Self { config, cache: Mutex::new(None) }
     }
 
-    /// Returns what to check when a broker rejects these credentials.
+    /// Returns a troubleshooting hint for when a broker rejects these credentials.
     pub(super) const fn hint(&self) -> &'static str {
         match self.config.login {
             sasl::Login::Password { .. } => "check the user name and password in sasl.jaas.config, and sasl.mechanism",
@@ -49,8 +49,8 @@ impl Login {
         }
     }
 
-    /// Returns a token, unless the login is a password. A re-authentication passes the start of its session as
-    /// `newer_than`, because the token of that session could not extend it.
+    /// Returns an OAuth token, or `None` for a password login. To re-authenticate, pass the start of the current
+    /// session as `newer_than`, because reusing the same token would not extend the session.
     pub(super) async fn token(&self, newer_than: Option<Instant>) -> Result<Option<AccessToken>, Failure> {
         let sasl::Login::Token(source) = &self.config.login else { return Ok(None) };
         self.token_from(source, newer_than).await.map(Some)
@@ -68,7 +68,7 @@ impl Login {
 
     async fn token_from(&self, source: &TokenSource, newer_than: Option<Instant>) -> Result<AccessToken, Failure> {
         let token = match source {
-            // Another process replaces the file at any time, so it is not cached.
+            // Do not cache the token, because another process may replace the file at any time.
             TokenSource::File(path) => read_token(path).await.map_err(Failure::permanent),
             TokenSource::Fixed(token) => Ok(AccessToken::from_text(token)),
             TokenSource::ClientCredentials { url, client_id, client_secret, scope } => {

@@ -20,7 +20,7 @@ use super::{ConnectionError, ConnectionFailure};
 /// The version of both SaslHandshake and SaslAuthenticate. Every broker since Kafka 2.2 supports it, so the exchange
 /// needs no ApiVersions request.
 const VERSION: i16 = 1;
-/// Other requests never have a negative correlation id.
+/// The correlation id of SASL requests. It is negative, so it cannot collide with the id of any other request.
 const CORRELATION_ID: i32 = -2;
 /// The share of a session's lifetime after which the client authenticates again.
 const RENEWAL_PERCENT: u64 = 85;

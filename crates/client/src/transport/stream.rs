@@ -74,7 +74,7 @@ impl Stream {
     /// connection must be closed.
     pub async fn reauthenticate_if_due(&mut self) -> Result<(), ConnectionError> {
         match self.session.take_if(|session| session.is_due()) {
-            // Boxed, because it is rare and every caller's future would include it.
+            // Boxed, because re-authentication is rare and its state would otherwise enlarge every caller's future.
             Some(session) => Box::pin(self.authenticate(&session)).await,
             None => Ok(()),
         }
@@ -125,7 +125,8 @@ impl Stream {
 
 impl AsyncRead for Stream {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        // Many peers close without TLS's `close_notify`. Frames carry their length, so truncation is still detected.
+        // Treat EOF without a TLS `close_notify` as a normal close, because many peers omit it. Kafka frames are
+        // length-prefixed, so a truncated response is still detected.
         let is_eof = |error: &io::Error| error.kind() == io::ErrorKind::UnexpectedEof;
         let poll = delegate!(self.poll_read(cx, buffer));
         poll.map(|result| if result.as_ref().is_err_and(is_eof) { Ok(()) } else { result })

@@ -55,7 +55,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
         request
     }
 
-    /// Responds to ApiVersions. The client sends no request of any other API than these, not even Metadata.
+    /// Responds to ApiVersions, advertising only `apis`. The client then uses no other API, not even Metadata.
     pub(crate) async fn offer(&mut self, apis: &[ApiKey]) {
         let version = |api: &ApiKey| ApiVersion { api_key: api.code(), max_version: 1, ..Default::default() };
         let response = ApiVersionsResponse { api_keys: apis.iter().map(version).collect(), ..Default::default() };

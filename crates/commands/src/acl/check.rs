@@ -1,4 +1,4 @@
-//! `ottla acl check`: decides as a broker would, and explains the decision.
+//! `ottla acl check`: evaluates the ACLs as a broker would, and explains the decision.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
@@ -79,7 +79,7 @@ pub(super) async fn run(args: &CheckArgs, cx: &Context) -> Result<()> {
 
 impl CheckArgs {
     fn actions(&self) -> Result<Vec<Action<'_>>> {
-        // Without `--host`, no ACL that names a host takes part, so the address does not matter.
+        // Without `--host`, host-specific ACLs are made to match no client, so any placeholder address works.
         let (principal, host) = (&self.principal, self.host.unwrap_or_else(|| Ipv4Addr::UNSPECIFIED.into()));
         let mut actions = Vec::new();
         for (resource_type, resource_name, operation) in self.operations.on(&self.resources)? {
@@ -99,7 +99,8 @@ async fn describe_settings(cx: &Context) -> Result<Vec<ConfigEntry>> {
     Ok(described.ok_or(ErrorCode::BrokerNotAvailable)??)
 }
 
-/// Returns the settings, and what had to be assumed. Apache Kafka lists them only if they are set, and without values.
+/// Returns the broker's authorizer settings, and notes on the values that had to be assumed. Apache Kafka lists these
+/// settings only if they are set, and hides their values.
 fn authorizer(entries: &[ConfigEntry]) -> (Authorizer, Vec<String>) {
     let (mut authorizer, mut assumptions) = (Authorizer::default(), Vec::new());
     let mut assume = |name, what| assumptions.push(format!("the broker does not reveal {name}; assuming that {what}"));

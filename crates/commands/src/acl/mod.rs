@@ -144,7 +144,8 @@ async fn list(args: &ListArgs, cx: &Context) -> Result<Report> {
     Ok(report(&acls).if_empty("No ACLs."))
 }
 
-/// Returns a warning for a valid ACL that probably matches nothing. A denial would then protect nothing.
+/// Returns a warning for a valid ACL that probably matches nothing. A DENY ACL with such a mistake would silently fail
+/// to block access.
 fn likely_mistake(acl: &Acl) -> Option<String> {
     let (name, principal) = (&acl.resource_name, &acl.principal);
     if name.contains(WILDCARD) && (name != WILDCARD || acl.pattern_type == PatternType::Prefixed) {
@@ -205,8 +206,8 @@ impl AddArgs {
 }
 
 impl RemoveArgs {
-    /// Returns the filters for everything but the principal. They select denials only on request, because removing a
-    /// denial grants access.
+    /// Returns the filters for all flags except `--principal`. They match DENY ACLs only with `--deny`, because
+    /// removing a DENY ACL can grant access.
     fn filters(&self) -> Result<Vec<AclFilter>> {
         let permission = Some(if self.deny { Permission::Deny } else { Permission::Allow });
         let any = AclFilter { host: self.host.clone(), permission, ..AclFilter::ALL };

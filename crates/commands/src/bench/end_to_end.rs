@@ -90,7 +90,7 @@ async fn send_all(
         value.clear();
         stamps.write(pace.next().await, &mut value);
         value.extend_from_slice(values.next());
-        // `flush` reports a failed delivery.
+        // The delivery can be dropped, because `flush` reports any failure.
         drop(producer.send(Record::new(bench.topic).value(&value)).await.map_err(failed)?);
         // A sender that is behind its schedule never sleeps. Yield, or it would starve the receiver on this task.
         tokio::task::coop::consume_budget().await;

@@ -1,4 +1,4 @@
-//! Config values and their documentation, as people write and read them.
+//! Parses and formats human-readable config values, and formats config documentation.
 
 use std::time::Duration;
 

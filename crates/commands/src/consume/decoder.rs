@@ -11,7 +11,7 @@ pub(super) use ottla_operations::registry::Field;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 
-/// The longest that `--decode auto` holds up the output for one request.
+/// Maximum time for which `--decode auto` delays the output to wait for one schema registry request.
 const AUTO_TIMEOUT_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -39,7 +39,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// # Errors
-    /// Only with `--decode always`: a value has no schema id, or a field that has one cannot be decoded.
+    /// Fails only with `--decode always`, if a value has no schema id or a field with a schema id cannot be decoded.
     pub(super) async fn decode(&mut self, record: &ConsumerRecord) -> Result<Decoded> {
         let key = self.decode_or_report(record, Field::Key).await?;
         Ok(Decoded { key, value: self.decode_or_report(record, Field::Value).await? })
@@ -67,7 +67,7 @@ impl<'a> Decoder<'a> {
             return Ok(None);
         }
         let Some(framed) = field.framed(record) else {
-            // Plain keys are common beside values that have a schema.
+            // Require a schema id only for values, because topics often combine plain keys with schema-encoded values.
             let is_required = self.mode == DecodeMode::Always && field == Field::Value && record.value.is_some();
             return if is_required { Err(Error::new(Exit::Failure, "it has no schema id")) } else { Ok(None) };
         };

@@ -99,7 +99,8 @@ impl<'a> Reader<'a> {
         if let (Err(error), Some(signal)) = (&committed, interrupt.received())
             && error.exit() == Exit::TimedOut
         {
-            // The signal's time limit expires at the same moment. Exit in the same way, whichever is noticed first.
+            // The shutdown timeout that the signal started expires at the same moment as this one. Return the signal's
+            // exit code, so that the result is the same whichever timeout fires first.
             self.cx.warn(error.to_string());
             return Err(signal.into());
         }
@@ -113,7 +114,7 @@ impl<'a> Reader<'a> {
 
     /// Cancel-safe: a received record either reaches the printer or remains in `unprinted`.
     async fn read(&mut self, interrupt: &Interrupt) -> Result<()> {
-        // A manual assignment is not reported as a rebalance.
+        // Handle a manual assignment here, because it produces no rebalance event.
         let assigned = self.consumer.assignment();
         if !assigned.is_empty() {
             self.begin(&assigned).await?;

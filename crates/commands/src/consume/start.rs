@@ -5,7 +5,7 @@ use ottla_client::{Consumer, Offset, SeekTo, Timestamp, TopicPartition};
 use crate::error::Result;
 use crate::units::Position;
 
-/// Seeks in each partition. An offset outside of a partition's log moves to the nearer end of that log.
+/// Seeks in each partition. An offset outside of a partition's log is clamped to the start or end of that log.
 pub(super) async fn seek(consumer: &mut Consumer, partitions: &[TopicPartition], from: Position) -> Result<()> {
     match from {
         Position::Earliest => seek_each(consumer, partitions, SeekTo::Earliest),

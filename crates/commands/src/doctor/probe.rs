@@ -39,8 +39,8 @@ impl Step {
         Failure { step: self, cause: cause.to_string() }
     }
 
-    /// Blames a failure on this step, unless it belongs to another. For example, TLS 1.3 reports a rejected client
-    /// certificate only after the handshake.
+    /// Runs a check, and attributes a failure to this step unless the error identifies a different step. For example,
+    /// TLS 1.3 reports a rejected client certificate only after the handshake.
     async fn run<T, E: Into<ottla_client::Error>>(
         self,
         limit: Duration,

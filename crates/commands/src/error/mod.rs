@@ -114,7 +114,7 @@ impl Error {
         self
     }
 
-    /// Adds something to try.
+    /// Adds a hint that suggests what the user can try.
     pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
         self.0.hints.push(hint.into());
         self
@@ -169,7 +169,7 @@ impl Error {
 
     pub(crate) fn exit_code(&self) -> u8 {
         match self.0.stop {
-            // The reader has all that it wants, as in `ottla topic list | head -1`.
+            // A closed pipe counts as success: the reader needs no more output, as in `ottla topic list | head -1`.
             Some(Stop::ClosedPipe) => 0,
             Some(Stop::Signal(signal)) => signal.exit_code(),
             None => self.0.exit as u8,

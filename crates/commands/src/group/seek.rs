@@ -98,7 +98,7 @@ async fn targets(
         partitions.extend(topic::select(&topic::find(cx, name).await?, &args.partitions)?);
     }
     if args.topics.is_empty() {
-        // Offsets can outlive their topic.
+        // Skip partitions that no longer exist, because committed offsets can outlive their topic.
         let metadata = admin.metadata().await?;
         partitions.extend(committed.keys().filter(|it| metadata.partition(it).is_some()).cloned());
     }

@@ -78,7 +78,7 @@ impl Cell {
 impl From<&str> for Cell {
     fn from(text: &str) -> Self {
         let raw = printable(text);
-        // A placeholder keeps the columns countable for tools such as awk.
+        // Print `-` for an empty value, so that tools such as awk see the same number of columns in every row.
         let text = if raw.is_empty() { "-".to_owned() } else { raw.clone() };
         Self { text, raw, is_number: false, style: Style::new() }
     }

@@ -45,7 +45,7 @@ impl Execution {
         self.confirm.dry_run.is_set()
     }
 
-    /// `if_empty` explains a plan without moves.
+    /// Shows and executes `plan`. `if_empty` is the message to print if the plan has no moves.
     pub(crate) async fn run(self, cx: &Context, plan: &Plan, if_empty: &str) -> Result<()> {
         let mut plan = plan.clone();
         plan.moves.iter_mut().for_each(|it| it.set_throttle(self.throttle));
@@ -114,7 +114,7 @@ async fn warnings(cx: &Context, plan: &Plan) -> Result<Vec<String>> {
     Ok(blocked.into_iter().chain((shrinking > 0).then_some(warning)).collect())
 }
 
-/// Notes that throttled moves keep their throttle, because this command ends before they do.
+/// Warns the user that the throttles stay in place, because this command exits before the moves finish.
 fn note_remaining_throttle(cx: &Context, moves: &[Move]) {
     if moves.iter().any(|it| it.throttle_bytes_per_second.is_some()) {
         cx.note(format!("The throttle stays in place; {REMOVE_HINT}."));

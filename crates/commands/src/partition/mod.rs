@@ -183,8 +183,9 @@ async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<Top
 /// Reads the layout of `partitions`, or of all partitions if it is `None`. Fails if any of them is being reassigned.
 pub(crate) async fn read_layout(cx: &Context, partitions: Option<Vec<TopicPartition>>) -> Result<Layout> {
     let (admin, _progress) = (cx.admin().await?, cx.progress("Planning", None));
-    // During a move, the metadata lists both the old and the new replicas. If the metadata were read first, a move that
-    // ends between the two calls would look like a larger replication factor.
+    // List the reassignments before reading the metadata. During a move, the metadata lists both the old and the new
+    // replicas. If the metadata were read first, a move that ends between the two calls would look like a larger
+    // replication factor.
     let running = admin.list_partition_reassignments().await?;
     let metadata = admin.metadata().await?;
     let partitions = partitions.unwrap_or_else(|| metadata.partitions().map(|(partition, _)| partition).collect());

@@ -46,7 +46,7 @@ pub(super) async fn run(args: ThrottleArgs, cx: &Context) -> Result<()> {
     if !moves.is_empty() {
         set(cx, &moves, rate).await?;
         cx.note(format!("Throttled the moves to {}. If no command waits for them, {REMOVE_HINT}.", format_rate(rate)));
-        // A move that ended in the meantime would keep its throttle.
+        // Remove the throttles of moves that ended in the meantime. Otherwise those throttles would stay in place.
         remove_ended(cx, &moves).await;
     }
     Ok(())
@@ -65,7 +65,7 @@ async fn remove_all(cx: &Context, mut topics: Vec<String>) -> Result<()> {
     Ok(())
 }
 
-/// Throttles moves. If that fails, the moves that are not running are left without a throttle.
+/// Throttles `moves`. On failure, removes the throttles again from the moves that are not running.
 pub(super) async fn set(cx: &Context, moves: &[Move], bytes_per_second: u64) -> Result<()> {
     let result = throttle::set(&cx.admin().await?, moves, bytes_per_second).await;
     if result.is_err() {

@@ -123,7 +123,7 @@ impl Deliveries {
         let outcome = if error.is_retriable() { "was not acknowledged" } else { "was not delivered" };
         let is_invalid = error.code() == Some(ErrorCode::InvalidRecord);
         let mut error = delivery_error(error, bytes < self.batch_size_bytes);
-        // A broker rejects a whole batch, so the invalid record may be a later one.
+        // Find the record that caused the rejection. A broker rejects a whole batch, so it may be a later record.
         let mut rejections = self.pending.iter().filter_map(|it| Some((&it.location, it.delivery.rejection()?)));
         if is_invalid && let Some((invalid, reason)) = rejections.next() {
             error = error.context(format!("the broker rejected {invalid}: {}", reason.trim_end_matches('.')));

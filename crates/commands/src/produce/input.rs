@@ -83,7 +83,7 @@ impl Input {
             let mut emit = |chunk| sender.blocking_send(Ok(chunk)).map_err(io::Error::other);
             for path in &paths {
                 if let Err(error) = read_file(path, delimiter, &mut emit) {
-                    // If this fails too, the command has stopped reading.
+                    // Ignore a send error, which only means that the command has stopped reading.
                     let _ = sender.blocking_send(Err(Error::file("read", Path::new(&*name_of(path)), &error)));
                     return;
                 }

@@ -99,7 +99,7 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
     }
 
     let (interrupt, started_at) = (cx.catch_interrupt("some records may not have been delivered"), Instant::now());
-    // A progress line would overwrite what the user is typing.
+    // Show no progress for interactive input, because it would overwrite what the user is typing.
     let progress = (!is_typed(&args)).then(|| cx.progress(&args.topic, input.size_bytes));
     let mut deliveries = Deliveries::new(&producer);
     let sending =
@@ -113,7 +113,8 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
 
     let progress = cx.progress("Waiting for acknowledgements", None);
     let (flushed, totals) = deliveries.finish(&producer).await;
-    // Ctrl-C also ends the program that writes the input, so the input may have ended before it was complete.
+    // Check for Ctrl-C even after EOF. The signal also stops the program that writes the input, so the input may be
+    // incomplete.
     let sent = sent.and(interrupt.check());
     let mut result = if is_transactional {
         // Prefer the error in `sent`: it is the first one, and makes the transaction's other records fail too.

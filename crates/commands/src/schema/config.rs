@@ -51,7 +51,7 @@ struct Setting {
 
 pub(super) async fn run(args: ConfigArgs, registry: &mut Registry, cx: &Context) -> Result<()> {
     let scope = args.subject.as_deref().map(|subject| format!("/{}", escape(subject))).unwrap_or_default();
-    // A read-only scope rejects changes to its configuration. So enter that mode last, and leave it first.
+    // A read-only scope rejects config changes. So set the mode last when entering read-only mode, and first otherwise.
     let is_mode_last = args.mode.as_ref().is_some_and(|mode| mode.eq_ignore_ascii_case("readonly"));
     if !is_mode_last {
         change_mode(&args, &scope, registry).await.map_err(|error| error.context("cannot change the mode"))?;

@@ -51,7 +51,7 @@ pub(super) async fn run(args: DeleteArgs, registry: &mut Registry, cx: &Context)
     // Send the version number, because `latest` may mean another version by the time of the request.
     let version = args.subject.version.and(versions.first()).map(|number| format!("/versions/{number}"));
     let path = format!("/subjects/{}{}", escape(subject), version.unwrap_or_default());
-    // The registry deletes permanently only what has been soft-deleted.
+    // Soft-delete the live versions first, because the registry permanently deletes only soft-deleted versions.
     if versions.iter().any(|number| live.contains(number)) {
         registry.delete::<IgnoredAny>(&path).await.map_err(|error| error.context(format!("cannot delete {what}")))?;
     }
@@ -63,7 +63,7 @@ pub(super) async fn run(args: DeleteArgs, registry: &mut Registry, cx: &Context)
     Ok(())
 }
 
-/// Returns the versions to delete. The list is never empty. Only `--permanent` applies to soft-deleted versions.
+/// Returns the versions to delete. The list is never empty. Soft-deleted versions are included only with `--permanent`.
 async fn select(args: &DeleteArgs, live: &[i32], registry: &mut Registry) -> Result<Vec<i32>> {
     let SubjectVersion { subject, version } = &args.subject;
     let mut versions = live.to_vec();

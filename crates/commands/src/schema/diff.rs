@@ -99,7 +99,8 @@ async fn previous(source: &Source, side: &Side, registry: &mut Registry) -> Resu
     Ok(Source::Subject(SubjectVersion { subject: subject.clone(), version: Some(Version::Number(number)) }))
 }
 
-/// Compares locally, because the API checks only the directions that the subject's level demands.
+/// Checks compatibility locally, because the registry checks only the directions that the subject's compatibility level
+/// requires.
 fn compare(old: &Side, new: &Side, direction: Direction) -> Result<Vec<Incompatibility>> {
     let comparison = Comparison { direction, policy: Policy::Strict };
     let found = new.schema.compare(&old.schema, comparison, &mut Budget::for_comparisons());

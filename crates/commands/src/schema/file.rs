@@ -58,7 +58,7 @@ pub(super) fn format_of(path: &Path) -> Option<Format> {
     }
 }
 
-/// Reads at most one byte more than a schema may have.
+/// Reads up to the maximum schema size plus one byte, which is enough to detect an oversized file.
 fn read_bounded(path: &Path) -> io::Result<Vec<u8>> {
     let source: Box<dyn Read> = if path.as_os_str() == "-" { Box::new(stdin()) } else { Box::new(File::open(path)?) };
     let mut bytes = Vec::new();

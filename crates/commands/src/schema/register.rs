@@ -75,7 +75,7 @@ struct Checked<'a> {
 pub(super) async fn register(args: RegisterArgs, registry: &mut Registry, cx: &Context) -> Result<()> {
     let (schema, normalize) = args.candidate.load(registry).await?;
     let id = register_or_explain(&args.subject, &schema, normalize, registry, cx).await?;
-    // Older registries return only the id.
+    // Look the schema up after registering it, because older registries return only the id.
     let entry = registry.look_up(&args.subject, &schema, normalize).await;
     let entries = [entry.map_err(|error| error.context(format!("the schema has id {id}, but cannot be read back")))?];
     cx.print(&inspect::report(&entries).table(inspect::table(&entries)))
@@ -91,7 +91,7 @@ pub(super) async fn check(args: CheckArgs, registry: &mut Registry, cx: &Context
         cx.print(&report)?;
         return Err(incompatible(subject));
     }
-    // A mistyped subject would otherwise pass every check unnoticed.
+    // Warn if the subject has no versions. Otherwise a mistyped subject would silently pass every check.
     let is_new = if_found(registry.versions(subject).await)?.is_none();
     let warning = is_new.then(|| format!("subject \"{subject}\" has no versions, so any valid schema is compatible"));
     cx.print(&report.text(format!("The schema is compatible with {subject}.")).with_warnings(warning))
@@ -114,7 +114,8 @@ pub(crate) async fn register_or_explain(
             cx.print(&verdict_report(subject, &verdict, cx))?;
             Err(incompatible(subject))
         }
-        // The subject has changed meanwhile, or the registry has failed. The rejection states the reasons too.
+        // The subject has changed in the meantime, or the registry has failed. Fall back to the original rejection,
+        // which also states the reasons.
         Ok(_) | Err(_) => Err(rejection.code(INCOMPATIBLE)),
     }
 }

@@ -68,7 +68,7 @@ struct CredentialArgs {
 struct Item<'a> {
     name: &'a str,
     credentials: Vec<Credential>,
-    /// Only a password that the command has just generated.
+    /// Set only if the command generated the password.
     #[serde(skip_serializing_if = "Option::is_none")]
     password: Option<&'a str>,
 }
@@ -116,7 +116,7 @@ async fn change_password(args: &CredentialArgs, cx: &Context) -> Result<()> {
     Ok(())
 }
 
-/// `defaults` supplies the mechanisms and the iteration count, unless `args` does.
+/// Sets the password. The mechanisms and the iteration count come from `args`, or else from `defaults`.
 async fn set_password(
     args: &CredentialArgs,
     defaults: &[(ScramMechanism, u32)],

@@ -37,7 +37,8 @@ pub(super) trait Change: DeserializeOwned + JsonSchema + Send + 'static {
         None
     }
 
-    /// Returns what the user needs, such as "DELETE on topic orders". It only explains a denial.
+    /// Returns the required permission, such as "DELETE on topic orders". It is used only in the error message of a
+    /// denial.
     fn permission(&self) -> String;
 
     fn run(self, user: &User, mode: Mode) -> impl Future<Output = Result<Self::Output>> + Send;
@@ -51,7 +52,7 @@ pub(super) enum Mode {
 }
 
 #[derive(Deserialize, JsonSchema)]
-// A misspelled `dry_run` must not apply the change.
+// Reject unknown fields. Otherwise a request with a misspelled `dry_run` would apply the change.
 #[serde(deny_unknown_fields)]
 pub(super) struct Options {
     /// Validates the change and returns its command, without applying it.

@@ -159,7 +159,7 @@ impl Change for AlterConfigs {
         self.command_with(|value| value)
     }
 
-    /// A broker's configs include passwords and keys, under names that plugins can choose.
+    /// Hides all values of broker configs. They include passwords and keys, which plugins can store under any name.
     fn audited(&self) -> Command {
         if self.resource.kind == Kind::Broker { self.command_with(|_| "HIDDEN") } else { self.command() }
     }

@@ -33,7 +33,7 @@ pub(super) fn check_host(node: &NodeView, sender: &Client) -> Result<()> {
     Ok(())
 }
 
-/// Returns whether the ACL allows more at some other address than at `address`.
+/// Returns whether the ACL gives clients at some other address more access than clients at `address`.
 fn favours_other_hosts(acl: &Acl, host: HostPattern, address: IpAddr) -> bool {
     matches!(host, HostPattern::Range { .. }) && host.matches(address) == (acl.permission == Permission::Deny)
 }
@@ -54,7 +54,7 @@ pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -
     let (host, port) = listener.endpoint();
     let address = Address { host, port: if port == 0 { listener.port } else { port } };
     let bootstrap = address.to_string();
-    // The advertised address often works only from outside the node's container.
+    // Connect to the bound address, because the advertised one often works only from outside the node's container.
     let bound = node.addresses.for_clients().find(|it| *it.name == *listener.name);
     if let Some(socket) = bound.and_then(|it| it.addresses.first()) {
         connector = connector.with_resolved(address, local_address(*socket));
@@ -69,7 +69,8 @@ pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -
 }
 
 /// Prefers a listener that accepts the login, then the one that secures the HTTP port, and then the inter-broker
-/// listener, which is certain to be reachable. So an open internal listener is never a way around a secured one.
+/// listener, which is certain to be reachable. This order keeps users from bypassing a secured listener through an open
+/// internal one.
 fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
     let config = &node.config;
     let preference = |it: &&Listener| {
@@ -82,7 +83,7 @@ fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
     })
 }
 
-/// Returns a connector that trusts what the listener trusts, and has no identity.
+/// Returns a connector that uses the listener's trusted certificates, and presents no credentials of its own.
 fn connector(node: &NodeView, listener: &Listener) -> Result<Connector> {
     if !listener.protocol.uses_tls() {
         return Ok(Connector::default());

@@ -11,7 +11,7 @@ use super::policy::CSRF_HEADER;
 
 pub(super) const JSON: &str = "application/json";
 
-/// Schemas are generated on demand, so that they add nothing to a node's start.
+/// Schemas are generated on demand, so that they do not slow down node startup.
 type Describe = fn(&mut SchemaGenerator) -> Schema;
 /// Request bodies, and their commands.
 type Examples = (Vec<Value>, Vec<String>);
@@ -82,7 +82,8 @@ impl Operation {
 
 pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|it| it.definitions_path = "/components/schemas".into());
-    // Requests are inlined, because a type has two schemas: a request may omit a field that a response sets to null.
+    // Inline the request schemas, because the same type can have different schemas in requests and in responses: a
+    // request may omit a field that a response sets to null.
     let mut requests = settings.clone().with(|it| it.inline_subschemas = true).into_generator();
     let (mut responses, mut paths) = (settings.for_serialize().into_generator(), json!({}));
     for it in operations {

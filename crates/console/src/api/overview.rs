@@ -82,7 +82,7 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
     })
 }
 
-/// Sends no request that would be denied, because polling would fill the audit log.
+/// Runs the health checks. Skips requests that would be denied, because polling would fill the audit log with denials.
 async fn check(user: &User, metadata: Metadata) -> (Vec<BrokerSummary>, Listing<Check>) {
     if !user.may_on_cluster(Operation::Describe) {
         let warnings = vec!["disks, connections, the quorum and reassignments need DESCRIBE on the cluster".to_owned()];
@@ -106,7 +106,7 @@ fn affected(metadata: &Metadata, checks: &[Check]) -> Vec<AffectedPartition> {
         replicas: ids(&it.replicas),
         isr: ids(&it.isr),
     }));
-    // The many partitions of the internal topics would otherwise hide the user's own.
+    // Break ties by listing internal topics last, so that their many partitions do not crowd out the user's topics.
     affected.sort_by_key(|it| (it.leader.is_some(), it.isr.len(), it.topic.starts_with('_')));
     affected
 }

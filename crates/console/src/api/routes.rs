@@ -27,8 +27,8 @@ use super::{Api, ApiError, Change, Code, NoQuery, Result, User, policy};
 
 /// The most POST requests that run at a time, and the most large bodies that are read at a time.
 pub(super) const MAX_POSTS: usize = 8;
-/// Fits a record of the producer's `max.request.size`, with escapes. A body is parsed before any ACL is checked, and
-/// can then take many times its size.
+/// Large enough for a JSON-escaped record of `max.request.size`. The limit is kept low because a body is parsed before
+/// any ACL is checked, and the parsed form can use many times more memory.
 const MAX_BODY_BYTES: usize = 2 << 20;
 /// A body up to this size is read without a permit, so that stalled uploads cannot block other users' changes.
 const SMALL_BODY_BYTES: u64 = 64 << 10;
@@ -137,7 +137,8 @@ async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<R
         task.spawn_on(work, &runtime);
         task.join_next().await.expect("the set has one task")
     } else {
-        // A client must not interrupt a change, or keep it out of the audit log, by disconnecting.
+        // Run the change in a detached task, so that a client cannot interrupt it or keep it out of the audit log by
+        // disconnecting.
         runtime.spawn(work).await
     };
     result.map_err(|error| ApiError::new(Code::Unavailable, format!("the request was aborted: {error}")))?

@@ -8,8 +8,8 @@ use tokio::runtime::{Builder, Handle, Runtime};
 
 use super::{ApiError, Code, Result};
 
-/// Starts on first use, and stops with the runtime that first used it. Its tasks refer to the node, and would otherwise
-/// keep the log directories locked.
+/// The runtime for handlers. It starts on first use, and stops together with the runtime that first used it. Otherwise
+/// its tasks, which hold references to the node, would keep the log directories locked.
 #[derive(Default)]
 pub(super) struct HandlerRuntime(Mutex<Option<Handle>>);
 

@@ -12,7 +12,7 @@ use similar::{ChangeTag, TextDiff};
 
 use super::{ApiError, Code, List, Named, NoQuery, Result, Routes, User};
 
-/// After this time, a diff is completed without being minimal.
+/// After this time, the diff algorithm falls back to a result that may not be minimal.
 const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
 
 pub(super) fn routes(routes: &mut Routes) {

@@ -17,7 +17,8 @@ use super::{Clients, Result};
 /// The time limit of one call to a broker, a registry or a Connect worker.
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 const CLIENT_ID: &str = "ottla-console";
-/// Each session has connections to every broker. Beyond this number, the least recently used one is closed.
+/// Limits the open sessions, because each connects to every broker. At the limit, the least recently used session is
+/// closed.
 const MAX_SESSIONS: usize = 32;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
@@ -28,8 +29,8 @@ pub(super) type Key = (Principal, Option<Login>);
 pub(super) struct Session {
     pub(super) clients: Clients,
     pub(super) admin: Admin,
-    /// For polled requests that brokers forward to the controller. Without a controller they hang, and block all later
-    /// requests on their connection.
+    /// A separate client for polled requests that brokers forward to the controller. If there is no active controller,
+    /// these requests hang and block all later requests on their connection.
     pub(super) controller_admin: Admin,
     pub(super) throughput: Sampler,
 }
@@ -75,7 +76,8 @@ impl Sessions {
             Some(entry) => entry.session,
             None => Arc::new(Session::open(clients()?)?),
         };
-        // The user's password may have been changed elsewhere.
+        // Close the user's sessions that use a different password, because it may have been changed outside this
+        // console.
         let has_password = |key: &Key| matches!(key.1, Some(Login::Password { .. }));
         entries.retain(|it| !(it.key.0 == key.0 && has_password(&it.key) && has_password(&key)));
         entries.truncate(MAX_SESSIONS - 1);
@@ -83,7 +85,8 @@ impl Sessions {
         Ok(session)
     }
 
-    /// Closes the sessions of a user whose password has changed. Reconnecting would count as failed logins.
+    /// Closes the sessions of a user whose password has changed. Otherwise they would reconnect with the old password,
+    /// which counts as a failed login.
     pub(super) fn close(&self, principal: &Principal) {
         self.0.lock().retain(|entry| entry.key.0 != *principal);
     }

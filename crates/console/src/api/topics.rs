@@ -75,7 +75,7 @@ async fn list(user: User, _: NoQuery) -> Result<List<TopicRow>> {
     Ok(List { items: topics.iter().map(row).collect(), warnings })
 }
 
-/// Does not send a request that would be denied, because polling would fill the audit log.
+/// Returns the partition sizes. Skips the request if it would be denied, because polling would fill the audit log.
 async fn sizes(user: &User) -> Listing<(TopicPartition, u64)> {
     if user.may_on_cluster(Operation::Describe) {
         return topics::sizes(user.admin()).await;
@@ -283,7 +283,7 @@ impl Change for AddPartitions {
         Command::new("topic add-partitions").arg(&self.name).option("--total", self.total)
     }
 
-    /// The change cannot be undone, and it maps keys to other partitions.
+    /// Requires confirmation, because adding partitions cannot be undone and changes which partition a key maps to.
     fn confirmation(&self) -> Option<&str> {
         Some(&self.name)
     }

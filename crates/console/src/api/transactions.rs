@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::{Int64, NoQuery, Result, Routes, User};
 
-/// A failed broker causes one warning per partition.
+/// Limits the warnings, because a failed broker would otherwise cause one per partition.
 const MAX_WARNINGS: usize = 5;
 
 #[derive(Serialize, JsonSchema)]

@@ -27,7 +27,7 @@ pub(super) struct User {
     pub(super) address: IpAddr,
     /// `None` in `ottla console`.
     sender: Option<Client>,
-    /// The highest level for a user who has authenticated.
+    /// The user's access level. An authenticated user always has the highest level.
     access: AnonymousAccess,
 }
 
@@ -91,7 +91,8 @@ impl User {
         self.api.backend.node().map(|node| &**node)
     }
 
-    /// Asks the node's authorizer. In `ottla console`, this is always true, and only the brokers decide.
+    /// Checks a permission with the node's authorizer. `ottla console` has no node, so there it always returns true and
+    /// leaves authorization to the brokers.
     pub(super) fn may(&self, operation: Operation, resource_type: ResourceType, name: &str) -> bool {
         self.sender.as_ref().is_none_or(|sender| sender.may(operation, resource_type, name))
     }

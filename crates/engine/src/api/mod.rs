@@ -137,7 +137,8 @@ pub fn illegal_sasl_state(body: &RequestBody, version: i16) -> Option<ResponseBo
     error_response(body, version, &ErrorCode::IllegalSaslState.into())
 }
 
-/// Checks a request's permissions, and removes its denied entries. Fails with the response if nothing may be served.
+/// Checks a request's permissions, and removes its denied entries. If nothing may be served, returns `Err` with the
+/// response to send.
 ///
 /// # Panics
 ///

@@ -163,7 +163,7 @@ impl Broker {
 
     fn configure_topic(&mut self, topic_id: TopicId, config: &TopicConfig, cx: &mut Context<'_>) {
         for log in self.replicas.logs_for_topic(topic_id) {
-            // A mutable access would make the fetch sessions visit the replica.
+            // Skip an unchanged config, because borrowing the replica mutably would make the fetch sessions revisit it.
             if self.replicas.get(log).is_some_and(|replica| replica.config == *config) {
                 continue;
             }

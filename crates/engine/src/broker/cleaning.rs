@@ -74,7 +74,8 @@ impl Broker {
                 }
                 if let Some(cleaned) = cleaned {
                     self.report_cleaned(log, &cleaned, cx);
-                    // Retention skips a log during a round, and throttled rounds can follow each other for hours.
+                    // Apply retention now. It skips a log that is being cleaned, and throttled rounds can run back to
+                    // back for hours.
                     self.apply_retention_to(log, cx);
                 }
                 if let Some(at) = again_at {
@@ -84,7 +85,7 @@ impl Broker {
             Err(error) => {
                 self.cleaner.end(log);
                 match error.kind {
-                    // Retention may free space.
+                    // Retry after the next retention check, which may free space.
                     StorageErrorKind::Full => {
                         self.schedule_cleaning_in(log, cx.config.log_retention_check_interval_ms, cx)
                     }

@@ -67,7 +67,7 @@ impl Broker {
     }
 
     /// Runs the periodic ISR check. A follower that has all of the leader's records stays in the ISR even if it stops
-    /// fetching, until the controller fences its broker or the log grows. So idle partitions need no visit.
+    /// fetching, until the controller fences its broker or the log grows. The check can therefore skip idle partitions.
     pub(super) fn maybe_shrink_isr(&mut self, cx: &mut Context<'_>) {
         set_check_timer(cx);
         self.propagate_replica_changes();

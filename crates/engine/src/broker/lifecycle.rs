@@ -106,8 +106,8 @@ impl Broker {
             Some(ErrorCode::DuplicateBrokerRegistration) if cx.config.is_id_provisional => {
                 cx.effects.push(Effect::IdTaken);
             }
-            // Both errors can be transient: after a crash the previous incarnation's session has to expire, and space
-            // may be freed on a full disk.
+            // Both errors can be transient. After a crash, the registration is a duplicate until the previous
+            // incarnation's session expires. A full disk may have free space again later.
             Some(code @ (ErrorCode::DuplicateBrokerRegistration | ErrorCode::KafkaStorageError)) if may_retry => {
                 let node = self.node;
                 if is_first {
@@ -193,9 +193,9 @@ impl Broker {
     }
 
     /// Handles a log that is missing or too short. After a clean shutdown the replica may still be in the ELR. If it
-    /// were elected, the intact replicas would truncate their logs. To prevent that, a recovering broker registers
-    /// again if the replica is in the ELR. The second registration reports an unclean shutdown, so the controller
-    /// removes the replica from the ELR before it unfences the broker.
+    /// were elected, the intact replicas would truncate their logs. So if the replica is in the ELR, the recovering
+    /// broker registers a second time. The second registration reports an unclean shutdown, so the controller removes
+    /// the replica from the ELR before it unfences the broker.
     pub(super) fn retract_clean_shutdown(&mut self, log: LogId, cx: &Context<'_>) {
         let partition = cx.image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
         let is_eligible =
@@ -285,7 +285,7 @@ impl Broker {
         self.fetchers.stop();
         self.stop_coordinators(cx);
         self.fetches.wake_all(&self.replicas, cx);
-        // These requests need a controller, which may be unavailable.
+        // Close the connections instead of waiting: these requests need a controller, which may be unavailable.
         for waiting in self.auto_create.take_waiting().chain(self.awaiting_producer_id.drain(..)) {
             cx.complete(waiting, Response::Close("the node is stopping".into()));
         }

@@ -16,7 +16,7 @@ use crate::replica::{Advance, DiskFull};
 const BLOCK_BYTES: u64 = 4096;
 
 impl Broker {
-    /// Applies the consequences of a storage error for its log directory.
+    /// Updates the state of the log directory in which a storage error occurred.
     pub(super) fn on_storage_error(&mut self, error: &StorageError, cx: &mut Context<'_>) {
         match error.kind {
             StorageErrorKind::Full => {

@@ -77,7 +77,7 @@ impl Broker {
     pub(super) fn on_marker_written(&mut self, slot: MarkerSlot, result: Result<(), ErrorCode>, cx: &mut Context<'_>) {
         let code = match result.err().unwrap_or(ErrorCode::None) {
             // Apache Kafka's transaction coordinator does not retry a marker after these coordinator errors, but it
-            // does after `NOT_LEADER_OR_FOLLOWER`.
+            // does retry after `NOT_LEADER_OR_FOLLOWER`.
             ErrorCode::CoordinatorLoadInProgress | ErrorCode::CoordinatorNotAvailable | ErrorCode::NotCoordinator => {
                 ErrorCode::NotLeaderOrFollower
             }
@@ -101,8 +101,8 @@ impl Broker {
     }
 }
 
-/// Merges the results of each producer into one entry. A request can have several markers of one producer, and Apache
-/// Kafka's coordinator reads only the last entry for a producer id.
+/// Merges the results of each producer into one entry. A request can have several markers for the same producer, and
+/// Apache Kafka's coordinator reads only the last entry for a producer id.
 fn by_producer(response: WriteTxnMarkersResponse) -> ResponseBody {
     let mut merged = BTreeMap::<_, BTreeMap<_, Vec<_>>>::new();
     for marker in response.markers {

@@ -34,8 +34,8 @@ impl Broker {
     pub(crate) fn on_disk_report(&mut self, report: DiskReport, cx: &mut Context<'_>) {
         let mut errors = Vec::new();
         match report {
-            // These jobs were issued before the log's deletion. A reassignment has since added the replica again, and
-            // the results must not reach the new replica.
+            // Ignore the results of jobs that were issued before the log's deletion. A reassignment has since added the
+            // replica again, and the results do not apply to the new replica.
             DiskReport::Opened(log, _)
             | DiskReport::Appended(log, _)
             | DiskReport::Flushed(log, _)

@@ -1,7 +1,7 @@
 //! The periodic retention check, which also expires idle producer ids and verifications.
 //!
 //! A round visits the replicas in slices. With many replicas, visiting all of them at once would hold the core lock for
-//! long, and would delay other disk jobs behind the retention jobs.
+//! too long, and would delay other disk jobs behind the retention jobs.
 
 use alloc::vec::Vec;
 
@@ -55,7 +55,7 @@ impl Broker {
             let producer_id_expiration_ms = cx.config.producer_id_expiration_ms;
             cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now: cx.now.wall, producer_id_expiration_ms }));
         }
-        // A mutable access counts as a change, which makes the fetch sessions visit the replica.
+        // Check before calling `get_mut`, which marks the replica as changed and makes the fetch sessions revisit it.
         if replica.has_verifications()
             && let Some(replica) = self.replicas.get_mut(log)
         {

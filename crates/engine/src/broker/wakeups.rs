@@ -18,8 +18,9 @@ impl Broker {
         self.propagate_with(|fetches, log, _| fetches.on_replica_changed(log));
     }
 
-    /// Like [`Self::propagate_replica_changes`], but leaves a partition idle in the fetch sessions that the change does
-    /// not affect. When a broker fails, the ISRs of all its partitions change, and most sessions need not visit them.
+    /// Like [`Self::propagate_replica_changes`], but does not wake an idle partition in a fetch session unless the
+    /// change affects that session. When a broker fails, the ISRs of all its partitions change, and most sessions need
+    /// not visit them.
     pub(super) fn propagate_metadata_changes(&mut self, cx: &Context<'_>) {
         self.propagate_with(|fetches, log, replicas| fetches.recheck_idle(log, View::of(replicas, cx)));
     }

@@ -117,7 +117,7 @@ impl Broker {
         }
     }
 
-    /// Takes the next step that the partition's current metadata allows.
+    /// Moves a withdrawal to its next state, if the partition's current metadata allows it.
     pub(super) fn advance_withdrawal(&mut self, log: LogId, cx: &mut Context<'_>) {
         let Some(partition) = partition_of(log, cx) else { return };
         match self.withdrawals.states.get(&log).copied() {
@@ -129,7 +129,8 @@ impl Broker {
                 self.restore(log, cx);
             }
             Some(State::Corrupt { is_accepted }) => {
-                // Without a live in-sync replica elsewhere, this log may hold the only copy of committed records.
+                // Do not replace the corrupt log without a live in-sync replica elsewhere: it may hold the only copy of
+                // committed records.
                 if partition.leader.is_none() || partition.isr == [self.node] {
                     return;
                 }

@@ -12,7 +12,7 @@ use super::error::ConfigError;
 use super::layers::Properties;
 use crate::peer::host_with_port;
 
-/// By default, a node accepts only local connections.
+/// Binds to localhost, so that a node accepts only local connections by default.
 pub(super) const DEFAULT_LISTENER: &str = "PLAINTEXT://localhost:9092";
 const DEFAULT_CONTROLLER_LISTENER: &str = "CONTROLLER://localhost:9093";
 /// Kafka's default for `listeners`.
@@ -92,7 +92,8 @@ fn is_wildcard_host(host: &str) -> bool {
 pub(super) fn read(properties: &Properties) -> Result<Vec<Listener>, ConfigError> {
     let listeners = properties.get("listeners").map_or(DEFAULT_LISTENER, String::as_str);
     let controllers = controller_names(properties);
-    // As in Kafka, a controller listener defaults to PLAINTEXT only if there is no map and no secured listener.
+    // As in Kafka, a controller listener defaults to PLAINTEXT only if `listener.security.protocol.map` is unset and no
+    // listener uses TLS or SASL.
     let is_secured = |text: &String| ["SSL:", "SASL_"].iter().any(|prefix| text.to_uppercase().starts_with(prefix));
     let has_default = protocol_map(properties).is_empty() && !items(listeners).iter().any(is_secured);
     let mut found: Vec<Listener> = Vec::new();

@@ -47,7 +47,7 @@ impl Reader<'_> {
         let configured = self.inter_broker_listener()?;
         let name = configured.as_ref().map_or("PLAINTEXT", |(_, name)| name);
         let protocol = listener::protocol_of(self.layers.properties, name)?.unwrap_or(Plaintext);
-        // Other brokers fall back to any PLAINTEXT listener of a broker that lacks the inter-broker listener.
+        // If a broker lacks the inter-broker listener, other brokers fall back to any of its PLAINTEXT listeners.
         let is_reachable = own.iter().any(|it| it.name == name || (it.protocol == Plaintext && protocol == Plaintext));
         let (listener, protocol) = match (&configured, &own[..]) {
             _ if is_reachable || own.is_empty() => (name.to_owned(), protocol),
@@ -61,7 +61,8 @@ impl Reader<'_> {
             }
         };
         let mechanism = self.mechanism("sasl.mechanism.inter.broker.protocol", &listener, protocol, listeners);
-        // Kafka's controllers never connect to brokers, so their configurations may lack the inter-broker settings.
+        // Tolerate a missing mechanism on a controller-only node. Kafka's controllers never connect to brokers, so
+        // their configurations may lack the inter-broker settings.
         let mechanism = if own.is_empty() { mechanism.unwrap_or_default() } else { mechanism? };
         Ok(Outbound { listener, protocol, mechanism })
     }
@@ -112,7 +113,7 @@ impl Reader<'_> {
             return Ok(None);
         }
         let enabled = enabled_mechanisms(self.layers.properties, name, protocol);
-        // Only the nodes that have the listener know which mechanisms it enables.
+        // If this node does not have the listener, it cannot know which mechanisms are enabled, so allow all of them.
         let is_own = listeners.iter().any(|listener| listener.name == name);
         let choices = MECHANISMS.iter().filter(|it| !is_own || enabled.iter().any(|enabled| enabled == *it));
         let choices: Vec<&str> = choices.copied().collect();

@@ -36,8 +36,8 @@ impl Reader<'_> {
         let is_enabled = self.boolean("ottla.registry.enable");
         let explicit = self.host_and_port("ottla.registry.listener")?;
         let is_listener_explicit = explicit.is_some();
-        // By default, the registry is exactly as reachable as the broker, whose clients could write to its topic
-        // anyway.
+        // By default, bind the same host as the broker listener. This grants no extra access, because the broker's
+        // clients could write to the registry's topic anyway.
         let for_clients = listeners.iter().find(|listener| !listener.is_controller).filter(|_| is_enabled);
         let listener = for_clients.map(|listener| {
             let picks_free_ports = listener.port == 0 || http_port == Some(0);

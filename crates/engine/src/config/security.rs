@@ -24,7 +24,7 @@ pub struct SecurityConfig {
     /// `super.users` and `allow.everyone.if.no.acl.found`. `None` if `authorizer.class.name` is not set, in which case
     /// every operation is allowed.
     pub authorizer: Option<Authorizer>,
-    /// How many seconds of its quota an idle client may use at once. Derived from `quota.window.*`.
+    /// The burst that a previously idle client may use, in seconds of its quota. Derived from `quota.window.*`.
     pub quota_burst_seconds: u32,
     /// The same for the controller mutation quota. Derived from `controller.quota.window.*`.
     pub controller_quota_burst_seconds: u32,
@@ -40,7 +40,8 @@ pub struct SecurityConfig {
     pub reload_interval_ms: u32,
     /// The users in `ottla.sasl.scram.bootstrap.credentials`. Set by the driver, because salts are random.
     pub bootstrap_credentials: Vec<(String, ScramCredential)>,
-    /// Whether that property is set. An empty value means that other nodes of the cluster have the credentials.
+    /// Whether `ottla.sasl.scram.bootstrap.credentials` is set. An empty value means that other nodes of the cluster
+    /// have the credentials.
     pub uses_bootstrap_credentials: bool,
     /// How the HTTP endpoint is secured.
     pub http: HttpSecurity,

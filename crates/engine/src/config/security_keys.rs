@@ -24,7 +24,7 @@ pub fn is_security_property(name: &str) -> bool {
     let is_prefixed = name.starts_with(LISTENER_PREFIX);
     let key = split_listener(name).map_or(name, |(_, key)| key);
     let key = without_mechanism(key);
-    // A misspelled prefix must not hide the property.
+    // In a prefixed name, search every segment, so that the property is recognized even if its prefix is misspelled.
     let has_section = |section| key.split('.').take(if is_prefixed { usize::MAX } else { 1 }).any(|it| it == section);
     has_section("ssl")
         || has_section("sasl")

@@ -12,8 +12,8 @@ use super::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator}
 /// The valid values of `compression.type`.
 pub(super) const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
 
-/// The topic configs that Apache Kafka does not have. They are described only if they are set or requested by name, so
-/// that tools which copy all of a topic's configs to Apache Kafka keep working.
+/// The topic configs that Apache Kafka does not have. DescribeConfigs lists them only if they are set or requested by
+/// name, so that tools which copy all of a topic's configs to Apache Kafka keep working.
 pub const EXTENSIONS: &[ConfigKey] = super::schema_validation::KEYS;
 
 /// Apache Kafka's topic configs, sorted by name.
@@ -369,7 +369,7 @@ pub fn find(name: &str) -> Option<&'static ConfigKey> {
     standard.or_else(|| EXTENSIONS.iter().find(|key| key.name == name))
 }
 
-/// Returns the configs that describe a topic with these overrides.
+/// Returns the configs to list when describing a topic that has these overrides.
 pub(crate) fn described(overrides: &super::ConfigMap) -> impl Iterator<Item = &'static ConfigKey> {
     KEYS.iter().chain(EXTENSIONS.iter().filter(|key| overrides.contains_key(key.name)))
 }

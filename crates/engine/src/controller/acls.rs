@@ -24,7 +24,7 @@ use crate::metadata::{METADATA, acl_filter, require_authorizer};
 
 /// The `metadata.version` from which an ACL's host may be a CIDR range (4.4-IV1, KIP-1276).
 const CIDR_METADATA_VERSION: i16 = 32;
-/// The limit on the number of filters times the number of ACLs in one DeleteAcls request.
+/// The maximum number of comparisons (filters multiplied by ACLs) in one DeleteAcls request.
 const MAX_COMPARISONS: usize = 10_000_000;
 
 impl Controller {
@@ -107,7 +107,8 @@ impl Controller {
         DeleteAclsResponse { filter_results, ..Default::default() }
     }
 
-    /// Each filter scans all ACLs, and the controller handles no heartbeats in the meantime.
+    /// Rejects a request with too many filters. Each filter scans all ACLs, and the controller handles no heartbeats
+    /// during the scan.
     fn check_filter_count(&self, request: &DeleteAclsRequest) -> Result<(), ApiError> {
         let count = self.image.security.acls().len();
         let max_filters = (MAX_COMPARISONS / count.max(1)).max(1);

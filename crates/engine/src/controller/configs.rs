@@ -357,7 +357,8 @@ fn check_value(resource: &ConfigResource, name: &str, value: &str) -> Outcome {
     }
 }
 
-/// As in Apache Kafka, an unknown name or an out-of-range number fails with `INVALID_REQUEST`.
+/// Validates a client metrics config. As in Apache Kafka, an unknown name or an out-of-range number fails with
+/// `INVALID_REQUEST`.
 fn check_client_metrics(name: &str, value: &str) -> Outcome {
     let invalid = |message| ApiError::new(ErrorCode::InvalidRequest, message);
     let unknown = || invalid(format!("Unknown client metrics configuration: {name}"));

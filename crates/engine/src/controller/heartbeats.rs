@@ -116,7 +116,8 @@ impl Controller {
         match (request.want_fence, request.want_shut_down) {
             (false, false) => BrokerControlState::Unfenced,
             (true, false) => BrokerControlState::Fenced,
-            // The active controller stops with this node, so the ISR changes must reach the other brokers first.
+            // The broker on the controller's node uses a controlled shutdown even if it leads nothing. The active
+            // controller stops with this node, so the ISR changes must reach the other brokers first.
             (false, true) if self.leads_any(node) || node == self.node() => BrokerControlState::ControlledShutdown,
             (_, true) => BrokerControlState::ShutdownNow,
         }

@@ -40,9 +40,9 @@ impl Controller {
     /// controller a heartbeat. Does nothing unless ELR is enabled.
     ///
     /// After a crash of the whole cluster, the ISR still lists brokers that are down. If only `node` left the ISR, the
-    /// unconfirmed broker would count as the only complete replica, and the partition would depend on its return. So
-    /// that broker leaves the ISR together with `node`. If it turns out to be alive, it is elected from the ELR at its
-    /// first heartbeat.
+    /// unconfirmed broker would count as the only complete replica, and the partition would depend on its return. The
+    /// unconfirmed broker therefore leaves the ISR together with `node`. If it turns out to be alive, it is elected
+    /// from the ELR at its first heartbeat.
     pub(super) fn remove_from_isrs_with_unconfirmed(&mut self, node: NodeId, is_unclean: bool) {
         let may_be_down = |other: &NodeId| *other != node && !self.is_running(*other);
         let unconfirmed: Vec<NodeId> = self.image.brokers.keys().copied().filter(may_be_down).collect();

@@ -25,7 +25,8 @@ pub(super) fn throttle_time_ms(quota: Option<&MutationQuota>) -> i32 {
 }
 
 impl Controller {
-    /// Returns the quota that applies to a request, if any. As in Kafka, a request that only validates counts too.
+    /// Returns the quota that applies to a request, if any. As in Kafka, `validate_only` requests also count against
+    /// the quota.
     #[expect(clippy::wildcard_enum_match_arm, reason = "other requests do not create or delete partitions")]
     pub(super) fn mutation_quota(&self, request: &ControllerRequest, now: Mono) -> Option<MutationQuota> {
         let first_strict_version = match &request.body {
@@ -48,7 +49,8 @@ impl Controller {
         topic: &str,
         partitions: usize,
     ) -> Result<(), ApiError> {
-        // A coordinator's topic is created on behalf of whichever client happens to need it first.
+        // Do not charge for a coordinator's topic. It is created on behalf of whichever client happens to need it
+        // first.
         let Some(quota) = quota.filter(|_| CoordinatorTopic::by_name(topic).is_none()) else { return Ok(()) };
         let mut record = |amount| {
             let tokens = self.mutations.record(&quota.limit, amount, quota.now.as_micros());

@@ -95,7 +95,7 @@ fn check_quota(entity: &QuotaEntity, op: &OpData) -> Result<f64, ApiError> {
     Ok(value)
 }
 
-/// Rejects a host name, and a spelling of an address that would never match a client.
+/// Rejects host names, and IP addresses written in a form that would never match a client's address.
 fn check_address(entity: &QuotaEntity) -> Result<(), ApiError> {
     let Some(EntityName::Named(name)) = &entity.ip else { return Ok(()) };
     let mut trial = Quotas::default();

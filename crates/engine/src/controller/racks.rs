@@ -37,8 +37,8 @@ pub(super) struct Racks {
 }
 
 impl Racks {
-    /// `random_below(n)` must return a random number in `0..n`. The randomness keeps the first partitions of all topics
-    /// from landing on the same brokers.
+    /// Groups the brokers by rack. `random_below(n)` must return a random number in `0..n`. The randomness keeps the
+    /// first partitions of all topics from landing on the same brokers.
     pub(super) fn new(candidates: Vec<Candidate>, mut random_below: impl FnMut(usize) -> usize) -> Self {
         let mut racks: BTreeMap<Option<String>, Vec<Member>> = BTreeMap::new();
         for Candidate { node, rack, is_fenced } in candidates {

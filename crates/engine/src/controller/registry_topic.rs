@@ -1,7 +1,7 @@
 //! Protects the schema registry's topic from changes that cannot be undone.
 //!
-//! If the registry lost records, it would issue their ids again, and consumers would decode old records with the wrong
-//! schemas.
+//! If the topic lost records, the registry would reuse their schema ids, and consumers would decode old records with
+//! the wrong schemas.
 
 use alloc::format;
 
@@ -13,7 +13,8 @@ use crate::config::ConfigMap;
 use crate::metadata::ConfigResource;
 
 impl Controller {
-    /// Rejects `action` with `code` if `topic` is the registry's. `action` completes the phrase "it is not allowed to".
+    /// Rejects `action` with `code` if `topic` is the registry's topic. `action` completes the phrase "it is not
+    /// allowed to".
     pub(super) fn protect_registry_topic(&self, topic: &str, action: &str, code: ErrorCode) -> Result<(), ApiError> {
         if !self.config.registry.is_enabled || self.config.registry.topic != topic {
             return Ok(());

@@ -228,8 +228,8 @@ impl Controller {
                 Cause::SessionExpired(expired)
             };
             // A session normally expires after a full session timeout. By then, any other broker that has never sent
-            // this controller a heartbeat is presumably down too. That does not hold if the session ended early because
-            // the process died: live brokers may not have had time to reach a new controller.
+            // this controller a heartbeat is presumably down too. Skip this step if the session ended early because the
+            // process died: live brokers may not have had time to reach a new controller.
             if !self.sessions.is_dead(expired) {
                 self.remove_from_isrs_with_unconfirmed(expired, false);
             }

@@ -54,7 +54,7 @@ pub(super) struct Sessions {
 }
 
 impl Sessions {
-    /// `timeout_ms` is `broker.session.timeout.ms`.
+    /// Creates an empty session table. `timeout_ms` is `broker.session.timeout.ms`.
     pub(super) const fn new(timeout_ms: i64) -> Self {
         Self {
             timeout_ms,

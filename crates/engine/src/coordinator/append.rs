@@ -21,7 +21,7 @@ impl<S: Shard> Runtime<S> {
     /// together share a batch.
     #[inline]
     pub(crate) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
-        // Every step calls this method, usually without any queued write.
+        // Fast path: every step calls this method, and usually no write is queued.
         if !self.unflushed.is_empty() {
             self.flush_shards(replicas, cx);
         }
@@ -41,7 +41,8 @@ impl<S: Shard> Runtime<S> {
                 });
                 self.last_batch = last_batch;
             } else if replicas.get(log).is_some_and(|replica| !replica.has_min_isr()) {
-                // The batch in flight cannot commit until the ISR recovers, so the queue would grow without bound.
+                // Fail the queued writes. The batch in flight cannot commit until the ISR recovers, so the queue would
+                // otherwise grow without bound.
                 self.visit(log, cx, |shard, cx| shard.fail_queued(ErrorCode::CoordinatorNotAvailable, cx));
             }
         }

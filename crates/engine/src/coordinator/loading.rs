@@ -51,7 +51,7 @@ impl Loader {
         Self { next: replica.log_start_offset(), end: replica.next_offset(), started_at: now }
     }
 
-    /// Replays the batches in `bytes`. Returns a description of the first batch that cannot be decoded.
+    /// Replays the batches in `bytes`. Returns an error message if a batch cannot be decoded.
     fn replay<S: Shard>(&mut self, bytes: &[u8], state: &mut S, now: Now) -> Result<(), String> {
         if bytes.is_empty() {
             // Compaction or retention has removed all remaining records.

@@ -122,7 +122,7 @@ pub(crate) struct WriteOptions {
     pub(crate) timeout_ms: i64,
 }
 
-/// A shard together with the services of the runtime, for the duration of one operation.
+/// Gives one operation access to a shard and to the runtime's services.
 pub(crate) struct ShardHandle<'a, S: Shard> {
     pub(crate) state: &'a mut S,
     pub(crate) shared: &'a mut S::Shared,

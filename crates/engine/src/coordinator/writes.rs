@@ -47,7 +47,7 @@ impl<S: Shard> Write<S> {
         Self { records, completion, cause, kind: WriteKind::Plain }
     }
 
-    /// Passes first the records and then the completion to the shard. Advances `offset` past the records.
+    /// Passes the committed records to the shard, followed by the completion. Advances `offset` past the records.
     pub(super) fn commit(self, offset: &mut Offset, shard: &mut ShardHandle<'_, S>, cx: &mut Context<'_>) {
         let transaction = match self.kind {
             WriteKind::Plain => None,
@@ -84,7 +84,7 @@ struct PendingWrite<S: Shard> {
     since: Mono,
     /// The number of the batch that holds the write, once it is appended.
     batch: Option<u64>,
-    /// Whether part of the write is already appended, so that the rest must follow.
+    /// Whether part of the write is already appended, in which case the rest must be appended too.
     is_partially_appended: bool,
 }
 

@@ -149,7 +149,7 @@ pub enum MetadataEventKind {
         /// This node.
         node: NodeId,
     },
-    /// This controller has fetched the lost metadata log, and may vote again (`voter.recovered`).
+    /// This controller has re-fetched the metadata log that it lost, and may vote again (`voter.recovered`).
     VoterRecovered {
         /// This node.
         node: NodeId,
@@ -176,11 +176,11 @@ pub enum MetadataEventKind {
     },
     /// Leaderless partitions are waiting for replicas that may have more records (`recovery.waiting`).
     RecoveryWaiting {
-        /// The topic of one of these partitions.
+        /// The topic of one waiting partition, given as an example.
         topic: Arc<str>,
-        /// That partition.
+        /// The index of the example partition.
         partition: PartitionId,
-        /// What each of its replicas reported, for the operator.
+        /// What each replica of the example partition reported, for the operator.
         logs: String,
         /// How many partitions this event covers.
         partitions: usize,

@@ -24,8 +24,8 @@ use crate::context::{Context, Timer};
 use crate::input::RequestId;
 use crate::replica::Replicas;
 
-/// The maximum number of partitions in a request that is served again when a log opens. A larger request is completed
-/// instead, because serving it again for every log would take quadratic time.
+/// When a log opens, a waiting request is served again only if it has at most this many partitions. A larger request is
+/// completed instead, because serving it again for every log would take quadratic time.
 const MAX_RETRIED_SLOTS: usize = 100;
 
 impl Requester {
@@ -56,7 +56,7 @@ impl Requester {
         (is_early || (code == ErrorCode::NotLeaderOrFollower && is_initializing())).then_some(log)
     }
 
-    /// Returns whether a waiting partition can now be served or rejected for good.
+    /// Returns whether a waiting partition can now be served or rejected permanently.
     pub(super) fn is_wait_over(&self, slot: &Slot, replicas: &Replicas, cx: &Context<'_>) -> bool {
         let still_awaits = || {
             let code = self.look_up(&slot.request, View::of(replicas, cx)).err();

@@ -4,9 +4,9 @@
 //! changed. A partition is idle if a visit would have no effect: the response would omit it, and the leader has already
 //! recorded the follower's position.
 //!
-//! That condition depends on the replica, on the request's parameters and on the ACLs. A change to any of them
-//! activates the partition. The condition also depends on the partition's metadata and on its followers' brokers, but
-//! those changes are applied to the replica. [`Fetches::find_lost_wakeup`] checks this reasoning with a full scan.
+//! Whether a partition is idle depends on the replica, the request's parameters and the ACLs. A change to any of them
+//! activates the partition. Changes to the partition's metadata or to its followers' brokers need no separate handling,
+//! because they also change the replica. [`Fetches::find_lost_wakeup`] checks this reasoning with a full scan.
 
 use alloc::format;
 use alloc::string::String;
@@ -65,8 +65,8 @@ impl Fetches {
         }
     }
 
-    /// Removes and returns a follower's last fetch of a partition that is no longer idle. The leader must record it
-    /// before it next checks the ISR.
+    /// Removes and returns a follower's last fetch of a partition that is no longer idle. The leader must record that
+    /// fetch before its next ISR check.
     pub(crate) fn pop_idle_fetch(&mut self) -> Option<IdleFetch> {
         self.sessions.pop_idle_fetch()
     }

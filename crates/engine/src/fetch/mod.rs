@@ -46,7 +46,7 @@ use request::{Fetch, PartitionKey, PartitionRequest, Slot, Stage, TopicKey};
 use requester::Requester;
 use session_cache::{SessionCache, SessionUse};
 
-/// The wait for a request that should complete soon. An immediate response could make the client repeat a costly
+/// How long to park a request that should complete soon. An immediate response could make the client repeat a costly
 /// request in a busy loop.
 const SHORT_WAIT_MS: i64 = 10;
 

@@ -163,7 +163,8 @@ impl Requester {
         if from > replica.log_end_offset() && !replica.is_leader() && is_out_of_sync() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
-        // A fetch session may have cached the epoch from a request of a newer version.
+        // Ignore the last fetched epoch if this request version does not support it. The fetch session may have cached
+        // one from a request with a newer version.
         let last_epoch = request.last_epoch.filter(|_| self.version >= FIRST_VERSION_WITH_LAST_EPOCH);
         let redirect = match self.follower {
             Some(follower) => {

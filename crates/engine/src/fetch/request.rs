@@ -127,7 +127,8 @@ impl Fetch {
         self.requester.authorize(&mut self.slots[first..], cx);
     }
 
-    /// Stops waiting at `deadline` at the latest. The request must have no timer.
+    /// Moves the request's deadline up to `deadline` if that is earlier. Must not be called while the request's timer
+    /// is set.
     pub(super) fn limit_wait(&mut self, deadline: Mono) {
         self.deadline = self.deadline.map(|it| it.min(deadline));
     }

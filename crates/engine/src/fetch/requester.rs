@@ -28,14 +28,14 @@ pub(super) struct Requester {
     pub(super) isolation: Isolation,
     /// `None` for a consumer.
     pub(super) follower: Option<Follower>,
-    /// Whether the request claims to come from a follower, but its sender lacks the permission.
+    /// Whether the request claims to come from a follower, but its sender is not authorized to fetch as one.
     pub(super) is_impostor: bool,
     /// The consumer's `client.rack`; empty if it is not set.
     pub(super) rack: String,
 }
 
 impl PartialEq for Requester {
-    /// Ignores the connection, because a session outlives it.
+    /// Ignores the connection, because a session can continue on a new connection.
     fn eq(&self, other: &Self) -> bool {
         let Self { origin, version, isolation, follower, is_impostor, rack } = self;
         (&origin.principal, origin.address) == (&other.origin.principal, other.origin.address)
@@ -59,7 +59,7 @@ impl Requester {
             origin: request.origin.clone(),
             version: request.version,
             isolation: if body.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
-            // An impostor's request must not count as the progress of the follower that it claims to come from.
+            // Do not record an unauthorized request as progress of the follower that it claims to come from.
             follower: follower.filter(|_| !is_impostor),
             is_impostor,
             rack: core::mem::take(&mut body.rack_id),

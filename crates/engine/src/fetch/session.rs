@@ -169,7 +169,7 @@ impl Session {
     /// Ends the latest request. The partitions for which `idle_log` returns a log become idle.
     ///
     /// The partitions that returned records move to the end of the serving order, so that the others are not starved.
-    /// If there is a backlog, all visited partitions move behind it.
+    /// If there is a backlog, all visited partitions move behind the unvisited ones.
     pub(super) fn finish(
         &mut self,
         mut visited: Vec<(PartitionKey, Visit)>,

@@ -171,8 +171,8 @@ impl SessionCache {
     /// Evicts sessions, least recently used first, until `partitions` more partitions fit into the session `existing`
     /// or into a new session. Returns `false` if they still do not fit.
     ///
-    /// As in Kafka, a follower may evict any consumer. Without a session, each of its requests would list all of its
-    /// partitions.
+    /// As in Kafka, a follower's session may evict any consumer's session. Otherwise the follower would have to list
+    /// all of its partitions in every request.
     fn evict_for(&mut self, existing: Option<i32>, partitions: usize, requester: &Requester, now: Mono) -> bool {
         let is_evictable = |(id, session): &(&i32, &Session)| {
             let is_outranked = requester.follower.is_some() && session.requester.follower.is_none();
@@ -221,8 +221,8 @@ impl SessionCache {
         }
     }
 
-    /// Activates a log in each session in which it is idle and `needs_visit`. Returns the latest request of each such
-    /// session, and its `max_bytes` for the partition.
+    /// Activates a log in each session where the log is idle and `needs_visit` returns `true`. For each such session,
+    /// returns the latest request and that request's `max_bytes` for the partition.
     pub(super) fn activate_where(
         &mut self,
         log: LogId,
@@ -273,7 +273,8 @@ fn current(sessions: &mut BTreeMap<i32, Session>, used: SessionUse) -> Option<&m
     sessions.get_mut(&id).filter(|session| session.request == request)
 }
 
-/// The cache is bounded by its number of partitions, so it must not hold names that no topic can have.
+/// Returns whether any topic name is too long to be valid. Such names must not be cached, because the cache limits only
+/// its partition count, not its size in bytes.
 fn has_overlong_name(requests: &[PartitionRequest]) -> bool {
     requests.iter().any(|request| matches!(&request.topic, TopicKey::Name(name) if name.len() > MAX_NAME_BYTES))
 }

@@ -1,4 +1,4 @@
-//! The outputs of committed metadata records: changes for the broker to apply.
+//! The changes that the broker must apply when metadata records are committed.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -9,7 +9,7 @@ use ottla_protocol::log::LogId;
 
 use super::image::{Image, Topic};
 
-/// A partition of which this node hosts a replica.
+/// A partition that has a replica on this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostedPartition {
     /// The id of the partition's log.

@@ -20,7 +20,7 @@ pub struct DeferredResponse {
     request: Request,
     image: Arc<Image>,
     properties: Arc<NodeConfig>,
-    /// The change that authorization requires, and the configuration with the authorizer.
+    /// How authorization amends the response, and the node configuration that holds the authorizer.
     amendment: Option<(Amendment, Arc<NodeConfig>)>,
 }
 

@@ -18,7 +18,8 @@ pub struct PartitionChanges {
 }
 
 impl PartitionChanges {
-    /// Counts the change to `after` from a state with `old_leader` and `old_isr`, as seen by `node`.
+    /// Counts one partition change. `old_leader` and `old_isr` are the previous state, `after` is the new state, and
+    /// `node` is this node.
     pub(super) fn count(&mut self, node: NodeId, old_leader: Option<NodeId>, old_isr: &[NodeId], after: &Partition) {
         if after.leader.is_some() && after.leader != old_leader {
             self.elections += 1;

@@ -188,7 +188,7 @@ impl Publisher {
         if level != 0 {
             releases::check(level).map_err(Fatal)?;
         }
-        // This is not fatal, because it is a normal state while a rolling restart enables the authorizer.
+        // Unenforced ACLs only cause a warning, because they are normal while a rolling restart enables the authorizer.
         if self.must_warn_of_acls && !self.image.security.acls().is_empty() {
             self.must_warn_of_acls = false;
             self.report(&Cause::Node, MetadataEventKind::AclsNotEnforced { node: self.node });

@@ -29,7 +29,7 @@ impl SnapshotJob {
     pub fn encode(self) -> Input {
         let Self { id, image, quorum, last_timestamp, now } = self;
         let records: Vec<_> = image.to_records().into_iter().map(VersionedRecord::of).collect();
-        // While the image is shared, the node has to copy it before applying a record.
+        // Release the image before encoding. While it is shared, the node has to copy it to apply a record.
         drop(image);
         Input::SnapshotEncoded(id, snapshot_file::write(id, quorum, &records, last_timestamp, now))
     }

@@ -17,7 +17,7 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// Fails with the response if no part of the request may be served.
+    /// Returns the error response to send if no part of the request may be served.
     pub(super) fn authorize(
         &mut self,
         request: &mut Request,

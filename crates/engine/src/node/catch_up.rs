@@ -6,7 +6,8 @@ use ottla_protocol::ids::NodeId;
 
 use crate::metadata::{Image, Partition};
 
-/// The most partitions that one call of [`CatchUp::advance`] visits. The caller holds the core lock.
+/// The maximum number of partitions that one call to [`CatchUp::advance`] visits. This bounds how long the caller holds
+/// the core lock.
 const MAX_VISITS: usize = 1024;
 
 /// The result of [`CatchUp::advance`].
@@ -16,14 +17,14 @@ pub enum CatchUpStatus {
     Complete,
     /// A replica is outside its ISR.
     Behind,
-    /// The call reached its limit without finding such a replica. Call again.
+    /// The call reached its visit limit without finding a replica outside its ISR. Call again.
     Unfinished,
 }
 
 /// A single pass over all partitions, which pauses at each of the broker's replicas until that replica is in the ISR.
 ///
-/// The pass never goes back. Its total cost is therefore one visit per partition and one per call, and a later ISR
-/// shrink does not undo its completion.
+/// The pass never revisits a partition that it has moved past, so its total cost is one visit per partition plus one
+/// per call. Once the pass is complete, it stays complete even if an ISR shrinks.
 #[derive(Debug)]
 pub struct CatchUp {
     node: NodeId,
@@ -61,8 +62,9 @@ impl CatchUp {
         CatchUpStatus::Complete
     }
 
-    /// A replica without a leader cannot catch up, so waiting for it could mean waiting for a node that is down. A
-    /// replica that a reassignment is adding does not count toward the replication factor yet.
+    /// Returns whether the pass must wait for this broker's replica to join the ISR. Leaderless partitions are skipped,
+    /// because a replica cannot catch up without a leader. Replicas that a reassignment is adding are also skipped,
+    /// because they do not count toward the replication factor yet.
     fn is_behind(&self, partition: &Partition) -> bool {
         partition.replicas.contains(&self.node)
             && !partition.isr.contains(&self.node)

@@ -1,4 +1,4 @@
-//! Envelope, in which a broker forwards a client's request to the controller, along with its identity (KIP-590).
+//! The Envelope API, with which a broker forwards a client's request and identity to the controller (KIP-590).
 
 use alloc::boxed::Box;
 use alloc::format;

@@ -309,11 +309,11 @@ impl Node {
         self.broker.leader_report(log)
     }
 
-    /// Scans all replicas for a change that was missed by a fetch session, a fetcher or the ISR check, and describes
-    /// it. Such a miss is a bug. The simulator calls this function between steps.
+    /// Returns a description of a replica change that a fetch session, a fetcher or the ISR check has missed, if any.
+    /// Such a miss is a bug. The simulator calls this function between steps.
     #[must_use]
     pub fn find_lost_wakeup(&self) -> Option<String> {
-        // A node that has failed did not finish its last step.
+        // Check only a running node. A failed node did not finish its last step, so its state may be inconsistent.
         (self.state == RunState::Running).then(|| self.broker.find_lost_wakeup(self.image(), &self.config))?
     }
 

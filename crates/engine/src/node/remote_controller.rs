@@ -34,8 +34,9 @@ const TIMEOUT_MS: i64 = 30_000;
 /// How long a client request waits for a controller. This timeout is checked only while the request is queued, so an
 /// attempt in flight can take longer.
 const CLIENT_TIMEOUT_MS: i64 = 30_000;
-/// Twice the largest metadata batch. A controller closes the connection if a frame exceeds its size limit. Without this
-/// cap, an oversized request would be retried until it timed out, blocking the other requests on that connection.
+/// The size limit for a forwarded request: twice the largest metadata batch. A controller closes the connection if a
+/// frame exceeds its size limit. Without this cap, an oversized request would be retried until it timed out, blocking
+/// the other requests on that connection.
 const MAX_FORWARDED_BYTES: usize = 16 * 1024 * 1024;
 
 /// A queued or in-flight request.

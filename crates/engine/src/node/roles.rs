@@ -21,7 +21,8 @@ use crate::raft::{Fatal, Raft, RaftEvent};
 use crate::time::Mono;
 
 impl Node {
-    /// Handles an input, and passes its consequences to the other roles. Produce and fetch traffic usually has none.
+    /// Handles an input, then passes any resulting events and requests between the roles. Produce and Fetch requests
+    /// usually cause none.
     pub(super) fn handle_and_route(&mut self, input: Input, io: &mut Io<'_>) -> Result<(), Fatal> {
         let is_for_broker = self.is_only_for_broker(&input);
         self.handle(input, io)?;
@@ -327,7 +328,7 @@ impl Node {
         let (broker, mut cx) = self.broker(io);
         match response.to {
             Requester::Client(_) | Requester::Broker(_) => broker.on_controller_response(response, &mut cx),
-            // The node reads the outcome from the metadata log instead.
+            // Discard the response. The node learns the outcome from the metadata log.
             Requester::Node => {}
             Requester::Peer(request) => cx.respond(request, response.body),
             Requester::Forwarded(forwarded) => {

@@ -61,7 +61,7 @@ struct Slot {
     /// Whether the partition is still waiting for its result.
     is_open: bool,
     check: TransactionCheck,
-    /// The offset that a conditional append must get.
+    /// For a conditional append, the offset at which the batch must be appended.
     expected_offset: Option<Offset>,
 }
 

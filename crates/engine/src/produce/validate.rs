@@ -111,7 +111,8 @@ impl Admitter<'_> {
     }
 
     fn admit(&mut self, log: LogId, data: &PartitionProduceData, cx: &Context<'_>) -> Result<Admitted, ErrorCode> {
-        // The results of two entries for the same partition would be indistinguishable in the response.
+        // Reject a second entry for the same partition, because the two results would be indistinguishable in the
+        // response.
         if self.logs.as_mut().is_some_and(|logs| !logs.insert(log)) {
             return Err(ErrorCode::InvalidRecord);
         }

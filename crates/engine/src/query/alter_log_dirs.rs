@@ -30,7 +30,8 @@ pub(super) fn respond(
             return Err(ErrorCode::KafkaStorageError);
         }
         let log = locate(cx.image, TopicRef::Name(topic), partition)?;
-        // Tools retry on this error until a reassignment has created the replica.
+        // Return `REPLICA_NOT_AVAILABLE` for a missing replica. Tools retry on that error until the reassignment has
+        // created the replica.
         let replica = replicas.get(log).filter(|it| !it.is_opening()).ok_or(ErrorCode::ReplicaNotAvailable)?;
         if !replica.is_online() {
             return Err(ErrorCode::KafkaStorageError);
@@ -38,8 +39,9 @@ pub(super) fn respond(
         if replica.log_dir() == Some(target.id) {
             return Ok(());
         }
-        // The replica would have to move. The response has no field for an error message, so log the explanation. Kafka
-        // also returns `INVALID_REPLICA_ASSIGNMENT` when it rejects a move to a cordoned directory (KIP-1066).
+        // Reject the request, because moving a replica is not implemented. The response has no field for an error
+        // message, so log the explanation. Kafka also returns `INVALID_REPLICA_ASSIGNMENT` when it rejects a move to a
+        // cordoned directory (KIP-1066).
         let event = || EventKind::ReplicaMoveRejected { part: replica.name.clone(), log_dir: path.into() };
         cx.events.report(Cause::Request(id), event);
         Err(ErrorCode::InvalidReplicaAssignment)

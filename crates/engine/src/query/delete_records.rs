@@ -90,7 +90,7 @@ impl Queries {
         self.wait(id, ResponseBody::DeleteRecords(response), remaining, Some(deadline), cx);
     }
 
-    /// Completes the deletions up to `lowest`, the partition's current low watermark.
+    /// Completes the deletions whose requested offset is at or below `lowest`, the partition's current low watermark.
     pub(crate) fn on_low_watermark_changed(&mut self, log: LogId, lowest: Offset, cx: &mut Context<'_>) {
         let Some(awaiting_followers) = self.awaiting_followers.get_mut(&log) else { return };
         let moved: Vec<_> = awaiting_followers.extract_if(.., |deletion| deletion.to <= lowest).collect();

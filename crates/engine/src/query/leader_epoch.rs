@@ -78,7 +78,8 @@ fn inspect(
     if replica.leader().is_some() {
         return find(log, requested, replicas);
     }
-    // An in-flight append or truncation from the previous epoch could still move the log end offset.
+    // Reject the request until the replica is idle. An in-flight append or truncation from the previous epoch could
+    // still move the log end offset.
     if !replica.is_idle() {
         return Err(ErrorCode::ReplicaNotAvailable);
     }

@@ -38,8 +38,8 @@ pub(super) struct Search {
     position: ResponseIndex,
     /// The exclusive upper bound of the offsets that this client may see.
     upper: Offset,
-    /// The error to return if no record matches. This is `ErrorCode::None` unless the leader's high watermark lags. In
-    /// that case, a committed record at or above `upper` might match (KIP-207).
+    /// The error to return if no record matches. This is `ErrorCode::None` unless the leader's high watermark lags. If
+    /// it lags, a committed record at or above `upper` might match (KIP-207).
     error_if_not_found: ErrorCode,
     /// Whether the response includes the leader epoch (version 4 and later).
     include_epoch: bool,

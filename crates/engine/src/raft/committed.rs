@@ -52,7 +52,8 @@ impl Committed {
 
     /// Buffers a batch that is being appended to the log.
     pub(super) fn on_appended(&mut self, batch: Batch) {
-        // After a disk-full error, a follower may refetch batches that it has already delivered from memory.
+        // Skip a batch that was already delivered from memory. A follower may refetch such batches after a disk-full
+        // error.
         if batch.end_offset <= self.next {
             return;
         }
@@ -111,7 +112,7 @@ impl Committed {
     }
 
     fn emit(&mut self, mut batch: Batch, events: &mut VecDeque<RaftEvent>) {
-        // A snapshot may end within a batch.
+        // A snapshot may end within a batch, so drop the entries that the snapshot already covers.
         let delivered = self.next;
         batch.entries.retain(|entry| entry.offset >= delivered);
         self.next = batch.end_offset;

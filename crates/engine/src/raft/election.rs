@@ -93,8 +93,8 @@ impl Raft {
     /// Switches roles and persists the election state. A former leader fails its parked fetches and reports the loss of
     /// leadership.
     pub(super) fn transition_to(&mut self, role: Role, effects: &mut Effects) {
-        // Do not set `was_voter` while the log is empty. This member is then a voter only by configuration. The log
-        // that it will fetch may have a voter set without this member.
+        // Do not set `was_voter` while the log is empty. At that point, only the configuration lists this member as a
+        // voter, and the voter set in the leader's log may not include it.
         self.was_voter |= self.is_voter() && self.log.end_offset() > Offset::ZERO;
         if let Role::Leader(leader) = core::mem::replace(&mut self.role, role) {
             self.reject_fetches(leader.parked);

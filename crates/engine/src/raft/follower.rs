@@ -51,7 +51,7 @@ pub(super) struct Follower {
     /// write a downloaded snapshot.
     pub(super) has_fetched: bool,
     pub(super) fetch_state: FetchState,
-    /// Present from the append of fetched records until the next fetch.
+    /// The state of the keep-alive fetch. Set when fetched records are appended, and cleared at the next regular fetch.
     pub(super) keep_alive: Option<KeepAlive>,
     /// The state of this member's AddRaftVoter, RemoveRaftVoter or UpdateRaftVoter request.
     pub(super) voter_request: RequestState,
@@ -171,7 +171,7 @@ impl Raft {
 
     /// Returns the parameters of this member's next Fetch request.
     pub(super) fn fetch_position(&self) -> FetchPosition {
-        // The leader must respond before the fetch timeout or the request timeout expires.
+        // Cap `max_wait_ms`, so that the leader responds before the fetch timeout or the request timeout expires.
         let shortest_ms = self.setup.timeouts.fetch_ms.min(self.setup.timeouts.request_ms);
         let max_wait_ms = i32::try_from(shortest_ms / 2).unwrap_or(i32::MAX);
         FetchPosition {

@@ -17,10 +17,10 @@ use crate::time::{Mono, Now};
 /// The number of repeated fetches per fetch timeout.
 const REPEATS_PER_TIMEOUT: i64 = 4;
 
-/// The repeated fetch of a follower that is writing fetched records.
+/// The state of the fetch that a follower repeats while it writes fetched records.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct KeepAlive {
-    /// The last epoch and the log end offset before those records.
+    /// The log's last epoch and end offset before the fetched records were appended.
     log_end: (i32, Offset),
     pub(super) request: RequestState,
 }
@@ -37,8 +37,8 @@ impl Raft {
     pub(super) fn maybe_send_keep_alive(&mut self, now: Now) {
         let Role::Follower(it) = &self.role else { return };
         let Some(KeepAlive { log_end, .. }) = it.keep_alive.filter(|it| it.request.is_due(now.mono)) else { return };
-        // The previous fetch offset may not be durable: observers do not flush, and the fetched records may have just
-        // made this member a voter.
+        // Repeat the fetch only if the log is persisted up to its offset. That may not be the case if the fetched
+        // records have just made this member a voter, because it did not flush as an observer.
         let request = if self.is_persisted(log_end.1) {
             let position = FetchPosition { log_end, max_wait_ms: 0, ..self.fetch_position() };
             let body = messages::build_fetch_request(&self.setup.cluster_id, position);

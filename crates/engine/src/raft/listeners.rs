@@ -1,8 +1,8 @@
 //! Chooses among the endpoints of a voter that has several controller listeners.
 //!
 //! A node connects to other voters through the listener that comes first in its `controller.listener.names`. While a
-//! cluster migrates from one security protocol to another, the nodes differ in that choice. A node must then be given
-//! only endpoints of the listener that it uses.
+//! cluster migrates from one security protocol to another, different nodes use different listeners. Each node must then
+//! receive only the endpoints for its own listener.
 
 use alloc::sync::Arc;
 
@@ -12,7 +12,7 @@ use super::Raft;
 use crate::input::RequestId;
 use crate::peer::Endpoint;
 
-/// Returns the endpoint of the named listener. Falls back to the first, because nodes may name their listeners
+/// Returns the endpoint of the named listener. Falls back to the first endpoint, because nodes may name their listeners
 /// differently.
 pub(super) fn select(endpoints: &[voters_record::Endpoint], listener: &str) -> Option<Endpoint> {
     let named = endpoints.iter().find(|endpoint| endpoint.name == listener);
@@ -27,8 +27,8 @@ impl Raft {
         }
     }
 
-    /// Replaces the leader's endpoint in a response with the leader's endpoint for the request's listener. If no such
-    /// endpoint is known, the response gets none.
+    /// Rewrites a response to advertise the leader's endpoint for the listener that the request arrived on. If that
+    /// endpoint is unknown, the response has no leader endpoint.
     #[expect(clippy::wildcard_enum_match_arm, reason = "other responses have no endpoints")]
     pub(super) fn translate_endpoints(&mut self, request: RequestId, response: &mut ResponseBody) {
         let Some(listener) = self.other_listeners.remove(&request) else { return };

@@ -95,7 +95,7 @@ impl MetadataLog {
 
     pub(super) fn open_effect(&self) -> Effect {
         let config = LogConfig {
-            // Segments are deleted only when a snapshot covers them.
+            // Disable retention and compaction. Segments are deleted only when a snapshot covers them.
             cleanup_policy: CleanupPolicy { delete: false, compact: false },
             retention_ms: None,
             retention_bytes: None,
@@ -286,7 +286,8 @@ impl MetadataLog {
             let first = epochs.entries().first().map_or(0, |(first, _)| first.get());
             (first, epochs.end_offset_for(LeaderEpoch::new(epoch), self.end_offset))
         });
-        // This log no longer knows the end offsets of the epochs before its first retained epoch.
+        // A replica whose last epoch precedes this log's first retained epoch also needs a snapshot, because the end
+        // offsets of earlier epochs are no longer known.
         let needs_snapshot = self.start_offset > Offset::ZERO && (end_offset < self.start_offset || epoch < first);
         match (newest.filter(|_| needs_snapshot), found) {
             (Some(id), _) => LogComparison::NeedsSnapshot(id),

@@ -200,7 +200,8 @@ pub struct Raft {
     responses: Vec<(RequestId, ResponseBody)>,
     /// Requests received before the log and the election state were loaded.
     deferred_requests: Vec<(RequestId, RequestBody)>,
-    /// The requests in flight whose listener differs from the listener that this member uses for outgoing connections.
+    /// The listener that each in-flight request arrived on. Recorded only if it differs from the listener that this
+    /// member uses for outgoing connections.
     other_listeners: BTreeMap<RequestId, Arc<str>>,
     events: VecDeque<RaftEvent>,
 }

@@ -29,7 +29,7 @@ pub struct RaftSetup {
     pub auto_join: bool,
     /// The first of `controller.listener.names`, through which this node connects to the voters.
     pub listener: String,
-    /// This node's controller endpoints, starting with that of `listener`.
+    /// This node's controller endpoints. The endpoint for `listener` comes first.
     pub endpoints: Vec<voters_record::Endpoint>,
     /// `controller.quorum.voters`: the static voters, used while the log has no voter set.
     pub voters: Vec<Voter>,

@@ -19,7 +19,7 @@ const RECORDS_PER_BATCH: usize = 1024;
 pub struct SnapshotId {
     /// The offset after the last record that the snapshot covers.
     pub end_offset: Offset,
-    /// The epoch of that record.
+    /// The epoch of the last record that the snapshot covers.
     pub epoch: i32,
 }
 

@@ -9,7 +9,7 @@ use super::Raft;
 pub struct QuorumStatus {
     /// The current epoch.
     pub epoch: i32,
-    /// The leader of that epoch, if known.
+    /// The leader of the current epoch, if known.
     pub leader: Option<NodeId>,
     /// The size of the voter set.
     pub voters: usize,

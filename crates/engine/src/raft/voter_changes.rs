@@ -296,7 +296,8 @@ impl Raft {
         if let Role::Leader(leader) = &mut self.role {
             leader.voter_change = Some(Pending { change_id, state: State::Committing(end_offset) });
         }
-        // If a voter was removed, a majority of the remaining voters may already be past the high watermark.
+        // Recompute the high watermark. After a voter is removed, a majority of the remaining voters may already be
+        // past it.
         self.advance_high_watermark(effects);
     }
 

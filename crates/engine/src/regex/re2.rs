@@ -93,7 +93,7 @@ fn quoted(rest: &mut Peekable<Chars<'_>>, out: &mut String) {
 }
 
 fn literal(c: char, out: &mut String) {
-    // `\<` and `\>` would be word boundary assertions.
+    // Do not escape `<` or `>`, because `\<` and `\>` are word boundary assertions.
     if c.is_ascii_punctuation() && !['<', '>'].contains(&c) {
         out.push('\\');
     }

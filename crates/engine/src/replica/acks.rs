@@ -58,7 +58,7 @@ pub(crate) enum Waiter {
     Produce(ProduceSlot),
     /// A WriteTxnMarkers request.
     Marker(MarkerSlot),
-    /// A numbered batch of the coordinator shard that owns this log.
+    /// A write by the coordinator shard that owns `log`. `batch` is the shard's number for that write.
     Coordinator { log: LogId, batch: u64 },
 }
 

@@ -21,8 +21,8 @@ impl Replica {
         last_epoch: Option<LeaderEpoch>,
         from: Offset,
     ) -> Result<Option<OffsetAndEpoch>, ErrorCode> {
-        // If this replica is a follower, it may simply lag behind the consumer, so an offset past its log end does not
-        // imply divergence.
+        // On a follower, an offset past the log end is out of range but does not imply divergence, because the follower
+        // may simply lag behind the consumer.
         if from < self.log_start_offset || (from > self.log_end_offset && !self.is_leader()) {
             return Err(ErrorCode::OffsetOutOfRange);
         }

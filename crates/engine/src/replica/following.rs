@@ -92,8 +92,8 @@ impl Replica {
             }
             if base_offset < end {
                 let is_empty = pending.is_empty() && self.log_start_offset == self.log_end_offset;
-                // Only a damaged log can end inside one of the leader's batches. Without a truncation, every fetch
-                // would return this batch again.
+                // This log ends inside one of the leader's batches, so it must be damaged. Truncate it, or every fetch
+                // would return the same batch again.
                 if !is_empty && pending.is_empty() && next > end {
                     self.truncate(base_offset.max(self.log_start_offset), effects);
                 }

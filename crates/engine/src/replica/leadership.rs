@@ -35,8 +35,8 @@ pub(crate) struct FollowerPosition {
     pub(crate) is_eligible: bool,
 }
 
-/// A follower's latest request while a partition was idle in its fetch session. The leader does not visit an idle
-/// partition, but the request still shows that the follower was caught up.
+/// The latest fetch request from a follower whose fetch session holds this partition as idle. The leader skips idle
+/// partitions when it serves a fetch, but the request still proves that the follower was caught up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct IdleFetch {
     pub(crate) log: LogId,
@@ -50,9 +50,9 @@ pub(crate) struct IdleFetch {
 /// What a follower needs to join the ISR.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct JoinCondition {
-    /// The offset that its log end offset must have reached.
+    /// The minimum log end offset of the follower.
     pub(super) min_end_offset: Offset,
-    /// Whether it must also meet the condition for staying in the ISR.
+    /// Whether the follower must also be caught up, by the same rule that keeps a member in the ISR.
     pub(super) must_be_caught_up: bool,
 }
 
@@ -131,7 +131,8 @@ impl Leadership {
     pub(super) fn on_fetch(&mut self, position: FollowerPosition, leader_end: Offset, now: Mono) -> bool {
         let Some(follower) = self.followers.get_mut(&position.node) else { return false };
         if follower.broker_epoch != position.broker_epoch && !self.isr.contains(&position.node) {
-            // A restarted follower has to catch up again, however recently it was in sync.
+            // Forget a restarted follower's progress. It must catch up again, even if it was in sync just before the
+            // restart.
             (follower.caught_up_at, follower.last_fetch) = (None, None);
         }
         let caught_up_at = match follower.last_fetch {

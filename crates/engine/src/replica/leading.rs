@@ -89,9 +89,9 @@ impl Replica {
         }
         // An ISR member can be elected, so it needs all committed records and all records from earlier epochs.
         let min_end_offset = self.high_watermark.max(self.leader_epoch_start);
-        // Below `min.insync.replicas`, the high watermark does not advance, but `acks=1` writes continue. If a follower
-        // joined at the high watermark, its node would report ready without having those writes. Restarting the leader
-        // would then lose them.
+        // Below `min.insync.replicas`, a follower must also catch up with the log end offset, because the high
+        // watermark stalls while `acks=1` writes continue. If a follower joined at the high watermark, its node would
+        // report ready without having those writes. Restarting the leader would then lose them.
         let join = JoinCondition { min_end_offset, must_be_caught_up: !self.has_min_isr() };
         let (leader, end, lag_ms) = ((self.node, broker_epoch), self.log_end_offset, self.lag_time_max_ms);
         let isr = self.leadership.as_mut()?.propose(leader, self.log_start_offset..end, join, now.mono, lag_ms)?;

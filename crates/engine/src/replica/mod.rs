@@ -283,8 +283,8 @@ impl Replica {
             _ if self.leader != Some(self.node) => self.leadership = None,
             Some(leadership) if !is_new_epoch => {
                 leadership.set_replicas(self.node, &hosted.replicas);
-                // The AlterPartition response may already have delivered this state. Confirming it again would clear a
-                // newer ISR proposal that is in flight.
+                // Confirm the ISR only if this state is new. The AlterPartition response may already have delivered it,
+                // and confirming it again would clear a newer ISR proposal that is in flight.
                 if has_changed {
                     leadership.confirm(&hosted.isr);
                 }

@@ -13,8 +13,8 @@ use super::{IdleFetch, Replica};
 
 /// All hosted replicas, by log id.
 ///
-/// Every mutable access is recorded as a change. Fetch sessions, fetchers and the ISR check visit only the changed
-/// replicas, and no code that modifies a replica can forget to notify them.
+/// Fetch sessions, fetchers and the ISR check visit only the replicas that have changed. Every mutable access marks a
+/// replica as changed, so they cannot miss a modification.
 #[derive(Debug, Default)]
 pub(crate) struct Replicas {
     /// Each `Replica` is boxed, because it is large and the nodes of a `BTreeMap` are only partly filled.

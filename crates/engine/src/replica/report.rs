@@ -49,14 +49,14 @@ pub struct ReplicaReport {
     pub high_watermark: Offset,
     /// The end of the written records, exclusive.
     pub log_end_offset: Offset,
-    /// On an online follower, the committed records that it lacks, according to the leader's latest response.
+    /// On an online follower, the number of committed records that it lacks, according to the leader's latest response.
     pub follower_lag: Option<u64>,
     is_offline: bool,
     is_withdrawn: bool,
     leader: Option<LeaderHealth>,
 }
 
-/// What only a partition's leader reports.
+/// The part of a replica's status that only the partition's leader reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct LeaderHealth {
     is_under_replicated: bool,
@@ -96,8 +96,8 @@ impl Replica {
     }
 }
 
-/// A summary of one broker's replicas. Only the leader counts the state of a partition's ISR, so those counts can be
-/// summed across the cluster.
+/// A summary of one broker's replicas. The ISR-related counts cover only the partitions that this broker leads, so they
+/// can be summed across the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ReplicationReport {
     /// Partitions with a replica here.
@@ -116,7 +116,8 @@ pub struct ReplicationReport {
     pub withdrawn: usize,
     /// The largest [`ReplicaReport::follower_lag`].
     pub max_follower_lag: u64,
-    /// The largest distance from the last stable offset to the high watermark among the leaders.
+    /// The largest distance from the last stable offset to the high watermark among the partitions that this broker
+    /// leads.
     pub max_last_stable_offset_lag: u64,
 }
 

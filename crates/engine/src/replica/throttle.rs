@@ -6,10 +6,11 @@ use super::Replica;
 use crate::config::ThrottledReplicas;
 use crate::time::Mono;
 
-/// The bytes that an idle throttle allows at once, in seconds of its rate.
+/// The burst size of an idle throttle, as seconds of traffic at the configured rate.
 const BURST_SECONDS: f64 = 1.0;
 
-/// The debt that exempt transfers can cause, in seconds of the rate. Kafka's rate window has about this length.
+/// The maximum debt from exempt transfers, as seconds of traffic at the configured rate. This roughly matches Kafka's
+/// rate window.
 const MAX_EXEMPT_DEBT_SECONDS: f64 = 10.0;
 
 /// The longest wait that [`Throttle::available_at`] returns. A waiter therefore notices a changed configuration without
@@ -31,7 +32,7 @@ impl Default for Throttle {
 }
 
 impl Throttle {
-    /// Sets the rate. A change forgives all debt, which a lower rate could take hours to repay.
+    /// Sets the rate. Changing the rate clears the debt, because repaying it at a lower rate could take hours.
     pub(crate) fn set_rate(&mut self, bytes_per_second: f64) {
         if bytes_per_second != self.bytes_per_second {
             *self = Self { bytes_per_second, bucket: TokenBucket::default() };

@@ -19,7 +19,8 @@ use super::state::Transaction;
 use crate::metadata::Image;
 use crate::regex::Regex;
 
-/// The states that exist only in Kafka's memory. They are valid filters that match nothing.
+/// The transaction states that Apache Kafka keeps only in memory. Ottla accepts them as filters, but they match
+/// nothing.
 const TRANSIENT_STATES: [&str; 2] = ["Dead", "PrepareEpochFence"];
 
 impl TransactionCoordinator {

@@ -186,7 +186,7 @@ impl Entry {
     }
 
     /// Reports the first request that a fenced producer sends after a new instance has taken over its transactional id.
-    /// An ordinary restart is not reported here, because the old instance sends no more requests.
+    /// An ordinary producer restart is not reported here, because the old instance sends no more requests.
     fn report_rejected(&mut self, id: &Arc<str>, operation: &Operation, cx: &mut Context<'_>) {
         let Some((producer, client)) = operation.action.producer().zip(operation.client.clone()) else { return };
         if !core::mem::replace(&mut self.is_fencing_reported, true) {

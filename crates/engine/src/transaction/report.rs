@@ -4,15 +4,15 @@ use ottla_protocol::ids::Timestamp;
 
 use super::TransactionCoordinator;
 
-/// The transactions on one broker. Only the coordinator counts a transactional id, so the counts can be summed across
-/// the cluster.
+/// A summary of the transactions that one broker coordinates. Each transactional id has one coordinator, so the counts
+/// can be summed across the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct TransactionReport {
     /// The transactional ids that this broker coordinates.
     pub ids: usize,
     /// The ids whose transaction has begun and is not complete.
     pub open: usize,
-    /// When the oldest of those transactions began, according to the clock of its coordinator at the time.
+    /// When the oldest open transaction began, by the clock of the broker that was its coordinator at that time.
     pub oldest_started_at: Option<Timestamp>,
 }
 

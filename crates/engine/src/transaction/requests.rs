@@ -23,7 +23,7 @@ use crate::event::Caller;
 use crate::input::{Request, RequestId};
 use crate::metadata::{Image, OFFSETS_TOPIC, TopicRef, coordinator_log, is_internal, locate};
 
-/// From this version of AddPartitionsToTxn and EndTxn on, the producer uses `transaction.version` 2 (KIP-890).
+/// The first version of AddPartitionsToTxn and EndTxn in which the producer uses `transaction.version` 2 (KIP-890).
 const FIRST_VERSION_WITH_EPOCH_BUMP: i16 = 5;
 
 /// Where the result of an operation goes.

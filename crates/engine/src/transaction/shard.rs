@@ -54,7 +54,7 @@ pub(super) struct Entry {
     pub(super) parked: VecDeque<(Mono, Operation)>,
     /// The client that holds the current epoch, if it has contacted this coordinator.
     pub(super) owner: Option<Arc<Caller>>,
-    /// Whether the fencing of the current owner's predecessor has been reported.
+    /// Whether the coordinator has reported that the previous producer instance was fenced.
     pub(super) is_fencing_reported: bool,
     /// Whether the timeout of the open transaction has been reported. Its abort may take several attempts.
     is_timeout_reported: bool,

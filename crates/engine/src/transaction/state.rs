@@ -1,4 +1,5 @@
-//! The state of one transactional id, and its transitions. A transition returns the next state and changes nothing.
+//! The state of one transactional id, and its transitions. A transition returns the next state without modifying the
+//! current one.
 //!
 //! | state | request | next state |
 //! |---|---|---|
@@ -54,7 +55,7 @@ pub(super) struct Environment<'a> {
     pub(super) now: Timestamp,
     /// The cluster's `transaction.version`.
     pub(super) cluster_version: i16,
-    /// Returns `None` until the broker has a block of ids.
+    /// Allocates a producer id. Returns `None` until the broker has a block of ids.
     pub(super) new_producer_id: &'a mut dyn FnMut() -> Option<ProducerId>,
 }
 
@@ -98,8 +99,8 @@ impl Transaction {
         self.next_producer_id.map_or(self.producer, |id| ProducerIdAndEpoch { id, epoch: ProducerEpoch::new(0) })
     }
 
-    /// InitProducerId. A producer that recovers from an error passes its `own` id and epoch (KIP-360). A new instance
-    /// passes `None`, and fences its predecessor.
+    /// Handles InitProducerId. `own` is the current id and epoch of a producer that is recovering from an error
+    /// (KIP-360). It is `None` for a new producer instance, which fences its predecessor.
     pub(super) fn init(
         &self,
         own: Option<ProducerIdAndEpoch>,

@@ -78,8 +78,8 @@ pub enum Command {
     Commit {
         target: Target,
     },
-    /// Aborts an open transaction. A consumer aborts its own and rewinds. For a transactional id, an operator
-    /// terminates the transaction, which fences its producer.
+    /// Aborts an open transaction. If the target is a consumer, it aborts its own transaction and rewinds. If the
+    /// target is a transactional id, an operator terminates the transaction, which fences its producer.
     Abort {
         target: Target,
     },

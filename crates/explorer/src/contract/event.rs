@@ -90,7 +90,7 @@ details! {
     /// A command from a scenario or a replay could not be executed, or the cluster rejected it.
     "command.rejected" Alarm CommandRejected { reason: String }
     "fault.injected" Alarm FaultInjected { fault: Fault, target: Id, from: Option<Peers>, delay_us: Option<u64>, by: Author }
-    /// `is_restart` means that the target was not running.
+    /// A fault was cleared. `is_restart` means that the target was not running and has been restarted.
     "fault.cleared" Notice FaultCleared { target: Id, by: Author, is_restart: bool }
     "entity.removed" Notice Removed { target: Id }
     /// A node or consumer hit a fatal error, or an invariant was violated.
@@ -126,8 +126,8 @@ details! {
     "producer.configured" Trace ProducerConfigured { spec: Box<ProducerSpec> }
     /// The producer crashed. The event's records were still unacknowledged.
     "producer.stopped" Notice ProducerStopped { prod: Name }
-    /// For a group's output, `prod` is the group, and `input` is the record that was processed. `is_manual` means that
-    /// the user sent the record.
+    /// The application sent a record. If a consumer group produced the record, `prod` is the group's name and `input`
+    /// is the consumed record that it was processing. `is_manual` means that the user sent the record.
     "producer.send" Info Send { prod: Name, key: Option<Name>, value: Name, input: Option<Rec>, is_manual: bool }
     "producer.serialized" Info Serialized {
         prod: Name, key_bytes: Option<usize>, value_bytes: usize, schema_id: Option<i32>,
@@ -145,7 +145,7 @@ details! {
     "producer.retry" Info Retry { prod: Name, batch: Rec, part: Part, code: &'static str }
     /// The producer sent a batch to a different broker than in its previous request for this partition.
     "producer.redirected" Info Redirected { prod: Name, part: Part, from: i32, to: i32 }
-    /// `message` is set if the serializer failed.
+    /// A send failed. `message` is set if the serializer caused the failure.
     "producer.failed" Alarm Failed { prod: Name, batch: Option<Rec>, code: &'static str, message: Option<String> }
     /// A source connector has read `rows` rows in total, or has returned to its stored source offset.
     "source.read" Trace SourceRead { prod: Name, rows: u32 }
@@ -184,7 +184,8 @@ details! {
     "coordinator.moved" Notice CoordinatorMoved { group: Name, to: Option<i32> }
     "group.state" Trace GroupState { group: Name, state: &'static str, #[serde(rename = "gen")] generation: i32 }
     "member.joined" Notice MemberJoined { group: Name, member: Name }
-    /// `is_former` means that the consumer has since restarted or rejoined, and only its previous membership ends.
+    /// A member left the group. `is_former` means that only an old membership ended, because the consumer has already
+    /// restarted or rejoined.
     "member.left" Notice MemberLeft { group: Name, member: Name, reason: Name, is_former: bool }
     "member.expired" Notice MemberExpired { group: Name, member: Name, reason: Name, is_former: bool }
     "rebalance.started" Notice RebalanceStarted { group: Name, reason: Name }
@@ -229,12 +230,13 @@ details! {
     "txn.timed_out" Alarm TxnTimedOut { id: Name, timeout_us: u64 }
     /// The coordinator fenced a producer, because a newer one has the same transactional id.
     "txn.fenced" Notice TxnFenced { id: Name }
-    /// The application's transaction failed. It aborts and rewinds, or restarts if `is_fatal`.
+    /// The application's transaction failed. The application aborts it and rewinds, or restarts if `is_fatal` is set.
     "txn.failed" Alarm TxnFailed { group: Name, member: Name, code: &'static str, is_fatal: bool }
 
     "registry.started" Notice RegistryStarted {}
     "registry.stopped" Notice RegistryStopped {}
-    /// `_schemas` ends before the records that the registry has read, so the registry reads it from the start.
+    /// `_schemas` has lost records that the registry had already read, so the registry reloads the topic from the
+    /// start.
     "registry.reloaded" Alarm RegistryReloaded {}
     /// The leader of `_schemas` changed.
     "registry.leader_moved" Notice RegistryLeaderMoved { to: Option<i32> }

@@ -27,10 +27,10 @@ pub struct Run {
     /// The simulated time at which the run was saved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub t_us: Option<u64>,
-    /// The last event at that time.
+    /// The sequence number of the last event when the run was saved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seq: Option<Seq>,
-    /// The digest at that time.
+    /// The digest when the run was saved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
     /// The Ottla version that saved the run.

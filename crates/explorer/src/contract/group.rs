@@ -55,15 +55,15 @@ pub struct Group {
     pub duplicates: usize,
     /// Records that took effect twice, because they were reprocessed or repeat an earlier record.
     pub applied_twice: usize,
-    /// Such records that had no effect, because the group's processing is idempotent.
+    /// Reprocessed or repeated records that had no effect, because the group's processing is idempotent.
     pub absorbed: usize,
     /// Records that were committed but never processed because their consumer stopped.
     pub skipped: usize,
     /// Failed attempts to deserialize a record.
     pub deserialization_errors: usize,
-    /// Records that were skipped after such a failure.
+    /// Records that were skipped after a deserialization error.
     pub discarded: usize,
-    /// Records that were copied to the dead letter topic after such a failure.
+    /// Records that were copied to the dead letter topic after a deserialization error.
     pub dead_lettered: usize,
     /// Records that were processed after a newer record with the same key. "Newer" refers to the send order.
     pub out_of_order: usize,

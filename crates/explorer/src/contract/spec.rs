@@ -107,7 +107,7 @@ pub struct GroupSpec {
     /// received.
     #[serde(default)]
     pub is_idempotent: bool,
-    /// What the group stands in for. Only the page uses it.
+    /// The kind of application that the group represents. Only the page uses this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<GroupRole>,
     /// The name of the system that the consumers write to. Only the page uses it.
@@ -154,7 +154,8 @@ pub enum GroupRole {
     Processor,
 }
 
-/// The topic to which a group writes one record, with the same key, for each record that it processes.
+/// A group's output topic. For each record that the group processes, it writes one record with the same key to this
+/// topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutputSpec {
     pub topic: Name,
@@ -166,11 +167,11 @@ pub struct OutputSpec {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ErrorPolicy {
-    /// Commits the records before it and exits. A supervisor restarts the consumer.
+    /// Commits up to the failed record and exits. A supervisor restarts the consumer.
     #[default]
     Crash,
     Skip,
-    /// Copies it to the dead letter topic and continues.
+    /// Copies the record to the dead letter topic and continues.
     DeadLetter,
 }
 

@@ -190,7 +190,8 @@ pub struct Cell {
     pub txn_pid: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schema_id: Option<i32>,
-    /// Whether the record is a second output for one input, or a source row that was sent again.
+    /// Whether the record is a duplicate: a group wrote a second output record for the same input record, or a source
+    /// connector sent the same row again.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_duplicate: bool,
 }
@@ -285,7 +286,8 @@ pub struct Metric {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Narration {
     pub id: Name,
-    /// The sentences, filled in from this state. `None` if they would not be true of it.
+    /// The narration, with its placeholders filled in from this state. `None` if the step's `requires` conditions do
+    /// not hold.
     pub text: Option<[String; 2]>,
     pub highlight: Option<String>,
     pub t_us: u64,

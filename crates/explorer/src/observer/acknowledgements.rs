@@ -20,7 +20,7 @@ const MAX_TRANSIT_US: u64 = LATENCY_MAX_US + 50_000;
 pub(super) struct Acknowledgements {
     /// The records that each partition must contain, and whether each was acknowledged.
     records: BTreeMap<Part, BTreeMap<Rec, bool>>,
-    /// Partitions whose leader may lack some of those records, and since when.
+    /// The partitions whose leader may lack some of `records`, each with the time at which it was marked for a check.
     unverified: BTreeMap<Part, u64>,
     /// Batches sent with acks=0 that no broker has stored yet.
     in_flight: Vec<CompletedBatch>,

@@ -71,7 +71,8 @@ impl Logs {
     }
 }
 
-/// Returns whether two cells result from the same append. Their transaction may have ended in only one of the logs.
+/// Returns whether two cells result from the same append. The transaction status is ignored, because the marker may
+/// have reached only one of the two logs.
 fn is_same(one: &Cell, other: &Cell) -> bool {
     (one.offset, one.epoch, one.rec) == (other.offset, other.epoch, other.rec)
 }
@@ -161,7 +162,7 @@ impl Observer {
         }
     }
 
-    /// Handles the truncation of a log to end offset `to`, or the loss of the whole log if that is `None`.
+    /// Handles the truncation of a log to end offset `to`, or the loss of the whole log if `to` is `None`.
     fn truncate(&mut self, part: Part, broker: i32, to: Option<i64>, recording: &mut Recording) {
         let (to, is_wiped) = (to.unwrap_or(0), to.is_none());
         let end = recording.state().partition(&part).and_then(|it| it.replica(broker)?.leo);

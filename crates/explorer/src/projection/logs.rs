@@ -47,7 +47,7 @@ fn apply_to_partition(partition: &mut Partition, event: &Event) {
         HighWatermarkAdvanced { to, lso, .. } => (partition.hw, partition.lso) = (*to, *lso),
         Appended { top_key, .. } => partition.top_key.clone_from(top_key),
         Lost { acked: true, cells, .. } => extend_tail(&mut partition.lost, cells.iter().cloned()),
-        // A leader that loses its disk does not lower the high watermark that its successor starts from.
+        // Keep the partition's offsets when a disk is wiped. The next leader starts from the same high watermark.
         Truncated { is_wiped: true, .. } => return,
         Copied { broker, .. } | Marked { broker, .. } if partition.leader != Some(*broker) => return,
         _ => {}
@@ -100,7 +100,7 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
     }
 }
 
-/// Completes a record's cell with its place in a log. `txn_pid` is the producer id if the record is transactional.
+/// Adds the offset and leader epoch to a record's cell. `txn_pid` is the producer id if the record is transactional.
 pub(crate) fn written_cell(record: Cell, offset: i64, epoch: i32, txn_pid: Option<i64>) -> Cell {
     Cell { offset, epoch, txn: txn_pid.map(|_| TransactionStatus::Open), txn_pid, ..record }
 }
@@ -110,7 +110,7 @@ pub(crate) fn marker(offset: i64, epoch: i32, pid: i64, is_commit: bool) -> Cell
     Cell { offset, epoch, txn: Some(txn), txn_pid: Some(pid), ..Cell::default() }
 }
 
-/// Commits or aborts the open records of a producer at the end of a log. Returns them, oldest first.
+/// Marks the records of a producer's open transaction as committed or aborted. Returns those records, oldest first.
 pub(crate) fn end_transaction(cells: &mut [Cell], pid: i64, is_commit: bool) -> Vec<Rec> {
     let own = cells.iter_mut().rev().filter(|cell| cell.txn_pid == Some(pid));
     let mut ended = Vec::new();

@@ -60,8 +60,8 @@ pub(super) fn apply(state: &mut State, event: &Event) {
     }
 }
 
-/// Keeps the lag metric equal to the lag in the drawing. Lag rises and falls with every record, so its trend always
-/// starts at 0.
+/// Sets the lag metric to the largest lag of any group. Lag rises and falls with every record, so the metric's trend
+/// always starts at 0.
 fn update_lag(state: &mut State, t_us: u64) {
     let worst = state.groups.iter().filter_map(|group| group.lag).max();
     let value = usize::try_from(worst.unwrap_or(0)).unwrap_or(0);

@@ -19,7 +19,7 @@ use crate::contract::{
 /// Number of most recent records that the state keeps per log.
 const TAIL_LEN: usize = 12;
 
-/// Applies one event to the state. `cell_of` looks up the fields that a record has in every log.
+/// Applies one event to the state. `cell_of` looks up the fields of a record that are the same in every log.
 pub(crate) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> Cell) {
     apply_to_nodes(state, event);
     logs::apply(state, event, cell_of);

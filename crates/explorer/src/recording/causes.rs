@@ -176,7 +176,8 @@ impl Recording {
             Positioned { why: "out_of_range", .. } => self.latest(&subject, is!(Expired | LeaderElected)),
             Positioned { .. } => self.latest(node, is!(Assigned)),
             Advanced { .. } => self.recent(&subject, is!(HighWatermarkAdvanced | Positioned | Polled)),
-            // A commit that follows no poll of its last record moves past markers or aborted records.
+            // If the commit's last record was never polled, the consumer skipped past markers or aborted records, and
+            // that advance is the cause.
             CommitRequested { .. } if self.previous_stage(event).is_none() && !event.recs.is_empty() => {
                 self.recent(node, is!(Advanced))
             }

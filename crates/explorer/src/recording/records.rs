@@ -21,7 +21,7 @@ pub(super) struct Record {
 pub(crate) struct NewRecord {
     pub(crate) writer: Name,
     pub(crate) key: Option<Name>,
-    /// The record that it was computed from, or that it repeats.
+    /// The record from which this one was computed, or which this one repeats.
     pub(crate) derives_from: Option<Rec>,
 }
 

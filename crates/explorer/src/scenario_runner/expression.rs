@@ -40,7 +40,7 @@ impl<'a> Condition<'a> {
         }
     }
 
-    /// Returns both sides, of which the right one may be a literal.
+    /// Returns the left and right operands. The right operand may be a literal.
     pub(super) const fn operands(&self) -> [&'a str; 2] {
         [self.left, self.right]
     }
@@ -56,7 +56,7 @@ impl Scope {
     pub(super) fn of(state: &State, t_us: u64) -> Self {
         let mut json = serde_json::json!(state);
         json["t_us"] = t_us.into();
-        // The narration is computed from the scope, so it must not be able to refer to itself.
+        // Remove the narration from the scope, so that its placeholders cannot refer to the narration itself.
         json["narration"].take();
         Self { json, bindings: BTreeMap::new() }
     }
@@ -93,8 +93,8 @@ impl Scope {
         (holds, format_value(left, &found))
     }
 
-    /// Replaces every `{path}` with its value, and every `{path|noun}` with its value and the noun in the matching
-    /// number. Unresolvable paths are left unchanged.
+    /// Replaces every `{path}` with its value, and every `{path|noun}` with its value and the singular or plural of the
+    /// noun. Unresolvable paths are left unchanged.
     pub(super) fn interpolate(&self, template: &str) -> String {
         let (mut text, mut rest) = (String::new(), template);
         while let Some((before, after)) = rest.split_once('{')
@@ -134,7 +134,7 @@ impl Scope {
         let mut value = &self.json;
         let mut rest = Some(path);
         while let Some(path) = rest {
-            // The names of Kafka's properties contain dots.
+            // Try the whole path as a single key first, because Kafka property names contain dots.
             if let Some(found) = value.get(path) {
                 return Some(Cow::Borrowed(found));
             }

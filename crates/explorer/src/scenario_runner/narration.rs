@@ -27,7 +27,8 @@ pub(super) fn start(step: Step, trigger: &Scope, state: &State, t_us: u64) -> Op
     let bindings = bindings.collect();
     let script = Arc::new(Script { text, requires, bindings });
     let scope = then.with_bindings(script.bindings.clone());
-    // The commands may have left a role vacant, as when they crash the active controller. Highlight its last holder.
+    // Fall back to the state before the commands if a placeholder no longer resolves. For example, if the commands
+    // crashed the active controller, highlight the controller that was active before.
     let highlight = highlight.map(|it| trigger.interpolate_id(&scope.interpolate_id(&it)));
     Some(Detail::ScenarioStep { id, text: fill_in(&script, highlight.as_deref(), &scope, state), highlight, script })
 }

@@ -36,7 +36,7 @@ pub(super) enum Action {
     Process(Id, usize),
     Commit(Id),
     Abort(Id),
-    /// Terminates the transaction of an id, through its coordinator.
+    /// Terminates the open transaction of a transactional id, through its coordinator.
     Terminate(Name, i32),
     Compatibility(Compatibility),
     Seek(Id, Option<i32>, SeekTo),

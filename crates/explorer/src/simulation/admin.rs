@@ -173,7 +173,7 @@ fn first_error(response: ResponseBody) -> Option<String> {
         ResponseBody::InitProducerId(it) => vec![(it.error_code, None)],
         _ => Vec::new(),
     };
-    // CONCURRENT_TRANSACTIONS means that the coordinator has started to abort the transaction.
+    // CONCURRENT_TRANSACTIONS counts as success: it means that the coordinator has started to abort the transaction.
     let successes =
         [ErrorCode::None, ErrorCode::ElectionNotNeeded, ErrorCode::ConcurrentTransactions].map(ErrorCode::code);
     let (code, message) = results.into_iter().find(|(code, _)| !successes.contains(code))?;

@@ -67,7 +67,7 @@ pub(crate) struct Simulation {
     restarts: BTreeSet<usize>,
     /// The workloads of the producers that have crashed.
     crashed_producers: BTreeMap<Name, Workload>,
-    /// The consumers that have exited with an error, and the time of the run at which their supervisor restarts them.
+    /// The consumers that have exited with an error, each with its restart time in µs since the start of the run.
     failed_consumers: BTreeMap<(Name, Name), u64>,
     /// The time on `sim`'s clock at which setup ended and the run started; `None` during setup.
     started_at: Option<u64>,

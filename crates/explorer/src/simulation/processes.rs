@@ -181,8 +181,7 @@ impl Simulation {
         }
     }
 
-    /// Handles an alarm. An alarm that was replaced by another alarm still fires. So the process runs only if its
-    /// current alarm is due.
+    /// Runs the process if its current alarm is due. The check is needed because a replaced alarm still fires.
     pub(super) fn on_alarm(&mut self, process: usize) {
         if self.processes.alarms.get(&process).is_some_and(|at| *at <= self.sim.now()) {
             self.processes.alarms.remove(&process);

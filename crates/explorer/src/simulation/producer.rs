@@ -141,7 +141,7 @@ impl ClientApp for ProducerApp {
         if self.next_due(now).is_some_and(|at| at <= now) {
             self.send_next(cx);
         }
-        // An overdue store waits for acknowledgements, which wake the application anyway.
+        // Set no timer for an overdue source offset flush. It is waiting for acks, which wake the application anyway.
         self.next_due(now).into_iter().chain(self.workload.store_due().filter(|at| *at > now)).min()
     }
 

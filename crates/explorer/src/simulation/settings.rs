@@ -34,8 +34,8 @@ const CONSUMERS: &[(&str, &str)] = &[("auto.offset.reset", "earliest"), ("sessio
 const MANUAL_CONSUMERS: &[(&str, &str)] = &[("max.poll.interval.ms", "3600000")];
 /// Properties that the explorer sets itself and that a spec cannot override.
 const RESERVED: &[&str] = &["bootstrap.servers", "client.id", "enable.auto.commit", "group.id", "group.instance.id"];
-/// Properties that the explorer treats as unknown. It does not show consumer prefetching, and only a group can use
-/// transactions, through `is_transactional`.
+/// Properties that the explorer treats as unknown. They configure consumer prefetching, which is not shown, or
+/// transactions, which are enabled only by a group's `is_transactional`.
 const UNSUPPORTED: &[&str] = &[
     "enable.fetch.sessions",
     "enable.partition.eof",

@@ -97,7 +97,7 @@ impl Workload {
         Some(self.stored.0.sent)
     }
 
-    /// Returns a source connector to its stored position.
+    /// Rewinds a source connector to its stored position.
     pub(super) fn rewind(&mut self) {
         (self.cursor, self.storing) = (self.stored.0.clone(), None);
     }

@@ -23,7 +23,7 @@ pub(super) struct Writer {
     node: Id,
     /// The producer or group that the events name.
     name: Name,
-    /// The records that wait for the serializer, which waits for the registry.
+    /// The records that cannot be serialized until the registry responds.
     unserialized: VecDeque<(Rec, Outgoing)>,
     unacknowledged: BTreeSet<Rec>,
     has_failed: bool,
@@ -115,7 +115,8 @@ impl Writer {
         rec
     }
 
-    /// Records the producer's events, and passes it the records that can be serialized.
+    /// Records the producer's events, then serializes as many queued records as possible and passes them to the
+    /// producer.
     pub(super) fn work(&mut self, registry: &mut RegistryClient, cx: &mut Context<'_>) {
         self.drain_events(cx);
         while let Some((rec, record)) = self.unserialized.pop_front() {
@@ -123,7 +124,7 @@ impl Writer {
                 Poll::Pending => return self.unserialized.push_front((rec, record)),
                 Poll::Ready(Ok(value)) => self.pass_to_producer(rec, record, value, cx),
                 Poll::Ready(Err(error)) => {
-                    // The records behind it would get the same response from the registry.
+                    // Also fail the next queued records with the same schema: they would get the same registry error.
                     let is_affected =
                         |(_, it): &(Rec, Outgoing)| error.is_from_registry() && it.schema == record.schema;
                     let others = self.unserialized.iter().take_while(|it| is_affected(it)).count();

@@ -59,7 +59,7 @@ pub fn explain(lag: &GroupLag) -> Explanation {
     Explanation { group: lag.group.clone(), verdict: lag.verdict, findings }
 }
 
-/// `partitions` is not empty.
+/// Builds the finding for partitions that share a verdict. `partitions` must not be empty.
 fn finding(lag: &GroupLag, partitions: &[&PartitionLag]) -> Finding {
     let owners = partitions.iter().filter_map(|it| it.owner.as_ref());
     let owners: BTreeSet<_> = owners.map(|it| format!("{} ({})", it.client_id, it.client_host)).collect();
@@ -151,7 +151,8 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
     (cause, Some(advice))
 }
 
-/// More members help only if the owner has other partitions to give up.
+/// Returns advice on scaling the group. Adding members helps only if the partition's owner has other partitions to give
+/// up.
 fn scaling_advice(lag: &GroupLag, partition: &PartitionLag) -> String {
     let owned = lag.partitions.iter().filter(|it| it.owner == partition.owner).count();
     if owned > 1 {

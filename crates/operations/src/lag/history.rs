@@ -55,7 +55,7 @@ pub struct MembershipChange {
 }
 
 impl History {
-    /// The most groups that have a history. Each takes about 20 kB.
+    /// The maximum number of groups with a history. Each history takes about 20 kB.
     pub const GROUPS_MAX: usize = 2_000;
 
     /// Adds a measurement that was taken at `now_ms` since the Unix epoch.
@@ -89,7 +89,7 @@ impl GroupHistory {
         if self.samples.back().is_some_and(|last| last.time_ms / RESOLUTION_MS == now_ms / RESOLUTION_MS) {
             return;
         }
-        // The clock may have been set back.
+        // Drop samples at or after `now_ms`, in case the clock was set back.
         self.samples.truncate(self.samples.partition_point(|it| it.time_ms < now_ms));
         self.samples.drain(..self.samples.partition_point(|it| it.time_ms < now_ms - RETENTION_MS));
         self.samples.push_back(LagSample { time_ms: now_ms, lag_records: lag.lag_records, lag_ms: lag.lag_ms });

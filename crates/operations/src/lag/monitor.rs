@@ -165,7 +165,7 @@ fn partition_report(lag: &lag::PartitionLag, scans: &Scans, metadata: &Metadata)
     }
 }
 
-/// Converts a group, without the partitions that no longer exist.
+/// Converts a group to the tracker's input, omitting partitions that no longer exist.
 fn tracker_input(
     id: &str,
     group: &GroupDescription,
@@ -193,7 +193,7 @@ fn tracker_input(
 
 fn tracker_partition(partition: &TopicPartition, metadata: &Metadata) -> Option<lag::TopicPartition> {
     let topic = metadata.topic(&partition.topic)?;
-    // A cluster that predates topic ids (KIP-516) identifies a topic by its name.
+    // If the cluster predates topic ids (KIP-516), derive an id from the topic name.
     let from_name = || TopicId::from_u128(BuildHasherDefault::<DefaultHasher>::new().hash_one(&topic.name).into());
     let log =
         LogId { topic_id: topic.id.unwrap_or_else(from_name), partition: topic.partition(partition.partition)?.id };

@@ -118,7 +118,7 @@ impl GroupLag {
         self.partitions.iter().all(|it| it.verdict.is_some())
     }
 
-    /// Returns the group once per topic, with only that topic's partitions and without members.
+    /// Splits the result by topic. Each item has only that topic's partitions, and no members.
     pub fn by_topic(&self) -> impl Iterator<Item = Self> {
         let group = Self { members: Vec::new(), partitions: Vec::new(), ..self.clone() };
         let topics = self.partitions.chunk_by(|a, b| a.topic == b.topic);

@@ -39,7 +39,8 @@ impl Scans {
         }
         loop {
             pending.retain(|(scan, _, bounds)| !scan.has_found_records && scan.offset < bounds.high_watermark);
-            // Only `read_committed` reveals aborted records, and only `read_uncommitted` reads an open transaction.
+            // Fetch with `read_committed` below the last stable offset, to learn which records were aborted. From that
+            // offset on, use `read_uncommitted`, the only isolation level that can read an open transaction.
             let is_stable = |(scan, _, bounds): &(Scan, _, &LogBounds)| scan.offset < bounds.last_stable_offset;
             let Some(is_first_stable) = pending.first().map(is_stable).filter(|_| started.elapsed() < BUDGET) else {
                 return;

@@ -69,7 +69,7 @@ fn cheapest_partition(draft: &Draft<'_>, source: i32, target: i32) -> Option<usi
     });
     movable.min_by_key(|&it| {
         let placement = &draft.layout.partitions[it];
-        // Redirecting a replica that the plan already moves costs no further copy.
+        // Prefer a replica that the plan already moves, because redirecting it copies no extra data.
         let needs_copy = placement.replicas.contains(&source);
         // Prefer a topic that has more replicas on the source than on the target. If size were the only criterion, a
         // new broker would receive just the smallest topic and get little traffic.

@@ -6,9 +6,9 @@ use super::plan::{Layout, Plan, PlanError};
 impl Layout {
     /// Plans to move every replica off `drained`, whether those brokers are live or not. No other replica moves.
     ///
-    /// Each replica goes to the rack with the fewest replicas of its partition, and there to the broker with the fewest
-    /// replicas. If a partition loses its preferred leader, the new preferred leader is the replica whose broker leads
-    /// the fewest partitions.
+    /// Each replica goes to the rack with the fewest replicas of its partition and, within that rack, to the broker
+    /// with the fewest replicas. If a partition loses its preferred leader, the new preferred leader is the replica
+    /// whose broker leads the fewest partitions.
     ///
     /// # Errors
     /// Fails if a broker is unknown, or if too few brokers are left for a partition's replication factor.
@@ -30,7 +30,7 @@ impl Layout {
             }
             if placement.replicas.first().is_some_and(|leader| drained.contains(leader)) {
                 let live = draft.replicas(partition).iter().enumerate().filter(|(_, it)| remaining.contains(it));
-                // The first replica's count already includes this partition.
+                // Subtract 1 for the first replica, whose leader count already includes this partition.
                 let least = live.min_by_key(|(index, it)| draft.leader_count(**it) - usize::from(*index == 0));
                 if let Some((_, &leader)) = least {
                     draft.prefer(partition, leader);

@@ -2,8 +2,8 @@
 //!
 //! [`Layout::read`] takes a snapshot of the cluster, from which [`Layout::plan_move`], [`Layout::plan_drain`] and
 //! [`Layout::plan_balance`] compute a [`Plan`] without I/O. [`Plan::start`] hands the moves to the controller, which
-//! carries them out whether or not the client stays connected, and [`Progress::read`] follows them. [`throttle`]
-//! limits their rate.
+//! executes them whether or not the client stays connected, and [`Progress::read`] follows them. [`throttle`] limits
+//! their rate.
 
 mod balance;
 mod draft;

@@ -46,7 +46,7 @@ impl Progress {
             log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await.unwrap_or_default();
         }
         let mut progress = Self::new(moves, &running, &metadata, &log_dirs);
-        // One move stands for all, so that polling does not read the configs of every topic.
+        // Read the rate of only one move, so that polling does not read the configs of every topic.
         let is_throttled = |it: &&Move| it.throttle_bytes_per_second.is_some();
         if let Some(it) = moves.iter().filter(is_throttled).find(|it| running.contains_key(&it.topic_partition())) {
             let rates = throttle::read_rates(&admin.limited_to(DETAIL_TIMEOUT), std::slice::from_ref(it)).await;
@@ -106,7 +106,7 @@ impl Move {
         let (mut moves, admin) = (Self::list(admin).await?, admin.limited_to(DETAIL_TIMEOUT));
         let partitions: Vec<_> = moves.iter().map(Self::topic_partition).collect();
         let sizes = crate::topics::partition_sizes(&admin.describe_log_dirs(Some(&partitions)).await);
-        // Like the sizes, the rates are optional details.
+        // Ignore errors: like the sizes, the rates are optional details.
         let mut rates = throttle::read_rates(&admin, &moves).await.unwrap_or_default().into_iter();
         for it in &mut moves {
             it.size_bytes = sizes.get(&it.topic_partition()).copied();

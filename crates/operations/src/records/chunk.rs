@@ -70,14 +70,15 @@ impl Chunk {
         Ok(chunk)
     }
 
-    /// Appends the chunk that was fetched at this one's end.
+    /// Appends `next`, which must have been fetched from this chunk's end offset.
     pub(super) fn append(&mut self, next: Self) {
         self.offsets = self.offsets.start.min(next.offsets.start)..next.offsets.end;
         self.batches.extend(next.batches);
         self.size_bytes += next.size_bytes;
     }
 
-    /// Estimates how many offsets hold `size_bytes` of data like this chunk's. The result is at least 1.
+    /// Estimates how many offsets fit in `size_bytes`, based on this chunk's bytes per offset. The result is at least
+    /// 1.
     pub(super) fn offsets_in(&self, size_bytes: usize) -> i64 {
         let offsets = self.offsets.end.abs_diff(self.offsets.start);
         let estimate = offsets.saturating_mul(size_bytes as u64) / self.size_bytes.max(1) as u64;

@@ -15,9 +15,10 @@ use super::{Match, Order, ReadError, TransactionOutcome};
 
 /// The largest batch that is decompressed. A few compressed kilobytes can expand to gigabytes.
 const BATCH_BYTES_MAX: u64 = 64 << 20;
-/// The most offsets of one batch that are parsed at a time. A parsed record can be ten times as large as a stored one.
+/// The maximum number of offsets of one batch that are parsed at a time. A parsed record can be ten times as large as a
+/// stored one.
 const SLICE_OFFSETS: i64 = 1 << 16;
-/// A header can take 2 bytes in a batch, but takes 64 in a match.
+/// Limits the headers of a matching record. A header can take as little as 2 bytes in a batch, but takes 64 in memory.
 const HEADERS_MAX: u32 = 100_000;
 /// A cursor stops examining a chunk once its matches occupy this much memory.
 const MATCHES_BYTES_MAX: usize = 1 << 20;
@@ -87,7 +88,7 @@ impl Cursor {
         (self.range, self.timestamp_ms, self.error) = (Some(self.unread.clone()), None, None);
     }
 
-    /// Returns the cursor's place in the merge, where the highest goes first, or `None` if it has finished.
+    /// Returns the cursor's merge priority (highest first), or `None` if the cursor has finished.
     pub(super) fn priority(&self) -> Option<i64> {
         let timestamp_ms = match self.matches.front() {
             Some(next) => Some(next.record.timestamp.get()),

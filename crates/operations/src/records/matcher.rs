@@ -72,7 +72,7 @@ impl Matcher {
         }
         let is_match = self.filter.matches(record, key.as_deref(), value.as_deref());
         self.omissions.undecoded_records += u64::from(is_undecoded && !is_match);
-        // A few bytes can take long to decode, so the size of a batch does not bound this work.
+        // Check the time slice after each decode, not only per batch: even a few bytes can be slow to decode.
         if is_undecoded || key.is_some() || value.is_some() {
             self.share_thread().await;
         }

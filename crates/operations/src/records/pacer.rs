@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 
 const SLICE_MIN: Duration = Duration::from_micros(50);
 const SLICE_MAX: Duration = Duration::from_millis(10);
-/// Reading the clock takes about as long as examining a small record.
+/// The number of records between clock reads. Reading the clock costs about as much as examining a small record.
 const RECORDS_PER_CHECK: u32 = 32;
-/// Sending a megabyte occupies a network thread for longer than a produce request takes. Smaller fetches would not
-/// help, because a broker always sends a whole batch.
+/// The fetch rate limit. Sending a megabyte occupies a broker's network thread for longer than a produce request takes.
+/// Smaller fetches would not help, because a broker always sends a whole batch.
 const BYTES_PER_SECOND_MAX: f64 = 200e6;
 const TIMER_RESOLUTION: Duration = Duration::from_millis(1);
 
@@ -26,7 +26,8 @@ impl Pacer {
         Self { records: 0, slice_end: Instant::now(), next_read: Instant::now() }
     }
 
-    /// Waits until the earlier reads are within the rate limit. Time spent on examining them counts. Cancel safe.
+    /// Waits until the rate limit allows another read. Time spent examining records counts towards the wait. Cancel
+    /// safe.
     pub(super) async fn wait_to_read(&mut self) {
         let now = Instant::now();
         self.next_read = self.next_read.max(now);
@@ -57,7 +58,8 @@ impl Pacer {
     }
 }
 
-/// On a saturated CPU, each yield gives away a whole time slice, so a fixed interval would starve the scan.
+/// Returns how long to run after a yield that took `waited`. On a saturated CPU, each yield gives away a whole time
+/// slice, so a fixed interval would starve the scan.
 fn slice_after(waited: Duration) -> Duration {
     (waited / 4).clamp(SLICE_MIN, SLICE_MAX)
 }

@@ -17,7 +17,8 @@ use super::chunk::Chunk;
 /// The first fetch is small, because the first page of a topic needs only a few records from each partition.
 const FETCH_BYTES_MIN: i32 = 32 << 10;
 const FETCH_BYTES_MAX: i32 = 1 << 20;
-/// The size that a backward read aims for. Its last fetch overshoots, so this should take several fetches.
+/// The target size of a backward read. It should span several fetches, because the last fetch reads past the end of the
+/// range and is partly wasted.
 const WINDOW_BYTES: usize = 4 << 20;
 const FIRST_WINDOW_OFFSETS: i64 = 64;
 const WINDOW_GROWTH: i64 = 8;
@@ -58,7 +59,8 @@ impl Reader {
             }
             chunk.append(self.read_at(admin, chunk.offsets.end).await?);
         }
-        // In a gap that compaction has left, the fetched batches say nothing about the size of the window.
+        // If the window fell in a compaction gap, the fetched batches lie beyond it. Do not use them to size the next
+        // window.
         let is_gap = chunk.batches.first().is_none_or(|it| it.offsets.start >= range.end);
         let grown = self.window_offsets.saturating_mul(WINDOW_GROWTH);
         self.window_offsets = if is_gap { grown } else { grown.min(chunk.offsets_in(WINDOW_BYTES)) };
@@ -67,7 +69,8 @@ impl Reader {
 
     /// Returns a chunk that includes `offset`, which must be below the high watermark.
     pub(super) async fn read_at(&mut self, admin: &Admin, offset: i64) -> Result<Chunk, ReadError> {
-        // Only `read_committed` reveals aborted records, and only `read_uncommitted` reads an open transaction.
+        // Fetch with `read_committed` below the last stable offset, to learn which records were aborted. From that
+        // offset on, use `read_uncommitted`, the only isolation level that can read an open transaction.
         let is_stable = offset < self.last_stable_offset;
         let isolation = if is_stable { IsolationLevel::ReadCommitted } else { IsolationLevel::ReadUncommitted };
         let mut retries = 0;

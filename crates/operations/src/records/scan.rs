@@ -35,7 +35,7 @@ pub struct Query {
 /// Where a scan starts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
-    /// Scans the records at and after a position or, newest first, those before it.
+    /// Scans the records at and after a position. A newest-first scan reads the records before the position instead.
     Position {
         /// A shift counts from the high watermark.
         position: Position,

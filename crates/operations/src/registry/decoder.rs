@@ -1,7 +1,7 @@
-//! Decodes the keys and values that carry a schema id to JSON.
+//! Decodes keys and values to JSON if they carry a schema id.
 //!
-//! Any data that starts with a zero byte looks as if it had a schema id, a big-endian integer for example. So the
-//! lookups that fail are bounded: a few per topic and interval, and none while the registry is down.
+//! Any data that starts with a zero byte looks as if it had a schema id, a big-endian integer for example. So only a
+//! few failed lookups are allowed per topic and interval, and lookups pause while the registry is down.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ use super::{Error, ErrorKind, Registry, Result};
 
 /// The cache is emptied when it has this many schemas.
 const CACHED_SCHEMAS_MAX: usize = 1_000;
-/// How many lookups may fail per interval for the keys of a topic, and how many for its values.
+/// The maximum number of failed lookups per topic and interval, counted separately for keys and values.
 const FAILED_LOOKUPS_MAX: usize = 16;
 /// How long failed lookups are remembered.
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);

@@ -105,7 +105,7 @@ impl HttpClient {
     async fn attempt(&mut self, request: &Request<Full<Bytes>>, limit: Duration) -> Result<Response, Failure> {
         let (url, method, path, started_at) = (&self.urls[0], request.method(), request.uri().path(), Instant::now());
         tracing::debug!(%url, %method, path, "Sending a request to the schema registry");
-        // The server may have closed an idle connection, so a failure on it is retried on a new one.
+        // The server may have closed the idle connection. If a request fails on it, retry on a new connection.
         let mut idle = self.idle.take().filter(|_| *method != Method::DELETE);
         loop {
             let is_reused = idle.is_some();

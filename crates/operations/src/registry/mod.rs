@@ -58,7 +58,7 @@ pub enum Normalize {
 }
 
 impl Registry {
-    /// Returns a client for `urls` or, without them, for the default port on the hosts of `bootstrap_servers`.
+    /// Returns a client for `urls`. If no URLs are given, it uses the default port on the hosts of `bootstrap_servers`.
     /// `timeout` limits each request.
     pub fn locate(
         urls: Option<&str>,
@@ -132,7 +132,8 @@ impl Registry {
         self.post(&format!("/subjects/{}{}", escape(subject), query(&[], normalize)), schema).await
     }
 
-    /// Compares a schema with one version or, without a version, with those that the subject's level demands.
+    /// Checks a schema's compatibility with one version. If no version is given, the subject's compatibility level
+    /// determines which versions are checked.
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] if the schema is invalid.
@@ -147,7 +148,8 @@ impl Registry {
         let explained = format!("{path}{}", query(&["verbose=true", "explain=true"], normalize));
         let verdict: Verdict = self.post(&explained, schema).await?;
         if !verdict.is_compatible && verdict.incompatibilities.is_empty() {
-            // A verbose check reports an invalid schema as incompatible. A plain check fails instead.
+            // A verbose check reports an invalid schema as merely incompatible. Repeat the check without `verbose`, so
+            // that an invalid schema returns an error.
             self.post::<Verdict>(&format!("{path}{}", query(&[], normalize)), schema).await?;
         }
         Ok(verdict)
@@ -220,7 +222,7 @@ fn rejection(response: &Response) -> Error {
     }
     let status = response.status;
     let body = serde_json::from_slice::<Body>(&response.body);
-    // A proxy in front of the registry may send these in any format.
+    // Recognize access errors by status alone, because a proxy in front of the registry may send any body.
     if let Some(error) = access_error(status) {
         return error.why(body.map_or_else(|_| format!("HTTP {status}"), |body| body.message));
     }

@@ -105,7 +105,7 @@ pub enum Version {
 impl FromStr for SubjectVersion {
     type Err = String;
 
-    /// Any other text after the last colon belongs to the subject, as in `:.context:orders-value`.
+    /// If the text after the last colon is not a version, it is part of the subject, as in `:.context:orders-value`.
     fn from_str(text: &str) -> Result<Self, String> {
         let (subject, version) = match text.rsplit_once(':') {
             Some((subject, "latest")) => (subject, Some(Version::Latest)),

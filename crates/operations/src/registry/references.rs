@@ -27,7 +27,7 @@ impl Registry {
             .map_err(|error| Error::new(ErrorKind::Invalid, format!("invalid {} schema", definition.format)).why(error))
     }
 
-    /// Returns the name and text of each reference, before those of the schemas that depend on it.
+    /// Returns the name and text of each referenced schema, with dependencies before their dependents.
     async fn fetch_references(&mut self, root: &Definition, subject: Option<&str>) -> Result<Vec<(String, String)>> {
         let mut steps = fetch_steps(root, subject.unwrap_or_default());
         let (mut texts, mut names, mut size_bytes) = (Vec::new(), HashSet::new(), 0);
@@ -40,7 +40,7 @@ impl Registry {
                     continue;
                 }
             };
-            // Old records need their schema's references even after those have been soft-deleted.
+            // Include soft-deleted versions, because they are still needed to decode old records.
             let path = format!("/subjects/{}/versions/{version}?deleted=true", escape(&subject));
             let entry = self.get::<Entry>(&path).await;
             let entry = entry.map_err(|error| error.context(format!("cannot get the reference \"{name}\"")))?;

@@ -23,7 +23,8 @@ pub const PREFIX: &str = "schema.registry.";
 pub enum Location {
     /// The registry runs on the brokers' hosts, so by default it receives the credentials of the Kafka connection.
     Brokers,
-    /// The registry may belong to someone else, so it receives those credentials only on request.
+    /// The user supplied the URLs. The registry may belong to a third party, so it receives the Kafka credentials only
+    /// if the user opts in.
     Explicit,
 }
 
@@ -109,7 +110,8 @@ fn source(urls: &[Url], location: Location, properties: &BTreeMap<String, String
         )),
         None if urls.iter().any(|url| url.credentials.is_some()) => Ok(Source::Url),
         None if value(USER_INFO).is_some() => user_info(),
-        // SCRAM never sends the password, so it must not travel unencrypted unless the user asks for that.
+        // SCRAM never sends the password, but HTTP Basic does. So by default, do not reuse a SCRAM password over plain
+        // HTTP.
         None if uses_scram && !urls.iter().all(|url| url.is_https) => Ok(Source::Url),
         None if location == Location::Brokers => Ok(Source::Kafka),
         None => Ok(Source::Url),

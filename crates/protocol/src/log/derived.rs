@@ -6,7 +6,7 @@ use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use super::{EpochCache, ProducerState, ProducerTable};
 use crate::ids::{Offset, ProducerId, Timestamp};
 
-/// The number of producers processed per lock acquisition: about 0.1 ms of work.
+/// The number of producers to process each time the lock is taken: about 0.1 ms of work.
 const PRODUCERS_PER_LOCK: usize = 1000;
 
 /// A read-only handle to a log's producer state and leader epoch cache. All clones share the same live state.

@@ -46,8 +46,8 @@ const FIRST_ZSTD_PRODUCE_VERSION: i16 = 7;
 /// treat a batch above this limit as corrupt.
 pub const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
 
-/// The maximum decompressed size of a batch that is renumbered, unless `max.message.bytes` allows more. Renumbering has
-/// its own limit because, unlike validation, it holds all records in memory.
+/// The maximum decompressed size of a batch whose offset deltas must be renumbered, unless `max.message.bytes` allows
+/// more. Renumbering has its own limit because, unlike validation, it holds all records in memory.
 const MAX_RENUMBERED_BYTES: u64 = 8 << 20;
 
 /// The maximum number of invalid records listed in an error. Clients treat every record of a rejected batch as failed,

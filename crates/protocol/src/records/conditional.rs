@@ -1,4 +1,4 @@
-//! Conditional appends, with which the schema registries of all nodes write to one partition without electing a writer.
+//! Conditional appends. They let every node's schema registry write to the same partition without electing a writer.
 //!
 //! The leader accepts such a batch only if it would get the expected offset, and otherwise responds with
 //! OFFSET_OUT_OF_RANGE. As proposed in KIP-27, the condition travels in the batch's base offset, which the checksum

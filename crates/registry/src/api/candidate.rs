@@ -14,16 +14,17 @@ use crate::response::to_json;
 use crate::state::{Allowance, Fingerprints, State, Version, Visibility};
 use crate::subject::SubjectName;
 
-/// A submitted schema. It need not be valid: a client must still find what an older registry has accepted.
+/// A submitted schema. It need not be valid: clients must still be able to look up invalid schemas that an older
+/// registry accepted.
 pub(super) struct Candidate<'a> {
     state: &'a State,
     allowance: &'a Allowance,
     subject: SubjectName,
-    /// The schema as Ottla formats it if it can be parsed, with only the metadata and rules of the request.
+    /// The submitted schema, reformatted by Ottla if it parses. It has only the request's own metadata and rules.
     submitted: Content,
-    /// The same with the inherited and configured metadata and rules. This is what a registration stores.
+    /// `submitted`, plus the inherited and configured metadata and rules. This is what a registration stores.
     pub(super) content: Content,
-    /// Whether the metadata is inherited from a version that records its number.
+    /// Whether the metadata is inherited from a version that stores its version number as a metadata property.
     pub(super) inherits_version_property: bool,
     is_normalized: bool,
     /// The hash of the text.
@@ -41,7 +42,7 @@ impl<'a> Candidate<'a> {
     pub(super) fn new(call: &'a Call<'_>, subject: &SubjectName, submission: &Submission) -> ApiResult<Self> {
         let (state, query, allowance) = (call.state, call.query, &call.allowance);
         allowance.check().map_err(ApiError::invalid_schema)?;
-        // A lookup repeats this for each context, so copying counts too.
+        // Charge the copied fields to the allowance too, because a lookup builds one candidate per context.
         let Content { references, metadata, rule_set, .. } = &submission.content;
         allowance.spend(to_json(&(references, metadata, rule_set)).len()).map_err(ApiError::invalid_schema)?;
         let is_normalized = query.flag("normalize") || state.config(subject).normalize == Some(true);
@@ -67,7 +68,7 @@ impl<'a> Candidate<'a> {
             inherits_version_property: false,
             is_normalized,
             parsed,
-            // An import reproduces another registry, which may have had laxer rules.
+            // Ignore violations during an import, because the source registry may have had less strict rules.
             violation: violation.filter(|_| !is_import),
         };
         if !is_import {
@@ -121,7 +122,8 @@ impl<'a> Candidate<'a> {
         fingerprints.map(|it| if self.is_normalized { it.normalized } else { it.canonical }) == Some(self.fingerprint)
     }
 
-    /// Takes what the request omits from the latest version, and applies the config's defaults and overrides.
+    /// Inherits metadata and rules from the latest version if the request omits them. Then applies the config's
+    /// defaults and overrides.
     fn inherit(&mut self, request: &Content) {
         let state = self.state;
         let config = state.config(&self.subject);
@@ -149,7 +151,7 @@ fn pin_references(state: &State, context: &str, references: &mut [SchemaReferenc
             return Err(ApiError::invalid_schema("a reference needs a name, a subject and a version"));
         }
         let (subject, number) = reference.target(context);
-        // If there is no latest version, resolving the reference reports it.
+        // If there is no latest version, keep -1. The error is reported later, when the reference is resolved.
         if let (-1, Some(latest)) = (number, state.latest(&subject, Visibility::Live)) {
             reference.version = latest.number;
         }
@@ -157,7 +159,7 @@ fn pin_references(state: &State, context: &str, references: &mut [SchemaReferenc
     Ok(())
 }
 
-/// Returns the schema, and the rule for new schemas that it breaks, if any.
+/// Parses the schema. If it breaks a rule that applies only to new schemas, also returns that violation.
 fn parse(call: &Call<'_>, context: &str, content: &Content) -> (Result<Schema, String>, Option<String>) {
     let Call { state, allowance, .. } = call;
     match state.parse(context, content, Strictness::New, allowance) {
@@ -175,7 +177,8 @@ fn parse(call: &Call<'_>, context: &str, content: &Content) -> (Result<Schema, S
 fn annotations_match(wanted: &Content, stored: &Content) -> bool {
     let empty = Metadata::default();
     wanted.metadata.as_ref().unwrap_or(&empty).finds(stored.metadata.as_ref().unwrap_or(&empty))
-        // Another registry may have stored empty lists and default values, which merging removes.
+        // Normalize the stored rules with `merge`, which removes the empty lists and default values that another
+        // registry may have stored.
         && wanted.rule_set == RuleSet::merge([stored.rule_set.as_ref()])
 }
 

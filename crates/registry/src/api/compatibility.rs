@@ -12,7 +12,7 @@ use crate::request::{Submission, VersionSelector};
 use crate::response::Response;
 use crate::state::{Version, Visibility};
 
-/// The size of the messages at which a report stops growing.
+/// A report stops growing once its messages reach this total size.
 const MAX_REPORT_BYTES: usize = 32 << 10;
 /// The maximum size of one part of a finding, such as its path.
 const MAX_PART_CHARS: usize = 1_000;
@@ -65,7 +65,7 @@ pub(super) fn require_compatible(call: &Call<'_>, candidate: &Candidate<'_>) -> 
     )))
 }
 
-/// Returns the version in the path, or `None` for the latest version of a subject that has none.
+/// Returns the version that the request path selects, or `None` if it selects `latest` and the subject has no versions.
 fn chosen_version<'a>(call: &Call<'a>, selector: VersionSelector) -> ApiResult<Option<&'a Version>> {
     let VersionSelector::Number(number) = selector else {
         return Ok(call.state.latest(&call.subject, Visibility::Live));
@@ -78,7 +78,7 @@ fn chosen_version<'a>(call: &Call<'a>, selector: VersionSelector) -> ApiResult<O
 fn required_versions<'a>(call: &Call<'a>, candidate: &Candidate<'_>) -> Vec<&'a Version> {
     let config = call.state.config(&call.subject);
     let Some(subject) = call.state.subject(&call.subject) else { return Vec::new() };
-    // A schema without the group's property belongs to no group, and is compared with all of them.
+    // A schema without the group's property belongs to no group, and is compared with the versions of every group.
     let group = config.compatibility_group.as_deref().and_then(|name| Some((name, candidate.content.property(name)?)));
     subject
         .versions(Visibility::Live)

@@ -95,7 +95,8 @@ fn soft_delete_subject(state: &State, batch: &mut Batch<'_>, subject: &SubjectNa
     for version in live.iter().filter(|version| state.precedes_clear(version)) {
         batch.soft_delete_version(version);
     }
-    // This record supersedes the previous one, so it must also cover the versions that are already deleted or purged.
+    // This `DELETE_SUBJECT` record supersedes the subject's previous one, so it must also cover the versions that are
+    // already deleted or purged.
     if let Some((&highest, _)) = state.subject(subject).and_then(|subject| subject.records.last_key_value()) {
         batch.push(LogRecord::delete_subject(subject, highest));
     }
@@ -103,7 +104,8 @@ fn soft_delete_subject(state: &State, batch: &mut Batch<'_>, subject: &SubjectNa
 
 fn remove_subject(batch: &mut Batch<'_>, subject: &SubjectName) {
     batch.remove_versions(subject);
-    // Another registry may have stored versions under the empty name, whose settings are those of the context.
+    // Keep the settings if the subject name is empty, because they belong to the whole context. Another registry may
+    // have stored versions under that name.
     if !subject.is_context() {
         batch.remove(&Key::Config(subject.clone()));
         batch.remove(&Key::Mode(subject.clone()));

@@ -69,7 +69,8 @@ pub(super) fn versions(call: &Call<'_>) -> ApiResult<Response> {
     Ok(Response::json(&call.query.page.of(numbers)))
 }
 
-/// Returns the subjects that `subjectPrefix` selects. Without it or a context in the path, that is all of them.
+/// Returns the subjects that `subjectPrefix` selects. Returns all subjects if the request has neither that parameter
+/// nor a context in its path.
 fn matching_subjects<'a>(state: &'a State, query: &Query, guard: Guard<'_>) -> Vec<&'a Subject> {
     let (wanted_context, prefix) = match query.get("subjectPrefix") {
         None => (query.path_context.as_deref(), ""),

@@ -122,7 +122,8 @@ fn plan_import(call: &Call<'_>, candidate: &Candidate<'_>, id: i32, number: Opti
 fn write(call: &Call<'_>, new: &NewVersion) -> ApiResult<Decision> {
     let (state, subject) = (call.state, &call.subject);
     let mut batch = Batch::new(state);
-    // The new version replaces the earlier soft-deleted ones with its id, unless another schema needs them.
+    // Remove earlier soft-deleted versions that have the same id as the new version, unless another schema references
+    // them.
     for old in state.subject(subject).into_iter().flat_map(|it| it.versions_with(SchemaKey::Id(new.id))) {
         if old.is_deleted && old.number < new.number && state.referrers(old).next().is_none() {
             batch.remove_version(old);

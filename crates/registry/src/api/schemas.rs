@@ -55,7 +55,8 @@ pub(super) fn get(
     respond(state, key, version, view, query, guard)
 }
 
-/// The `subject` parameter selects the context, and which of the schema's versions is reported. It is not a filter.
+/// Finds a schema in the context that the `subject` parameter names. That parameter also selects which of the schema's
+/// versions is reported, but is not a filter.
 fn find_in_requested_context<'a>(
     state: &'a State,
     key: SchemaKey,

@@ -97,7 +97,7 @@ fn purge_for_import<'a>(state: &'a State, batch: &mut Batch<'a>, scope: &Subject
     }
     for subject in subjects {
         for version in subject.versions(Visibility::All) {
-            // An import needs the permission to administer, which covers all subjects.
+            // No guard is needed: an import requires `Administer`, which covers all subjects.
             require_unreferenced(state, version, Guard(None), |referrer| {
                 !is_global && !scope.contains(&referrer.subject)
             })?;
@@ -109,7 +109,7 @@ fn purge_for_import<'a>(state: &'a State, batch: &mut Batch<'a>, scope: &Subject
     Ok(())
 }
 
-/// Returns whether a scope without a setting of its own reports the one that applies to it.
+/// Returns whether to report the inherited setting when the scope has none of its own.
 fn shows_inherited(scope: &SubjectName, query: &Query) -> bool {
     scope.is_top_level() || query.flag("defaultToGlobal")
 }

@@ -53,7 +53,8 @@ impl Query {
         self.all(name).next().filter(|value| !value.is_empty())
     }
 
-    /// Returns a boolean parameter. As in Confluent's registry, everything except `true`, in any case, is false.
+    /// Returns a boolean parameter. As in Confluent's registry, any value other than `true` (case-insensitive) is
+    /// false.
     pub(crate) fn flag(&self, name: &'static str) -> bool {
         self.get(name).is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }

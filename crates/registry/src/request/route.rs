@@ -113,7 +113,8 @@ fn route(http: &HttpRequest<'_>, segments: &[&str], context: &str) -> ApiResult<
         ["mode", scope] => route_mode(http, SubjectName::parse(&percent_decode(scope)?, context)),
         ["contexts"] => only("GET", Operation::ListContexts),
         ["contexts", name] => only("DELETE", Operation::DeleteContext(parse_context(name)?)),
-        // Confluent's serializers ask which subject is associated with a topic before they use the topic's name.
+        // Report no associations. Confluent's serializers look up a topic's associated subject before they fall back to
+        // the topic name.
         ["associations", "resources", _, _] => only("GET", Operation::Constant("[]")),
         [] => only("GET", Operation::Constant("{}")),
         _ => Err(no_route()),

@@ -35,7 +35,7 @@ impl State {
             (Key::ClearSubject(scope), value) => self.set_clear(&scope, value.is_some().then_some(self.sequence)),
             (Key::MaxId(context), Some(Value::Number(id))) => self.set_marker(&context, id),
             (Key::MaxId(context), _) => self.set_marker(&context, 0),
-            // A context is declared for as long as its key has a spelling.
+            // No flag is stored here: `is_declared` looks up the key in `spellings` and `orphans`.
             (Key::Context(context), _) => {
                 self.context_mut(&context);
             }
@@ -78,7 +78,8 @@ impl State {
         self.refresh(&name, &[number]);
     }
 
-    /// Replaces a version with a record that cannot be decoded, of which only the number and the id count.
+    /// Applies a `SCHEMA` record that cannot be decoded: removes the version, but reserves its number and id against
+    /// reuse.
     fn reserve(&mut self, name: &SubjectName, number: i32, id: Option<i32>) {
         let context = self.context_mut(&name.context);
         context.max_id = context.max_id.max(id.unwrap_or(0));

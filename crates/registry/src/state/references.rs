@@ -9,7 +9,7 @@ use ottla_schema::{Format, Reference, Schema, Strictness};
 use super::{Allowance, State, Version};
 use crate::content::{Content, SchemaReference};
 
-/// What following a reference takes from the allowance, in addition to its name and its subject.
+/// The fixed cost charged to the allowance per reference, in addition to the size of its name and subject.
 const REFERENCE_OVERHEAD_BYTES: usize = 32;
 
 /// A schema whose references are being visited.
@@ -34,12 +34,14 @@ impl State {
         allowance.spend(content.text.len())?;
         let references = self.resolve(context, content, allowance)?;
         let referenced_bytes: usize = references.iter().map(|reference| reference.text.len()).sum();
-        // Larger references are rejected unread, with a more precise message.
+        // Cap the charge. `Schema::parse` rejects references above this limit without reading them, and gives a more
+        // precise error.
         allowance.spend(referenced_bytes.min(MAX_REFERENCED_BYTES))?;
         Schema::parse(content.format, &content.text, &references, strictness).map_err(|error| error.to_string())
     }
 
-    /// Lists each reference once, after its own references. A chain can be long, so the search has its own stack.
+    /// Lists each reference once, after its own references. A chain can be long, so the search uses an explicit stack
+    /// instead of recursion.
     fn resolve<'a>(
         &'a self,
         context: &'a str,

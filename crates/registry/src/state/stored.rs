@@ -26,7 +26,8 @@ impl StoredSchema {
     }
 }
 
-/// The texts under which a lookup finds a schema. The stored text may differ if another registry printed it.
+/// Hashes of the schema texts that a lookup matches against. The stored text may differ from these texts if another
+/// registry formatted it.
 #[derive(Debug)]
 struct Forms {
     own: Fingerprints,
@@ -34,7 +35,7 @@ struct Forms {
     inlined: Option<Fingerprints>,
 }
 
-/// The hashes of the two ways to print a schema.
+/// The hashes of a schema's canonical and normalized texts.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Fingerprints {
     pub(crate) canonical: [u8; 16],

@@ -57,7 +57,7 @@ impl Pair {
             }
             Operation::Import { subject, name, id, version, force } => {
                 self.call(&format!("PUT /mode/{subject}?force={force}"), &json!({"mode": "IMPORT"}));
-                // The client chooses this id, and may choose one that was deleted permanently.
+                // Do not check for id reuse here: an import may choose an id that was permanently deleted.
                 if let Some(key) = self.register(subject, &import(name, id, version)) {
                     self.issued.insert(key, name);
                 }

@@ -6,7 +6,8 @@ use crate::harness::{Registry, avro, primitive, record, schema};
 
 const CHECK: &str = "/compatibility/subjects/s/versions";
 
-/// An enum reads another if it has all of its symbols. Each letter of `symbols` is one.
+/// Returns a request for an Avro enum with one symbol per letter of `symbols`. A reader enum is compatible if it has
+/// all of the writer's symbols.
 fn enumeration(symbols: &str) -> Value {
     avro(&json!({"type": "enum", "name": "E", "symbols": symbols.chars().collect::<Vec<_>>()}).to_string())
 }

@@ -1,4 +1,4 @@
-//! The limits on the work, the records and the response of one request. The expected results are our own.
+//! The limits on the work, the records and the response of one request. The expected results are specific to Ottla.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Records of another registry whose values cannot be decoded. The expected results are our own.
+//! Records that another registry wrote and whose values cannot be decoded. The expected results are specific to Ottla.
 
 use serde_json::json;
 

@@ -73,7 +73,7 @@ impl Entry {
         Ok(entry)
     }
 
-    /// Rejects the options that have an effect in Kafka but not here. Kafka ignores unknown options too.
+    /// Rejects the options that have an effect in Kafka but not here. Unknown options are ignored, as in Kafka.
     fn check_options(&self) -> Result<(), &'static str> {
         let has = |prefix| self.options_with_prefix(prefix).next().is_some();
         if self.options.get("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true")) {

@@ -1,6 +1,7 @@
 //! A provider's public keys (RFC 7517), and the signature algorithms that use them (RFC 7518, RFC 8037).
 //!
-//! Only asymmetric algorithms can be represented, so neither `none` nor an HMAC keyed with a public key can verify.
+//! Only asymmetric algorithms can be represented, so a token that uses `none`, or an HMAC keyed with a public key,
+//! always fails verification.
 
 use std::ops::RangeInclusive;
 
@@ -90,7 +91,7 @@ impl KeySet {
 }
 
 impl<'a> Header<'a> {
-    /// Keys that the header itself carries or links to (`jwk`, `jku`, `x5c`, `x5u`) are never used.
+    /// Parses a token's header. Keys that it embeds or links to (`jwk`, `jku`, `x5c`, `x5u`) are never used.
     fn parse(jwt: &'a Jwt<'_>) -> Result<Self, &'static str> {
         if jwt.header.contains_key("crit") {
             return Err("the token has critical header parameters, which are not supported");

@@ -1,7 +1,7 @@
 //! The server's side of an authentication.
 //!
-//! Each check has an `inspect` function, which returns what the caller must arrange first: a thread that may hash, or
-//! newer signing keys.
+//! Each check has an `inspect` function, which reports whether the caller must first move to a thread that can run a
+//! slow password hash, or fetch newer signing keys.
 
 mod config;
 mod key_set;
@@ -21,7 +21,7 @@ pub use token::{inspect_token, verify_token};
 
 use crate::Mechanism;
 
-/// Bounds what an unauthenticated client can put in the audit log through its name.
+/// Limits the length of the user name that an unauthenticated client can write to the audit log.
 const MAX_REPORTED_NAME_CHARS: usize = 256;
 /// RFC 7628, section 3.2.2.
 const INVALID_TOKEN: &[u8] = br#"{"status":"invalid_token"}"#;
@@ -73,7 +73,7 @@ pub enum Step {
     Failure(AuthError),
 }
 
-/// What a check is about to need.
+/// What the caller must prepare before it runs an authentication check.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Inspection {
     /// The name that the client claims, as [`AuthError::user`] would report it.

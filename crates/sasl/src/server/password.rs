@@ -35,7 +35,7 @@ pub fn verify_password(user: &str, password: &str, environment: Environment<'_>)
         return Ok(Identity::of_user(user));
     }
     if passwords.accepts_scram_users {
-        // Every failure hashes once per mechanism, whichever credentials the user has.
+        // Hash a decoy for each mechanism that the user lacks, so that timing does not reveal which credentials exist.
         for mechanism in ScramMechanism::ALL.iter().filter(|it| credentials.iter().all(|has| has.mechanism != **it)) {
             let decoy = decoy(user, *mechanism, environment.decoy_secret);
             std::hint::black_box(decoy.matches_password(password.as_bytes()));

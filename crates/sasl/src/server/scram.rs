@@ -42,7 +42,8 @@ impl<'a> ClientFirst<'a> {
         Some(Self { message, user, nonce, is_delegation_token })
     }
 
-    /// Returns the server's first message. An unknown user gets one too, and fails where a wrong password does.
+    /// Returns the server's first message. An unknown user gets one too, and is rejected at the same step as a wrong
+    /// password.
     pub(super) fn challenge(
         self,
         mechanism: ScramMechanism,
@@ -68,15 +69,17 @@ impl Exchange {
     pub(super) fn verify(&self, message: &[u8], environment: Environment<'_>) -> Result<Vec<u8>, AuthError> {
         let error = |reason| AuthError::new(Some(&self.user), reason);
         let message = ClientFinal::parse(message).ok_or_else(|| error("the final SCRAM message is malformed"))?;
-        // Kafka does not compare the header, so a client can get away with always sending the default one.
+        // Also accept the default GS2 header. Kafka does not compare the header, so a client may always send the
+        // default.
         if ![&self.header_base64, GS2_HEADER_BASE64].contains(&message.header_base64) {
             return Err(error("the SCRAM channel binding differs from the first message"));
         }
-        // Older versions of librdkafka put the client's nonce in front a second time (KAFKA-18063).
+        // Compare only the suffix, because older versions of librdkafka prepend the client's nonce a second time
+        // (KAFKA-18063).
         if !message.nonce.ends_with(&self.nonce) {
             return Err(error("the SCRAM nonce belongs to another exchange"));
         }
-        // The credential may have been changed or deleted since the challenge.
+        // Look up the credential again, because it may have been changed or deleted since the challenge.
         let (credential, exists) = credential_or_decoy(&self.user, self.mechanism, environment);
         let transcript = format!("{},{}", self.transcript, message.without_proof);
         let signature = self.mechanism.hmac(&credential.stored_key, transcript.as_bytes());
@@ -89,7 +92,8 @@ impl Exchange {
     }
 }
 
-/// Also returns whether the credential exists. The decoy is always computed, so that both cases take the same time.
+/// Returns the user's credential or a decoy, and whether the credential exists. The decoy is always computed, so that
+/// both cases take the same time.
 fn credential_or_decoy(user: &str, mechanism: ScramMechanism, environment: Environment<'_>) -> (ScramCredential, bool) {
     let decoy = decoy(user, mechanism, environment.decoy_secret);
     (environment.credential)(user, mechanism).map_or((decoy, false), |credential| (credential, true))

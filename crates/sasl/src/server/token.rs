@@ -65,7 +65,7 @@ impl TokenRules {
                 return Err(format!("the token's {claim} claim is in the future"));
             }
         }
-        // A token that is only valid because of the allowed skew gets the rest of that allowance.
+        // If the token has expired but is within the allowed clock skew, the session ends at the expiry plus the skew.
         let ends_ms = [expiry_ms, expiry_ms.saturating_add(self.clock_skew_ms)];
         ends_ms.into_iter().find(|end_ms| *end_ms > now_ms).ok_or_else(|| "the token has expired".into())
     }

@@ -12,7 +12,7 @@ use super::tree::Tree;
 use crate::limits::{MAX_INCOMPATIBILITIES, excerpt};
 use crate::{Budget, Direction, Incompatibility, TooComplex};
 
-/// The cost of remembering a pair. It makes the budget bound memory as well as time.
+/// The budget steps charged for storing a pair, so that the budget limits memory as well as time.
 const STEPS_PER_PAIR: usize = 3;
 /// The maximum number of fields in a reported path. The outer ones are omitted.
 const MAX_PATH_FIELDS: usize = 20;
@@ -118,7 +118,7 @@ impl Report<'_> {
             self.found.push(explain(&self.rules, self.direction, finding));
         }
         if conditions.is_choice {
-            // Every candidate branch failed, and fixing the closest one is enough.
+            // Report only the closest branch. Every candidate branch failed, but fixing one is enough.
             conditions.dependencies.truncate(1);
         }
         let mut next = Vec::new();

@@ -21,7 +21,7 @@ pub(super) fn decode(tree: &Tree, payload: &[u8], budget: &mut Budget) -> Result
 
 struct JsonBuilder<'a> {
     tree: &'a Tree,
-    /// Counts bytes.
+    /// The memory budget for the decoded value, in bytes.
     memory: Budget,
 }
 

@@ -1,7 +1,7 @@
 //! Checks that the default of each field fits its type.
 //!
-//! The rules are Java's, and are looser than those for encoding, because schemas in use depend on that: any string is
-//! a default for an enum, `bytes` or a fixed, and a record's default may have unknown members.
+//! The rules match Java's, because existing schemas depend on them. They are looser than the rules for encoding: any
+//! string is a valid default for an enum, `bytes` or a fixed, and a record's default may have unknown members.
 
 use super::number::{float_literal, integer};
 use super::tree::{Kind, Primitive, Record, Tree, TypeId};
@@ -9,7 +9,7 @@ use crate::json::Json;
 use crate::limits::{descend, excerpt};
 use crate::{Budget, SchemaError, TooComplex};
 
-/// The work for all defaults of a schema. Trying each branch of nested unions can take exponential time.
+/// The step limit for checking all defaults of a schema. Trying each branch of nested unions can take exponential time.
 const MAX_STEPS: u64 = 5_000_000;
 
 /// Checks the schema's own fields, but not those of its references.

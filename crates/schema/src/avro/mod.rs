@@ -37,12 +37,14 @@ impl AvroSchema {
         let schema = Self { tree: parse::parse(text, references, strictness)? };
         if strictness == Strictness::New {
             defaults::check(&schema.tree)?;
-            // Printing can lengthen a schema, and the stored text must parse again.
+            // Check the size of the canonical text too. It can be longer than the input, and must be parseable once
+            // stored.
             let canonical = schema.canonical();
             if canonical.len() > MAX_SCHEMA_BYTES {
                 return Err(SchemaError::new(format!("the canonical text is larger than {MAX_SCHEMA_BYTES} bytes")));
             }
-            // Moving each definition to its first use can deepen the nesting.
+            // Recheck the nesting limit. The canonical text moves each definition to its first use, which can nest
+            // deeper.
             Json::parse(&canonical).map_err(|_| TooComplex)?;
         }
         Ok(schema)

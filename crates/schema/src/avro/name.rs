@@ -6,7 +6,8 @@ use std::sync::Arc;
 use crate::limits::excerpt;
 use crate::{SchemaError, Strictness};
 
-/// The maximum size of a name or a namespace. It bounds the cost of a lookup, which a short reference can cause.
+/// The maximum size of a name or a namespace. It bounds the cost of a lookup, because even a short reference can
+/// inherit a long namespace.
 const MAX_NAME_BYTES: usize = 1_000;
 
 /// A full name. `Display` prints it with its namespace.

@@ -1,4 +1,5 @@
-//! Builds a [`Tree`] from JSON. What Java's parser drops is dropped here too, because it is not part of the identity.
+//! Builds a [`Tree`] from JSON. Drops everything that Java's parser drops, because those parts do not affect a schema's
+//! identity.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use crate::json::Json;
 use crate::limits::{descend, excerpt};
 use crate::{Reference, SchemaError, Strictness};
 
-/// The members that are never attributes of a type, even of one that has no use for them.
+/// Reserved JSON keys. They are never kept as custom attributes, even on a type that does not use them.
 const TYPE_KEYS: &[&str] =
     &["type", "name", "namespace", "doc", "fields", "symbols", "size", "items", "values", "aliases"];
 const FIELD_KEYS: &[&str] = &["name", "type", "doc", "default", "order", "aliases"];
@@ -23,7 +24,7 @@ pub(super) fn parse(text: &str, references: &[Reference<'_>], strictness: Strict
         .map(|reference| parse_json(reference.text).map_err(|error| inside("reference", reference.name, &error)))
         .collect::<Result<Vec<_>, _>>()?;
     let document = parse_json(text)?;
-    // The references are already registered, possibly under older rules.
+    // Parse the references leniently, because they are already registered, possibly under older rules.
     let mut parser = Parser {
         tree: Tree::default(),
         definitions: BTreeMap::new(),
@@ -43,7 +44,7 @@ struct Parser<'a> {
     tree: Tree,
     /// The JSON that defined each named type.
     definitions: BTreeMap<TypeId, &'a Json>,
-    /// The keyword, JSON and enclosing namespace of each definition, for a use that precedes it.
+    /// The keyword, JSON and enclosing namespace of each definition, used to resolve forward references.
     declarations: BTreeMap<Name, (&'a str, &'a Json, Arc<str>)>,
     strictness: Strictness,
 }
@@ -92,7 +93,8 @@ impl<'a> Parser<'a> {
         Ok(self.add(Type { kind, named: None, attributes: attributes(json, TYPE_KEYS) }))
     }
 
-    /// Parses a primitive type, or a use of a named type. A later definition is parsed here, where it is printed.
+    /// Parses a primitive type, or a use of a named type. For a forward reference, the definition is parsed now,
+    /// because the canonical text prints it at its first use.
     fn parse_name(
         &mut self,
         text: &str,
@@ -140,7 +142,8 @@ impl<'a> Parser<'a> {
         let named = parse_named(json, enclosing, self.strictness)?;
         let name = named.name.clone();
         if let Some(&id) = self.tree.by_name.get(&name) {
-            // A definition arrives again after an earlier use, or along another path in a diamond of references.
+            // The same definition can be reached twice: after a forward reference to it, or through two references that
+            // both include it.
             let is_repeat = self
                 .definitions
                 .get(&id)

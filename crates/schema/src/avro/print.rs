@@ -37,7 +37,7 @@ type Members = Vec<(String, Json)>;
 struct Printer<'a> {
     tree: &'a Tree,
     style: Style,
-    /// For each named type, whether a reader of the text so far knows its definition.
+    /// For each named type, whether it is already defined at this point in the output, so that its name is enough.
     is_defined: Vec<bool>,
 }
 

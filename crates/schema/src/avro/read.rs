@@ -56,7 +56,7 @@ pub(super) trait Builder {
     ) -> Result<Self::Value, TooComplex>;
 }
 
-/// Builds nothing. A `Vec<()>` never allocates, so neither does the validation of a valid payload.
+/// Builds nothing. A `Vec<()>` never allocates, so validating a valid payload allocates no memory.
 pub(super) struct Discard;
 
 impl Builder for Discard {
@@ -152,7 +152,8 @@ impl<B: Builder> Reader<'_, B> {
             // A negative count is followed by the size of the block, which readers use to skip it.
             let declared_bytes = if count < 0 { Some(self.input.length()?) } else { None };
             let count = usize::try_from(count.unsigned_abs()).map_err(|_| TooComplex)?;
-            // Items can have a size of zero, so the size of the payload does not bound their count.
+            // Charge the item count to the budget. Items can take zero bytes, so the payload size does not bound their
+            // count.
             self.budget.spend(count)?;
             let remaining_bytes = self.input.0.len();
             for _ in 0..count {

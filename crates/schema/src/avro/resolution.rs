@@ -108,7 +108,8 @@ impl<'a> Rules<'a> {
         (reader.name.simple != writer.name.simple && !is_alias).then_some(Violation::Name)
     }
 
-    /// Finds the branches whose name or kind allows them to read `writer`, the one with the same full name first.
+    /// Finds the branches whose name or kind allows them to read `writer`. A branch with the same full name comes
+    /// first.
     fn choose_branch(&self, union: &Union, writer: TypeId, budget: &mut Budget) -> Result<Conditions<'a>, TooComplex> {
         let written = &self.writer[writer];
         let mut names = vec![written.branch_name()];

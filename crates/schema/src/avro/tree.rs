@@ -58,7 +58,7 @@ impl Index<TypeId> for Tree {
 #[derive(Debug)]
 pub(super) struct Type {
     pub(super) kind: Kind,
-    /// Present exactly for a record, an enum or a fixed.
+    /// `Some` if and only if the type is a record, an enum or a fixed.
     pub(super) named: Option<Box<Named>>,
     pub(super) attributes: Attributes,
 }

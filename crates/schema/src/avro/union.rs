@@ -11,7 +11,8 @@ use crate::{Budget, TooComplex};
 /// Returns the position of the branch and its value, if `value` has the form `{"type": value}`.
 pub(super) fn unwrap_branch<'a>(union: &Union, value: &'a Json) -> Option<(usize, &'a Json)> {
     let ((name, inner), others) = value.as_object()?.split_last()?;
-    // A decoded map can repeat its only key, and then has one member when it is parsed again.
+    // Count repeats of one key as a single member. A decoded map can repeat a key, but the repeats are merged when its
+    // JSON is parsed again.
     if others.iter().any(|(other, _)| other != name) {
         return None;
     }

@@ -1,4 +1,4 @@
-//! Charges the budget for a validation before the library runs it.
+//! Charges the cost of validating a payload to the budget, before the `jsonschema` library runs the validation.
 //!
 //! The walk applies every subschema that could apply to each part of the payload, as if no branch ever failed early.
 //! For an ordinary schema that is one visit per value. Where validation could take exponential time or overflow the

@@ -25,12 +25,13 @@ const BACKTRACKING_GROUPS: [&str; 5] = ["?=", "?!", "?<=", "?<!", "?>"];
 pub(super) struct Translation {
     /// The pattern for the library.
     pub(super) expression: String,
-    /// Only the groups, alternatives and repetitions, with `x` for everything else. If this does not compile, the
-    /// pattern is invalid or huge in every dialect. No group is empty, so every repetition adds to its size.
+    /// A skeleton of the pattern: only the groups, alternatives and repetitions, with `x` for everything else. If this
+    /// does not compile, the pattern is invalid or huge in every dialect. No group is empty, so every repetition adds
+    /// to its size.
     pub(super) outline: String,
     /// Whether the pattern has lookaround, a backreference, an atomic group or a possessive quantifier.
     pub(super) needs_backtracking: bool,
-    /// Whether the library would give the expression another meaning than Java does.
+    /// Whether the library would interpret the expression differently from Java.
     pub(super) is_misread: bool,
 }
 
@@ -44,8 +45,8 @@ pub(super) fn translate(source: &str) -> Translation {
     // The outline appears twice. The bare copy exposes an unmatched closing parenthesis. The copy between two `x`
     // literals exposes the full size, because the library drops optional repetitions at the edges of a pattern.
     output.outline = format!("{0}|x(?:{0})x", output.outline);
-    // A comment could hide repetitions from the outline. In the backtracking engine, only the outline's size limits
-    // repetitions.
+    // Treat a backtracking pattern with the `x` flag as unsupported. The flag allows comments, which could hide
+    // repetitions from the outline, and only the outline's size limits repetitions in the backtracking engine.
     output.is_misread |= output.needs_backtracking && has_flag(source, 'x');
     output
 }

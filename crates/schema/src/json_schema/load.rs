@@ -13,7 +13,7 @@ use crate::limits::excerpt;
 use crate::{Reference, SchemaError, Strictness};
 
 const MAX_SUBSCHEMAS: usize = 100_000;
-/// Every relative reference copies its base URI, so a long one would multiply the work.
+/// The maximum size of a URI. Every relative reference copies its base URI, so a long base would multiply the work.
 const MAX_URI_BYTES: usize = 1_024;
 
 /// Builds the model of `document`.
@@ -131,7 +131,8 @@ impl<'a> Loader<'a> {
         while let Some(link) = self.links.pop() {
             let error = |reason| SchemaError::new(format!("cannot resolve $ref {}: {reason}", excerpt(link.target)));
             targets.push((link.from, self.resolve(&link).map_err(error)?));
-            // A pointer can lead into an unknown keyword, whose content is not read otherwise.
+            // Resolving may have queued new subschemas: a JSON pointer can lead into an unknown keyword, whose content
+            // has not been read yet.
             self.read_queue()?;
         }
         for (from, to) in targets {
@@ -208,7 +209,7 @@ impl<'a> Loader<'a> {
         let resource = if location.is_empty() {
             link.resource
         } else {
-            // The name of a reference is usually the `$ref` as it is written, whatever the base URI.
+            // Also try without the base URI, because a schema reference is usually named after the literal `$ref` text.
             let find = |base: &str| self.resources_by_uri.get(&uri::join(base, location)).copied();
             let found = find(&self.resources[link.resource].base).or_else(|| find(""));
             found.ok_or("no reference has this name, and schemas are never retrieved from a URL")?

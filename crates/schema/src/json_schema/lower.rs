@@ -79,7 +79,7 @@ impl Lowering<'_> {
     fn definition(&mut self, node: &Node) -> Value {
         let mut schema = assertions(node);
         for (&keyword, &id) in &node.subschemas {
-            // An inline `else` is reserved for unions.
+            // Never inline the schema's own `else`. The validator recognizes generated unions by their inline `else`.
             schema[keyword] = if keyword == "else" { self.reference(id) } else { self.child(id) };
         }
         for (keyword, members) in [
@@ -103,7 +103,8 @@ impl Lowering<'_> {
         let mut members = Map::new();
         for (index, (pattern, id)) in node.pattern_properties.iter().enumerate() {
             let Some(mut key) = pattern.linear_expression().cloned() else { continue };
-            // Two patterns can have the same translation. The suffix matches only the empty string.
+            // Two patterns can have the same translation. Make the key unique with a suffix that matches only the empty
+            // string.
             while members.contains_key(&key) {
                 key = format!("{key}(?:{index}){{0}}");
             }
@@ -117,8 +118,8 @@ impl Lowering<'_> {
         parts.extend(node.references.iter().map(|&id| self.reference(id)));
         for (keyword, branches) in [("anyOf", &node.any_of), ("oneOf", &node.one_of)] {
             if !branches.is_empty() {
-                // The error of a bare union holds every error of every branch, each with a copy of its value. As the
-                // condition of an `if`, the union yields only a verdict.
+                // Wrap the union in an `if`, so that the library computes only a verdict. The error for a bare union
+                // would hold every error of every branch, each with a copy of its value.
                 let union = object([(keyword, Value::Array(self.children(branches)))]);
                 parts.push(object([("if", union), ("else", Value::Bool(false))]));
             }
@@ -133,7 +134,7 @@ fn assertions(node: &Node) -> Value {
         return Value::Bool(false);
     }
     let value = |text: &String| serde_json::from_str::<Value>(text).expect("the loader printed a valid JSON value");
-    // The cost walk rejects every payload that reaches an unsupported pattern.
+    // An unsupported pattern can be omitted, because `cost::charge` rejects every payload that reaches one.
     let pattern = node.pattern.as_deref();
     let keywords: [(&str, Option<Value>); 8] = [
         ("type", (!node.types.is_empty()).then(|| node.types.iter().map(|kind| kind.name()).collect())),

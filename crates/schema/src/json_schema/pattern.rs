@@ -1,7 +1,7 @@
 //! The regular expressions of `pattern` and `patternProperties`.
 //!
 //! They are compiled by the library that validates payloads, so that comparison and validation agree on their meaning.
-//! Only a pattern that needs the backtracking engine runs on it.
+//! The backtracking engine is used only for patterns that need it.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -164,7 +164,8 @@ impl<'a> Patterns<'a> {
         Ok(None)
     }
 
-    /// The engine's size limit does not cover its own repetitions, so the size is at least that of the outline.
+    /// Compiles a pattern for the backtracking engine. That engine's size limit ignores the repetitions that it runs
+    /// itself, so the program counts as at least `outline_bytes`.
     fn build_backtracking(&mut self, expression: &str, outline_bytes: usize) -> Result<Option<Program>, String> {
         // Without the group, the library would compile leading lookaheads separately, with no size limit.
         let (schema, parsing) = (json!({ "pattern": format!("(?:{expression})") }), parsing_cost(expression));
@@ -180,7 +181,8 @@ impl<'a> Patterns<'a> {
             if let Some(matchers) = BACKTRACK_LIMITS.into_iter().map(build).collect::<Option<Vec<_>>>() {
                 return Ok(Some(Program { engine: Engine::Backtracking(matchers), size_bytes }));
             }
-            // Larger sizes would use up the budget for a pattern that fails for another reason.
+            // Stop early. If the pattern fails for a reason other than size, trying larger sizes would exhaust the
+            // budget.
             if size_bytes.saturating_mul(parts) >= MAX_PROGRAM_BYTES / 4 {
                 break;
             }

@@ -22,8 +22,9 @@ pub(super) struct Validator(jsonschema::Validator);
 impl Validator {
     /// Compiles a model. The error applies to every payload.
     pub(super) fn compile(model: &Model) -> Result<Self, PayloadError> {
-        // The library has one engine for all patterns of a schema. To keep that one linear, each backtracking pattern
-        // is a format, named by its source. The cost walk has already paid for the search, and seen it finish.
+        // The library uses one regex engine for all patterns of a schema. To stay on the linear-time engine, register
+        // each backtracking pattern as a custom `format`, named after its source text. Its search needs no budget here,
+        // because `cost::charge` has already run it to completion and charged for it.
         let mut options = linear_options(MAX_PROGRAM_BYTES).should_validate_formats(true);
         for pattern in model.nodes.iter().filter_map(|node| node.pattern.as_ref()).filter(|it| it.backtracks()) {
             let (name, pattern) = (pattern.source.clone(), Arc::clone(pattern));
@@ -57,7 +58,7 @@ fn reason(error: &ValidationError<'_>) -> PayloadError {
     if matches!(kind, ValidationErrorKind::FalseSchema) && is_union(error.schema_path().as_str()) {
         PayloadError::new("value must match at least one branch of `anyOf`, or exactly one of `oneOf`")
     } else if matches!(kind, ValidationErrorKind::Not { .. }) {
-        // The library would quote the generated schema.
+        // Use our own message, because the library's would quote the generated schema.
         PayloadError::new("value must not match the schema of `not`")
     } else if let ValidationErrorKind::Format { format: source } = kind {
         PayloadError::new(format!("value does not match \"{}\"", excerpt(source)))
@@ -74,7 +75,8 @@ fn is_union(schema_path: &str) -> bool {
     tokens.next() == Some("else") && tokens.nth(1) == Some("allOf")
 }
 
-/// Adds the path that `pointer` names. Only the value tells an array index from a numeric property name.
+/// Adds the path in `pointer` to the error. `value` is needed to distinguish an array index from a numeric property
+/// name.
 fn locate(error: PayloadError, value: &Value, pointer: &str) -> PayloadError {
     let Some(pointer) = pointer.strip_prefix('/') else { return error };
     let (token, rest) = pointer.split_at(pointer.find('/').unwrap_or(pointer.len()));

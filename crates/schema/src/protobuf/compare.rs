@@ -42,7 +42,8 @@ struct Comparer<'a> {
     direction: Direction,
     budget: &'a mut Budget,
     found: Vec<Incompatibility>,
-    /// The imported messages that are still to be compared. A list keeps long chains of types off the stack.
+    /// The imported messages that are still to be compared. A work list replaces recursion, so that a long chain of
+    /// types cannot overflow the stack.
     pending: Vec<Import<'a>>,
     /// The pairs of imported messages that have ever been pending.
     visited: BTreeSet<(MessageId, MessageId)>,

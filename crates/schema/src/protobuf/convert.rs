@@ -15,7 +15,7 @@ use crate::{Budget, PayloadError};
 /// # Errors
 /// The files break a rule that the registry does not enforce, such as that field numbers are unique.
 pub(super) fn pool(files: &[FileDescriptorProto]) -> Result<DescriptorPool, PayloadError> {
-    // The linker let every file see all others. One file that re-exports them all has the same effect here.
+    // The linker makes every file visible to all others. Emulate that with one file that re-exports them all.
     const ALL: &str = "all";
     let names: Vec<_> = (0..files.len()).map(|index| index.to_string()).collect();
     let mut prepared = vec![FileDescriptorProto {
@@ -51,7 +51,7 @@ pub(super) fn decode(message: MessageDescriptor, payload: &[u8], budget: &mut Bu
     String::from_utf8(json).map_err(error)
 }
 
-/// Returns the payload for JSON that has the field names of the schema or their JSON names, and no others.
+/// Encodes JSON as a payload. Fields may use their schema names or their JSON names. Unknown fields are rejected.
 pub(super) fn encode(message: MessageDescriptor, json: &str) -> Result<Vec<u8>, PayloadError> {
     let mut deserializer = serde_json::Deserializer::from_str(json);
     let mut track = serde_path_to_error::Track::new();

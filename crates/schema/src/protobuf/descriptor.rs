@@ -20,7 +20,7 @@ use crate::SchemaError;
 /// Describes `FileDescriptorProto`, with Confluent's extensions of its options.
 static FILE_TYPE: LazyLock<MessageDescriptor> = LazyLock::new(|| {
     let mut meta = builtin::file("confluent/meta.proto").expect("the file is built in");
-    // As a list of entries, `params` keeps its order. As a map, it would be printed in a random one.
+    // Treat `params` as a list of entries to preserve its order. A map would be printed in random order.
     meta.message_type.iter_mut().flat_map(|it| &mut it.nested_type).for_each(|entry| entry.options = None);
     let mut pool = DescriptorPool::global();
     pool.add_file_descriptor_proto(meta).expect("the built-in file is valid");
@@ -43,7 +43,7 @@ pub(super) fn parse(bytes: &[u8]) -> Result<FileDescriptorProto, SchemaError> {
     }
     for_each_message(&mut file.message_type, &mut |message| {
         for field in message.field.iter_mut().chain(&mut message.extension) {
-            // Some compilers fill this in for every field.
+            // Drop a `json_name` that equals the default, because some compilers set it on every field.
             let implied = syntax::camel_case(field.name());
             field.json_name.take_if(|name| *name == implied);
         }
@@ -60,7 +60,7 @@ pub(super) fn serialize(file: &FileDescriptorProto, imports: &[FileDescriptorPro
         file.enum_type.iter_mut().for_each(put_zero_first);
         for_each_message(&mut file.message_type, &mut |message| {
             message.enum_type.iter_mut().for_each(put_zero_first);
-            // Confluent's registry omits a label that is not written.
+            // Like Confluent's registry, omit labels that do not appear in the source text.
             message.field.iter_mut().for_each(|it| it.label = syntax::written_label(it, true).map(i32::from));
         });
     }
@@ -166,7 +166,8 @@ fn uninterpret(message: &mut DynamicMessage) -> Result<(), DecodeError> {
     message.transcode_from(&OneofOptions { uninterpreted_option: written })
 }
 
-/// Removes the written options. All kinds of options keep them in the same field, the only one of `OneofOptions`.
+/// Removes and returns the uninterpreted options. Every options message stores them under the same field number, so
+/// `OneofOptions`, which has no other field, can decode them.
 fn take_written(message: &mut DynamicMessage) -> Result<Vec<UninterpretedOption>, DecodeError> {
     let written: OneofOptions = message.transcode_to()?;
     message.clear_field_by_name("uninterpreted_option");

@@ -15,7 +15,7 @@ use crate::{Budget, SchemaError};
 
 /// Bounds the full names that are built, whose total size is otherwise quadratic in the size of the text.
 const MAX_STEPS: u64 = 1_000_000;
-/// Every full name repeats the package.
+/// Limits the length of the package name, because every full name repeats it.
 const MAX_PACKAGE_BYTES: usize = 1_000;
 const NAME_BYTES_PER_STEP: usize = 16;
 
@@ -78,7 +78,8 @@ impl Linker {
         origin: Origin,
     ) -> Result<Children, SchemaError> {
         let groups = syntax::group_names(fields);
-        // With the implicit messages last, a position in the descriptor is also a position in the stored text.
+        // Sort implicit messages last, so that each explicit message has the same index in the descriptor and in the
+        // stored text.
         messages.sort_by_cached_key(|message| syntax::is_implicit(message, &groups));
         let mut children = Children::default();
         for message in messages {

@@ -92,14 +92,14 @@ impl ProtobufSchema {
     }
 
     pub(crate) fn decode(&self, indexes: &[u32], payload: &[u8], budget: &mut Budget) -> Result<String, PayloadError> {
-        // Validation names the failing field, which the decoder does not.
+        // Validate first, because validation errors name the failing field and decoder errors do not.
         self.validate(indexes, payload, budget)?;
         convert::decode(self.descriptor(indexes)?, payload, budget)
     }
 
     pub(crate) fn encode(&self, indexes: &[u32], json: &str) -> Result<Vec<u8>, PayloadError> {
         let payload = convert::encode(self.descriptor(indexes)?, json)?;
-        // The encoder does not check required fields.
+        // Validate the result, because the encoder does not check required fields.
         self.validate(indexes, &payload, &mut Budget::for_payloads(payload.len()))?;
         Ok(payload)
     }

@@ -25,9 +25,9 @@ pub(super) struct Model {
 /// The messages that are declared directly in a file or a message.
 #[derive(Debug, Default)]
 pub(super) struct Children {
-    /// Those with a `message` statement, in order.
+    /// The messages declared by a `message` statement, in order.
     pub(super) explicit: Vec<MessageId>,
-    /// The number of those that a map or a group declares.
+    /// The number of messages declared implicitly by a map or a group.
     pub(super) implicit_count: usize,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct Message {
     pub(super) is_map_entry: bool,
     /// Whether a map or a group declares it.
     pub(super) is_implicit: bool,
-    /// Sorted by number. Of several fields with one number, only the first is here.
+    /// Sorted by number. If several fields share a number, only the first is kept.
     pub(super) fields: Vec<Field>,
     pub(super) required_count: usize,
     /// The names of the oneofs that the text declares.
@@ -71,8 +71,9 @@ pub(super) struct Field {
 impl Model {
     /// Returns the message that message indexes select.
     ///
-    /// Java clients count the `message` statements of the stored text. Clients that count in a descriptor include map
-    /// entries, which usually precede the nested messages. Where both readings are possible, the first applies.
+    /// Java clients count the `message` statements of the stored text. Other clients count the messages of a
+    /// descriptor, including map entries, which usually precede the nested messages. If both interpretations are valid,
+    /// the Java one is used.
     pub(super) fn at(&self, indexes: &[u32]) -> Option<&Message> {
         let mut found: Option<&Message> = None;
         for index in indexes {
@@ -109,7 +110,7 @@ impl Model {
         (entry.is_map_entry && field.label == Some(Label::Repeated)).then_some((key, value))
     }
 
-    /// Returns a field's label and type for use in a message, as in `repeated int32`.
+    /// Returns a field's label and type for use in an error message, as in `repeated int32`.
     pub(super) fn describe_type(&self, field: &Field) -> String {
         match self.map_entry(field) {
             Some((key, value)) => format!("map<{}, {}>", key.type_text(), value.type_text()),
@@ -144,7 +145,7 @@ impl Field {
         self.label == Some(Label::Required)
     }
 
-    /// Returns the type for use in a message.
+    /// Returns the type for use in an error message.
     pub(super) fn type_text(&self) -> String {
         let prefix = if self.kind == Type::Group { "group " } else { "" };
         if self.type_name.is_empty() {

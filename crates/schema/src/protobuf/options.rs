@@ -83,7 +83,7 @@ pub(super) fn list(open: char, items: &[String], close: char) -> String {
 }
 
 fn scalar(option: &UninterpretedOption) -> Option<String> {
-    // The parser has no name for negative infinity here, but reads a number that overflows as infinite.
+    // Print infinity as `1e999`. The parser does not accept `-inf` here, but reads an overflowing number as infinite.
     let float = |number: f64| format!("{number:?}").replace("inf", "1e999");
     (option.identifier_value.clone())
         .or_else(|| option.positive_int_value.map(|number| number.to_string()))

@@ -15,7 +15,7 @@ use crate::limits::excerpt;
 
 const MAX_FIELD_NUMBER: i32 = (1 << 29) - 1;
 
-/// The order of the declarations whose order has no meaning.
+/// How to order declarations when their order does not affect the schema's meaning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Order {
     /// As in the source.
@@ -102,7 +102,7 @@ impl Printer {
         for range in self.ordered(&message.extension_range, |range| range.start()) {
             let (start, end) = (range.start(), range.end().saturating_sub(1));
             let options = self.option_list(options_of!(range), Vec::new())?;
-            // The parser does not accept options after a single number.
+            // Print `N to N` if there are options, because the parser does not accept options after a single number.
             let suffix = if start == end && !options.is_empty() { format!(" to {end}") } else { String::new() };
             self.line(&format!("extensions {}{suffix}{options};", range_text(start, end, MAX_FIELD_NUMBER)))?;
         }
@@ -153,7 +153,7 @@ impl Printer {
 
     fn field_options(&self, field: &FieldDescriptorProto) -> Result<String, SchemaError> {
         let written = options_of!(field);
-        // The parser has removed the first occurrence of each.
+        // The parser removes the first `default` and the first `json_name`, so any that remain are duplicates.
         if written.iter().any(|option| matches!(options::name(option).as_str(), "default" | "json_name")) {
             return Err(SchemaError::new(format!("the field {} repeats an option", excerpt(field.name()))));
         }

@@ -18,9 +18,9 @@ use crate::{Budget, Reference, SchemaError, TooComplex};
 const FILE_NAME: &str = "default";
 /// The number of `FileDescriptorProto.syntax`, which identifies that statement in the source info.
 const SYNTAX_FIELD: i32 = 12;
-/// The parser copies the name of an extended message into each of its extensions.
+/// Limits the name of an extended message, because the parser copies it into each extension.
 const MAX_EXTENDEE_BYTES: usize = 256;
-/// The parser copies the options of an `extensions` statement into each of its ranges.
+/// Limits the option bytes that the parser copies from an `extensions` statement into each of its ranges.
 const MAX_COPIED_OPTION_BYTES: u64 = 1 << 18;
 
 /// Parses `.proto` text or a descriptor in base64. Type names and options are as written, and `syntax` is `None` only
@@ -29,7 +29,7 @@ const MAX_COPIED_OPTION_BYTES: u64 = 1 << 18;
 /// # Errors
 /// The text is malformed or exceeds a limit.
 pub(super) fn parse(text: &str) -> Result<FileDescriptorProto, SchemaError> {
-    // Every declaration has a `;` or a `{`, so none is valid base64.
+    // `.proto` text cannot be mistaken for base64, because every declaration contains a `;` or a `{`.
     match STANDARD.decode(text.trim()) {
         // Going through text subjects both forms to the same checks, and guarantees that the stored text parses.
         Ok(bytes) if !bytes.is_empty() => {

@@ -12,9 +12,9 @@ use super::options;
 
 /// The messages of one scope, by how they are declared.
 pub(super) struct Declarations<'a> {
-    /// Those with a `message` statement, in order.
+    /// The messages declared by a `message` statement, in order.
     pub(super) explicit: Vec<&'a DescriptorProto>,
-    /// Those that a map or a group declares, by name.
+    /// The messages declared implicitly by a map or a group, by name.
     pub(super) implicit: BTreeMap<&'a str, &'a DescriptorProto>,
 }
 
@@ -107,7 +107,7 @@ fn fold_maps(message: &mut DescriptorProto, scope: &str) {
     let entries = message.nested_type.iter_mut().filter(|nested| is_map_entry(nested));
     let mut entries: BTreeMap<_, _> = entries.map(|entry| (format!(".{scope}.{}", entry.name()), entry)).collect();
     for field in message.field.iter_mut().filter(|it| it.label() == Label::Repeated && it.r#type() == Type::Message) {
-        // Folding renames the entry after the field, so any other name has to stay as it is.
+        // Folding derives the entry's name from the field, so fold only entries that already have that name.
         let name = camel_case(&format!("_{}Entry", field.name().trim_end_matches('_')));
         if simple_name(field.type_name()) == name
             && let Some(entry) = entries.remove(field.type_name())

@@ -170,7 +170,7 @@ fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
     } else if let Some((_, key)) = SECRET_FILES.iter().find(|(variable, _)| *variable == name) {
         Variable::SecretFile(key)
     } else if broker::find(&key).is_some() || (is_security_property(&key) && !broker::is_not_applicable(&key)) {
-        // Validation rejects an unknown security property, which must not be ignored.
+        // Keep unknown security properties, so that validation rejects them instead of silently ignoring them.
         Variable::Property(key)
     } else if broker::is_not_applicable(&key) || key.starts_with("listener.name.") {
         Variable::Ignored

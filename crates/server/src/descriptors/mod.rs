@@ -71,7 +71,7 @@ impl Descriptors {
     }
 
     fn new(total: usize) -> Arc<Self> {
-        // Descriptors are C ints, even where the limit is infinite.
+        // Cap the total even if the limit is infinite, because descriptors are C ints.
         let shares = Shares::from_total(total.min(i32::MAX.unsigned_abs() as usize));
         Arc::new(Self { shares, open_files: OpenFiles::new(shares.files), waits: AtomicU64::new(0) })
     }

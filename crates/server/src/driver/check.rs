@@ -184,7 +184,7 @@ fn unavailable(reason: &str) -> ValidationError {
     ValidationError { code: ErrorCode::NotEnoughReplicas, message: Some(reason.to_owned()), record_errors: Vec::new() }
 }
 
-/// A checked batch is well-formed, so only its size can prevent decompression.
+/// Converts a decompression error. The batch is already known to be well-formed, so the cause must be its size.
 fn too_large(error: &DecompressError) -> ValidationError {
     ValidationError { code: ErrorCode::MessageTooLarge, message: Some(error.to_string()), record_errors: Vec::new() }
 }

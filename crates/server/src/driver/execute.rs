@@ -13,8 +13,8 @@ use super::log_queue::LogQueue;
 use super::work::Work;
 use super::{Driver, Responder};
 
-/// Delivering a response usually writes to a socket. One step can complete thousands of requests, for example when a
-/// record wakes many consumers, so further responses go to tasks that the other network threads can take.
+/// The number of responses that one task delivers. Each delivery usually writes to a socket, and one step can complete
+/// thousands of requests, so the rest go to tasks that other network threads can run.
 const RESPONSES_PER_TASK: usize = 64;
 
 impl Driver {

@@ -9,7 +9,7 @@ use ottla_engine::Mono;
 /// scrapers.
 const WINDOW_US: u64 = 60_000_000;
 
-/// The holds of the core lock. This state is protected by the lock itself.
+/// Statistics on how long the core lock is held, protected by that same lock.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct Holds {
     total_us: u64,

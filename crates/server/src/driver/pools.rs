@@ -7,7 +7,7 @@ use super::Pool;
 
 /// The minimum size of the pools for slow disk jobs.
 const MIN_JOB_THREADS: usize = 8;
-/// More parallel flushes barely increase a disk's throughput.
+/// The size of the flush pool. Additional threads would barely increase a disk's throughput.
 const FLUSH_THREADS: usize = 16;
 /// One thread for the metadata log's queue, and one for its flush.
 const QUORUM_THREADS: usize = 2;

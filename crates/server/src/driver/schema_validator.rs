@@ -18,6 +18,6 @@ pub(crate) trait SchemaValidator: Send + Sync {
     /// Whether the state is being rebuilt, which can start at any time.
     fn is_loading(&self) -> bool;
 
-    /// Reports that a rejection was final.
+    /// Reports that a batch was rejected and will not be checked again.
     fn on_rejected(&self);
 }

@@ -17,14 +17,14 @@ pub const CONSOLE_API: &str = "/api/v1/console/";
 /// What a route requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Rule {
-    /// Nothing.
+    /// No authentication or authorization.
     Probe,
     /// Like [`Self::Cluster`], unless anonymous access is enabled.
     Metrics,
     /// On a secured node, any principal but the anonymous one, unless anonymous access is enabled. These routes reveal
     /// nothing about the cluster.
     Explorer,
-    /// Whatever the port requires. The handler checks the ACLs.
+    /// Authentication, if the port requires it. The handler checks the ACLs.
     Filtered,
     /// DESCRIBE on the cluster.
     Cluster,

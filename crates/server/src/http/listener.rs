@@ -124,7 +124,7 @@ impl Server {
             router.call(request)
         });
         let mut connection = pin!(http1::Builder::new().serve_connection(io, service).with_upgrades());
-        // An error means only that the client has left or does not speak HTTP.
+        // Ignore connection errors: they mean only that the client disconnected or did not send HTTP.
         if timeout_at(deadline, connection.as_mut()).await.is_err() {
             if self.security.requires_authentication() && !peer.has_authenticated() {
                 connection.as_mut().graceful_shutdown();
@@ -133,7 +133,7 @@ impl Server {
                 drop(connection.await);
             }
         }
-        // Only an upgraded stream outlives this function.
+        // If the stream is still open, it was upgraded to a WebSocket, so disable its idle timeout.
         is_upgraded.store(true, Ordering::Relaxed);
     }
 }

@@ -42,7 +42,7 @@ pub(super) async fn list(session: &mut Session, broker: NodeId, metadata: &Metad
         match &*group.group_type.to_ascii_lowercase() {
             "classic" => classic.push(group.group_id),
             "consumer" => consumer.push(group.group_id),
-            // Share and streams groups of an Apache Kafka broker have their own APIs.
+            // Skip Apache Kafka's share and streams groups, which are described through other APIs.
             _ => {}
         }
     }
@@ -170,7 +170,7 @@ fn sorted(members: impl Iterator<Item = Member>) -> Vec<Arc<Member>> {
     members
 }
 
-/// Coordinators return a host as Java prints it: `/127.0.0.1`.
+/// Extracts the IP address from a host in Java's format, such as `/127.0.0.1`.
 fn ip_address(host: &str) -> String {
     host.trim_start_matches('/').to_owned()
 }

@@ -132,7 +132,8 @@ impl LagMonitor {
         Arc::clone(&self.coordinated.lock())
     }
 
-    /// Notifies the receiver after each periodic measurement, which a prompt call to [`Self::measure`] reuses.
+    /// Notifies the receiver after each periodic measurement. Calling [`Self::measure`] right afterwards reuses that
+    /// measurement.
     pub fn subscribe(&self) -> watch::Receiver<()> {
         self.measured.subscribe()
     }

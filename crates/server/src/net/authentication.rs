@@ -28,7 +28,7 @@ use super::Net;
 use super::frame::Frame;
 use crate::security::ListenerSecurity;
 
-/// As in Kafka, a handshake that follows the previous re-authentication this soon is an error.
+/// The minimum time between re-authentications. As in Kafka, an earlier handshake is an error.
 const MIN_REAUTHENTICATION_INTERVAL_MS: i64 = 1000;
 
 /// Bounds the memory and time for decoding a request from a client that is not authenticated.
@@ -195,7 +195,7 @@ impl Authentication {
     /// Returns the session's lifetime in ms, if it has one.
     fn begin_session(&mut self, mechanism: Mechanism, identity: Identity, now: Now) -> Option<i64> {
         let remaining_ms = identity.expires_at_ms.map(|at| at.saturating_sub(now.wall.get()));
-        // A lifetime of 0 would mean to the client that the session never expires.
+        // Use at least 1 ms, because clients interpret a lifetime of 0 as a session that never expires.
         let lifetime_ms =
             remaining_ms.into_iter().chain(self.config().max_session_ms(mechanism)).min().map(|ms| ms.max(1));
         self.state = State::Authenticated { expires_at: lifetime_ms.map(|ms| now.mono.plus_ms(ms)) };

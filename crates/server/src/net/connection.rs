@@ -203,7 +203,7 @@ impl Connection {
             }
         }
         if !batch.is_empty() && self.registration.peer.throttle.is_timed() {
-            // A deferred step would not count towards this connection's request quota.
+            // Skip coalescing, because a deferred step would not count towards this connection's request quota.
             self.net.driver.submit(batch);
         } else if !batch.is_empty() {
             self.net.driver.submit_coalesced(self.registration.peer.origin.connection, batch);

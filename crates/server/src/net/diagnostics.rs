@@ -13,7 +13,7 @@ use super::Net;
 use crate::driver::{NodeState, Responder};
 use crate::http::rebalance_to_json;
 
-/// Returns `responder` itself unless the request names a report.
+/// Wraps `responder` to add the requested diagnostic. Returns it unchanged if the request has none.
 pub(super) fn attach(net: &Net, request: &Request, responder: Box<dyn Responder>) -> Box<dyn Responder> {
     let RequestBody::DescribeCluster(body) = &request.body else { return responder };
     let Some(report) = Diagnostic::requested_by(body) else { return responder };

@@ -26,7 +26,7 @@ const MAX_SHORT_DELAY_MS: u32 = 1000;
 #[derive(Debug)]
 pub(super) struct QuotaManager {
     clock: Clock,
-    /// Identifies the current quotas. 0 while there are none, so that requests then cost a single load.
+    /// The version of the current quotas, or 0 if there are none. Without quotas, a request costs one atomic load.
     generation: AtomicU64,
     quotas: Mutex<(u64, Arc<Quotas>)>,
     throttler: Mutex<Throttler>,
@@ -102,7 +102,8 @@ impl QuotaManager {
     /// apply.
     pub(super) fn begin(self: &Arc<Self>, peer: &Peer, request: &mut Request, size_bytes: usize) -> Option<Meter> {
         let generation = self.generation.load(Ordering::Acquire);
-        // ApiVersions precedes authentication, so it would count against a quota that all new connections share.
+        // ApiVersions is exempt. It precedes authentication, so it would otherwise count against a quota that all new
+        // connections share.
         if generation == 0
             || peer.listener_type == ListenerType::Controller
             || matches!(request.body, RequestBody::ApiVersions(_))
@@ -115,7 +116,8 @@ impl QuotaManager {
             peer.throttle.mute(self.clock.mono(), self.charge(limit, size_bytes as f64));
         }
         if let (RequestBody::Fetch(fetch), Some(limit), false) = (&mut request.body, &limits.fetch, is_inter_broker) {
-            // Keep the pause after this response to about a second. A Fetch returns one batch whatever its limit.
+            // Cap the response size so that the resulting throttle time is about a second at most. The consumer still
+            // makes progress, because a Fetch returns its first batch even if it exceeds the limit.
             #[expect(clippy::cast_possible_truncation, reason = "the cast saturates, as intended")]
             let affordable_bytes = (self.record(limit, 0.0) + limit.rate) as i32;
             fetch.max_bytes = fetch.max_bytes.min(affordable_bytes.max(1));
@@ -164,7 +166,7 @@ impl Meter {
             manager.charge(limit, percent_seconds).min(MAX_SHORT_DELAY_MS)
         });
         if let Response::Body(body) = response {
-            // The controller has set this for the mutation quota.
+            // Keep any throttle time that the controller has already set for the controller mutation quota.
             delay_ms = delay_ms.max(body.throttle_time_ms());
             if let (ResponseBody::Fetch(fetch), Some(limit)) = (&**body, &limits.fetch) {
                 let records = fetch.responses.iter().flat_map(|it| &it.partitions).filter_map(|it| it.records.as_ref());

@@ -12,8 +12,8 @@ use ottla_protocol::messages::{ApiKey, ResponseBody};
 
 use crate::histogram::Histogram;
 
-/// The indexes that follow those of [`ApiKey::ALL`]. Fetch requests from other nodes are counted apart from those of
-/// consumers, as in Kafka.
+/// Extra indexes after those of [`ApiKey::ALL`]. As in Kafka, Fetch requests from other nodes are counted separately
+/// from consumer fetches.
 const FOLLOWER_FETCH: usize = ApiKey::ALL.len();
 const QUORUM_FETCH: usize = FOLLOWER_FETCH + 1;
 
@@ -96,8 +96,7 @@ impl ApiStats {
         ErrorCode::ALL.iter().copied().zip(counts).filter(|(_, count)| *count > 0)
     }
 
-    /// A code that this version does not know, which a newer controller may return, counts as the first code:
-    /// `UNKNOWN_SERVER_ERROR`.
+    /// Counts an error. An unknown code, such as one from a newer controller, counts as `UNKNOWN_SERVER_ERROR`.
     fn count_error(&self, code: i16) {
         let index = ErrorCode::ALL.binary_search_by_key(&code, |error| error.code()).unwrap_or(0);
         self.errors[index].fetch_add(1, Ordering::Relaxed);

@@ -34,8 +34,8 @@ struct Tls {
 }
 
 impl Transport {
-    /// Also returns the socket's write half, through which other threads may send responses. Dropping it ends the
-    /// stream.
+    /// Creates a plaintext transport. Also returns the socket's write half, through which other threads may send
+    /// responses. Dropping the write half ends the stream.
     pub(super) fn plaintext(socket: TcpStream) -> (Self, OwnedWriteHalf) {
         let (socket, write_half) = socket.into_split();
         (Self { socket, tls: None }, write_half)
@@ -57,8 +57,8 @@ impl Transport {
         }
     }
 
-    /// Accepts a prefix of the bytes. `has_more` hints that more bytes follow immediately. Call [`Self::flush`] after
-    /// the last write.
+    /// Writes or buffers as much of `slices` as possible, and returns the number of bytes accepted. `has_more` hints
+    /// that more bytes follow immediately. Call [`Self::flush`] after the last write.
     pub(super) fn write(&mut self, slices: &[IoSlice<'_>], has_more: bool) -> io::Result<usize> {
         let socket: &TcpStream = self.socket.as_ref();
         match &mut self.tls {
@@ -105,7 +105,8 @@ impl Tls {
         if !is_closed && buffer.remaining_mut() == capacity {
             let limit = capacity.saturating_add(capacity / 256).clamp(MIN_TLS_READ_BYTES, MAX_TLS_BUFFER_BYTES);
             self.received = BytesMut::with_capacity(limit);
-            // Kafka's frames carry their length, so an end without close_notify cannot truncate a request unnoticed.
+            // Treat EOF without a TLS close_notify as a normal close. Kafka frames are length-prefixed, so a truncated
+            // request is still detected.
             let read = read_socket(socket, &mut self.received);
             is_closed = read.inspect_err(|_| self.received = BytesMut::new())? == 0 || self.decrypt_into(buffer)?;
         }
@@ -159,7 +160,7 @@ impl Tls {
 impl Drop for Tls {
     fn drop(&mut self) {
         self.session.send_close_notify();
-        // The client may be gone or may have stopped reading.
+        // Ignore errors, because the client may have disconnected or stopped reading.
         let _ = self.flush();
     }
 }

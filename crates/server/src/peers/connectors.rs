@@ -29,7 +29,8 @@ impl Connectors {
             })
         };
         let brokers = match connector("brokers", config.inter_broker_client_properties()) {
-            // Kafka's controllers never connect to brokers, so their configurations often have no credentials for it.
+            // Only warn on a controller-only node. Kafka's controllers never connect to brokers, so their
+            // configurations often lack inter-broker credentials.
             Err(error) if !config.is_broker => {
                 tracing::warn!("This controller cannot query brokers for unclean recovery or the HTTP API: {error}");
                 Connector::unusable(SecurityConfigError { key: error.key, message: error.message })

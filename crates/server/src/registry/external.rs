@@ -2,7 +2,7 @@
 //!
 //! Confluent's registry and Karapace write unconditionally, so they could issue an id that this registry has just
 //! issued. Both elect their writer through a group of protocol type `sr`. Such a group does not name its topic, so it
-//! counts only if the topic has records that no Ottla registry wrote.
+//! is treated as a conflict only if the topic has records that no Ottla registry wrote.
 
 use std::time::Duration;
 
@@ -17,12 +17,12 @@ use super::topic::{Topic, error_code, send, unexpected_response};
 use crate::peers::Reconnecting;
 
 const PROTOCOL_TYPE: &str = "sr";
-/// How long the absence of another registry is assumed to last, unless a foreign record appears.
+/// How long a check that found no other registry stays valid. A record from another registry invalidates it early.
 const MAX_AGE: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
 pub(super) struct ExternalCheck {
-    /// When no other registry was last found, and the number of foreign records at that time.
+    /// The time of the last check that found no other registry, and the number of foreign records at that time.
     last_clear: Option<(Instant, u64)>,
     has_warned: bool,
 }

@@ -34,7 +34,7 @@ const MIN_STALE_AFTER: Duration = Duration::from_secs(60);
 pub(super) struct Position {
     pub(super) topic_id: TopicId,
     pub(super) next_offset: Offset,
-    /// The leader epoch of the last batch, with which the leader detects that it no longer has that batch.
+    /// The leader epoch of the last batch. The leader uses it to detect log divergence.
     last_epoch: Option<LeaderEpoch>,
 }
 
@@ -77,7 +77,7 @@ impl Registry {
                 }
                 Err(error) => Err(error),
             };
-            // No task waits for this field to change.
+            // Update the error without notifying receivers, because no task waits for it to change.
             self.progress.send_if_modified(|progress| {
                 progress.error = result.clone().err();
                 false

@@ -20,11 +20,11 @@ use super::{REQUEST_TIMEOUT, Registry, overloaded};
 use crate::http::{AllowedHosts, ConnectionLimits, serve_router};
 use crate::security::http::{Client, HttpPort, Peer};
 
-/// The number of connections already bounds the memory for bodies up to this size.
+/// Bodies up to this size need no permit, because the connection limit already bounds their total memory.
 const SMALL_BODY_BYTES: usize = 64 * 1024;
 /// The number of larger bodies that may be in memory at once.
 const MAX_LARGE_BODIES: usize = 8;
-/// Every serializer keeps a connection open, although it is silent once it has cached its schemas.
+/// Closes idle connections. Serializers keep theirs open but send nothing once they have cached their schemas.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -95,7 +95,8 @@ impl Port {
         self.registry.handle(request, client, deadline).await
     }
 
-    /// Reads a body. A large one comes with a permit, which is taken only once that many bytes have really arrived.
+    /// Reads a request body. For a large body, also returns a permit, which is acquired only after more than
+    /// `SMALL_BODY_BYTES` have arrived.
     async fn read(&self, body: Body, deadline: Instant) -> Result<(Vec<u8>, Option<SemaphorePermit<'_>>), Response> {
         let (mut chunks, mut bytes, mut permit) = (body.into_data_stream(), Vec::new(), None);
         let timed_out = |_| Response::error(408, "The request body did not arrive in time");
@@ -116,7 +117,7 @@ impl Port {
 }
 
 impl Registry {
-    /// Handles a request from within this process, whose sender another port has authenticated.
+    /// Handles an in-process request whose sender was already authenticated on another port.
     pub(crate) async fn call(
         self: &Arc<Self>,
         client: Client,

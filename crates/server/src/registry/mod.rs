@@ -199,8 +199,8 @@ impl Registry {
         }
     }
 
-    /// Runs `task` on a blocking thread. A waiting task belongs to its request, so a client that disconnects leaves
-    /// nothing queued.
+    /// Runs `task` on a blocking thread. If the client disconnects while the task waits for a thread, the task is
+    /// dropped.
     async fn on_thread<T: Send + 'static>(
         &self,
         deadline: Instant,

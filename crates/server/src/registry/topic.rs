@@ -48,7 +48,7 @@ pub(super) struct Leader {
     pub(super) endpoint: Endpoint,
 }
 
-/// An end of the committed log, as its timestamp in ListOffsets.
+/// The start or the end of the committed log, represented by its special ListOffsets timestamp.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Bound {
     LogStart = -2,
@@ -175,7 +175,7 @@ impl Topic {
         let topic = CreatableTopic {
             name: self.name().to_owned(),
             num_partitions: 1,
-            // The controller adds the missing replicas as brokers join.
+            // Use no more replicas than there are brokers. The controller adds the missing replicas as brokers join.
             replication_factor: i16::try_from(brokers).unwrap_or(i16::MAX).clamp(1, RegistryConfig::REPLICATION_FACTOR),
             configs: configs.into(),
             ..Default::default()

@@ -13,7 +13,8 @@ use tokio::time::Instant;
 use super::Registry;
 use crate::driver::SchemaValidator;
 
-/// Later requests of the producer's connection wait for the batch, so this is much shorter than a request's timeout.
+/// How long validation waits for the registry to catch up. It is much shorter than the request timeout, because the
+/// wait delays later requests on the producer's connection.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl SchemaValidator for Registry {
@@ -44,7 +45,8 @@ impl Lookup for Registry {
     }
 
     fn schema(&self, key: SchemaKey) -> Option<Result<Arc<Schema>, String>> {
-        // This runs on a pool and may parse, so it lets a waiting follower go first.
+        // Use `read`, which queues behind a follower waiting for the write lock. This call runs on a pool, so it can
+        // afford to wait, and it may hold the lock while parsing a schema.
         let replica = self.replica.read();
         replica.is_loaded.then(|| replica.state.schema(key)).flatten()
     }

@@ -45,7 +45,7 @@ impl Failures {
     /// Waits until another failure is allowed, and counts one.
     pub(super) async fn charge(&self, peer: IpAddr, user: &str, clock: Clock) {
         while let Err((delay, mut refunds)) = self.try_charge(peer, user, clock.mono()) {
-            // Whatever ends the wait, the next iteration decides.
+            // Retry after either a refund or the timeout.
             let _ = timeout(delay, refunds.changed()).await;
         }
     }
@@ -61,7 +61,8 @@ impl Failures {
         }
     }
 
-    /// Fails with the time to wait, and a notification of the refunds that shorten it.
+    /// Charges one failure if the limit allows it. Otherwise returns the time to wait, and a receiver that signals
+    /// refunds, which can shorten the wait.
     fn try_charge(&self, peer: IpAddr, user: &str, now: Mono) -> Result<(), (Duration, watch::Receiver<()>)> {
         let (key, mut accounts) = (self.key(peer, user), self.accounts.lock());
         if accounts.len() >= MAX_ENTRIES {

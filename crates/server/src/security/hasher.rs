@@ -25,7 +25,7 @@ pub(super) struct Turn {
 }
 
 impl Hasher {
-    /// Cancelling this leaves nothing queued.
+    /// Waits for the right to hash. Cancelling the future removes it from the queues.
     pub(super) async fn wait_for_turn(&self, peer: IpAddr) -> Turn {
         let address = self.queue_of(network_of(peer)).lock_owned().await;
         Turn { _thread: Arc::clone(&self.thread).lock_owned().await, _address: address }

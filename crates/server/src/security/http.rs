@@ -89,7 +89,8 @@ impl HttpPort {
     ) -> Result<Self, SecurityError> {
         let requires_certificate = requires_certificate(protocol, &properties);
         if requires_certificate {
-            // Health probes have no certificate, so it is required for each request rather than for the handshake.
+            // Health probes have no client certificate, so make it optional in the handshake and enforce it per
+            // request.
             properties.insert(CLIENT_AUTH.to_owned(), "requested".to_owned());
         }
         Ok(Self {

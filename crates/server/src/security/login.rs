@@ -15,7 +15,7 @@ use super::hasher::Turn;
 use super::jwks::Jwks;
 use crate::driver::wall;
 
-/// The lifetime of a session whose password was checked against anything but the stored credential.
+/// The lifetime of a session whose password was checked against a bootstrap or possibly stale credential.
 const PROVISIONAL_SESSION_MS: i64 = 5_000;
 const UNVERIFIED: &str = "not verified, because of earlier failures from this address or too many waiting logins";
 
@@ -26,7 +26,8 @@ pub(super) trait Attempt: Send + Sync + 'static {
     /// Predicts what [`Self::verify`] needs, without side effects.
     fn inspect(&self, environment: Environment<'_>) -> Inspection;
     fn verify(&mut self, environment: Environment<'_>) -> Step;
-    /// Returns a failure that is decided, although the client has only been sent a challenge (RFC 7628).
+    /// Returns the error of a login that has already failed, although the client has so far received only an error
+    /// challenge (RFC 7628).
     fn pending_failure(&self) -> Option<&AuthError> {
         None
     }
@@ -121,7 +122,8 @@ impl Logins {
         }
     }
 
-    /// Records the outcome in the same synchronous call, so that a client cannot hide a failure by disconnecting.
+    /// Verifies the attempt and records the outcome in one synchronous call, so that a client cannot hide a failure by
+    /// disconnecting.
     fn verify<A: Attempt>(
         &self,
         mut attempt: A,
@@ -133,7 +135,7 @@ impl Logins {
         let has_failed_before = attempt.pending_failure().is_some();
         let step = self.with_environment(users, |environment| attempt.verify(environment));
         let failure = match &step {
-            // Some clients disconnect at the challenge that rejects their token.
+            // Record the failure now, because some clients disconnect as soon as a challenge rejects their token.
             Step::Challenge(_) => attempt.pending_failure(),
             Step::Failure(error) => Some(error).filter(|_| !has_failed_before),
             Step::Success(_, identity) => {

@@ -55,7 +55,7 @@ impl ListenerTls {
         };
         let stream = Box::pin(TlsAcceptor::from(self.server.config()).accept(socket)).await.map_err(|error| {
             let reason = format!("the TLS handshake failed: {error}");
-            // TCP health checks connect and disconnect all the time.
+            // Do not audit disconnects, because TCP health checks cause them constantly.
             let has_left = matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset);
             if has_left { reason } else { failed(reason) }
         })?;

@@ -14,7 +14,7 @@ struct Progress<'a> {
     /// The committed transaction that consumed each offset.
     committed: BTreeMap<i64, &'a Operation>,
     /// The offsets consumed by transactions that a late request may have ended (see "exposed" in `transactions.rs`).
-    /// They may or may not count as consumed.
+    /// Whether these offsets were committed is unknown.
     uncertain: BTreeSet<i64>,
 }
 

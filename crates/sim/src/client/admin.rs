@@ -62,7 +62,7 @@ impl Client for Admin {
                     let partition = response.topics.first().and_then(|topic| topic.partitions.first());
                     match partition {
                         Some(p) if p.error_code == 0 => self.complete(Outcome::Ok, 0, Some(p.low_watermark), io),
-                        // Some errors are returned after the deletion has taken effect.
+                        // The outcome is unknown, because some errors are returned after the deletion has taken effect.
                         other => self.complete(Outcome::Unknown, other.map_or(-1, |p| p.error_code), None, io),
                     }
                 }

@@ -151,7 +151,7 @@ impl Simulation {
         }
         let serving: Vec<usize> = self.serving().collect();
         let home = match serving[..] {
-            // This is retried when a machine becomes ready.
+            // No machine is serving. The client tries again when one becomes ready.
             [] => return,
             [only] => only,
             _ => *self.network.pick(&serving),

@@ -22,7 +22,8 @@ pub(super) enum CoordinatorFault {
 }
 
 impl Simulation {
-    /// Prepares a coordinator fault at random, if the plan allows it. Returns whether it did.
+    /// Randomly decides whether to prepare a coordinator fault, if the plan allows one. Returns whether a fault was
+    /// prepared.
     pub(super) fn maybe_target_coordinator(&mut self) -> bool {
         let is_planned = self.plan.transactions.is_some_and(|planned| planned.moves_coordinators);
         if !is_planned || self.coordinator_fault.is_some() || !self.faults.chance(1, 3) {

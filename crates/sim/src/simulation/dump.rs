@@ -147,7 +147,7 @@ pub(super) fn compare_state(state: &LogState, log: LogId, headers: &[BatchHeader
         );
         found.push(Anomaly { code: "I7", name: "epochs-differ", detail });
     }
-    // Kafka's snapshot format has one timestamp per producer. After a marker it is the marker's, so the last batch's
+    // Kafka's snapshot format has one timestamp per producer. A marker overwrites that timestamp, so the last batch's
     // own timestamp cannot be recovered and is not compared.
     let summarize = |(id, state): (ProducerId, &ProducerState)| {
         let batch = state.batches.last().map(|batch| AppendedBatch { timestamp: state.last_timestamp, ..*batch });

@@ -111,8 +111,8 @@ impl PlannedGroup {
         };
         let members = u32::try_from(random.between(2, 4)).unwrap_or(2);
         let static_members = u32::try_from(random.below(3)).unwrap_or(0);
-        // The sticky assignors send user data, and a classic group whose members send user data cannot be converted to
-        // the consumer protocol.
+        // Mixed groups avoid the sticky assignors. Those assignors send user data, and a classic group whose members
+        // send user data cannot be converted to the consumer protocol.
         let assignors: &[_] = match protocol {
             GroupProtocol::Both => &[Assignor::Range, Assignor::RoundRobin],
             _ => &[Assignor::Range, Assignor::RoundRobin, Assignor::Sticky, Assignor::CooperativeSticky],

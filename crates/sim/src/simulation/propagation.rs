@@ -25,7 +25,7 @@ impl Simulation {
         is_deleted.resize(self.history.incarnations.len(), false);
         let has =
             |machine: &Machine, id: TopicId| machine.node().is_some_and(|node| node.image().topics.by_id(id).is_some());
-        // A node still responds to requests while it shuts down.
+        // Include nodes that are shutting down, because they still respond to requests.
         let serving = self.machines.iter().filter(|machine| machine.accepts_requests(CLIENTS));
         let topics = self.history.incarnations.iter_mut().zip(is_created.iter_mut().zip(is_deleted));
         for (topic, (is_created, is_deleted)) in topics {

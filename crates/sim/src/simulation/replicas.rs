@@ -51,7 +51,7 @@ impl Simulation {
         let end = self.machines.iter().filter_map(committed).min()?;
         let log = LogId::METADATA;
         let logs: Vec<Bytes> = self.machines.iter().map(|it| it.dump(log.topic_id, log.partition.get())).collect();
-        // Each node trims the log up to its own latest snapshot.
+        // Each node trims its log up to its own latest snapshot, so compare from the highest start offset.
         let first = |contents: &Bytes| batches(contents).next()?.ok().map(|view| view.header().base_offset);
         let start = logs.iter().map(|contents| first(contents).unwrap_or(end)).max()?;
         let one = logs.first()?;

@@ -47,8 +47,8 @@ impl InjectedBug {
         }
     }
 
-    /// Applies the bug to a late request. `trigger` is the later transaction's Produce request that released the late
-    /// request. `machine` received `trigger` from `producer`.
+    /// Applies the bug to a late request. The request was held back until `producer` sent `trigger`, a Produce request
+    /// of a later transaction, to `machine`.
     pub(super) fn tamper_with_late_request(
         self,
         late: &mut DelayedRequest,
@@ -79,7 +79,8 @@ impl InjectedBug {
         }
     }
 
-    /// Returns a response to send instead of passing another node's request to the node, if the bug calls for one.
+    /// Returns a fake response to an inter-node request, if the bug requires one. The target node then never sees the
+    /// request.
     pub(super) fn fake_call_response(self, body: &RequestBody) -> Option<ResponseBody> {
         let (Self::MovedCoordinatorDropsMarkers, RequestBody::WriteTxnMarkers(request)) = (self, body) else {
             return None;

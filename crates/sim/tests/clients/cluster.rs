@@ -124,7 +124,8 @@ impl Cluster {
         result
     }
 
-    /// Runs for `ms` ms. A client is stepped only on input or at its deadline, which exposes missing deadlines.
+    /// Runs for `ms` ms. A client is stepped only on input or at its deadline, so a client that fails to set a deadline
+    /// stalls.
     pub(crate) fn run_for(&mut self, ms: u64) {
         let until = self.sim.now() + ms * 1000;
         while self.sim.now() < until {

@@ -97,7 +97,7 @@ fn read_committed_on_a_follower_skips_aborted_records_and_stops_at_the_last_stab
     it.join("client.rack=2 isolation.level=read_uncommitted group.id=other");
     it.producer.init_transactions(it.now()).unwrap();
     it.run_for(5_000);
-    // Each transaction has two records and a marker: 0 and 1 are committed, 3 and 4 aborted, and 6 and 7 committed.
+    // Each transaction has two records and a marker. Offsets 0, 1, 6 and 7 are committed, and 3 and 4 are aborted.
     for commits in [true, false, true] {
         it.producer.begin_transaction(it.now()).unwrap();
         it.write(2);
@@ -108,8 +108,8 @@ fn read_committed_on_a_follower_skips_aborted_records_and_stops_at_the_last_stab
         }
         it.run_for(2_000);
     }
-    // The transaction of 9 and 10 stays open. The second consumer shows that the follower has these records, and that
-    // they are below its high watermark.
+    // Write offsets 9 and 10 in a transaction that stays open. The second consumer shows that the follower has these
+    // records, and that they are below its high watermark.
     it.producer.begin_transaction(it.now()).unwrap();
     it.write(2);
     assert_eq!(served(&it, 0), [0, 1, 6, 7].map(|offset| (offset, follower)));

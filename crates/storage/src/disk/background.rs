@@ -16,8 +16,8 @@ const WORKERS: usize = 2;
 /// Maximum number of threads in [`run_all`]. Journaling file systems commit concurrent fsyncs together, so a hundred
 /// fsyncs take little longer than one.
 const MAX_PARALLEL: usize = 64;
-/// From this many jobs on, the threads of [`run_all`] have a low priority. At the normal priority, they could starve a
-/// controller on the same machine for long enough to cause an election.
+/// With at least this many jobs, [`run_all`] lowers the priority of its threads. At normal priority, they could starve
+/// a controller on the same machine for long enough to cause an election.
 const LOW_PRIORITY_JOBS: usize = 1000;
 
 /// Queues a job for the background workers, which start on first use. Runs the job inline if no thread can be spawned.

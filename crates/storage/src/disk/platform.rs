@@ -78,7 +78,7 @@ mod portable {
         Ok(())
     }
 
-    /// Only Linux has a nice value per thread.
+    /// Does nothing, because only Linux has a per-thread nice value.
     #[cfg(any(not(target_os = "linux"), ottla_portable))]
     pub(in crate::disk) const fn lower_thread_priority() {}
 

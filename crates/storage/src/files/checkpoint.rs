@@ -32,7 +32,7 @@ pub(crate) type Offsets = BTreeMap<(Arc<str>, PartitionId), Offset>;
 /// Reads an offset checkpoint. Returns an empty map if the file does not exist.
 pub(crate) fn read_offsets(disk: &dyn Disk, path: &Path) -> io::Result<Offsets> {
     let mut entries = Vec::new();
-    // Consecutive entries of a topic share its name.
+    // Reuse one allocation of the topic name for consecutive entries of the same topic.
     let mut name: Arc<str> = Arc::from("");
     for line in read_lines(disk, path)? {
         let mut fields = line.rsplitn(3, ' ');

@@ -23,9 +23,9 @@ pub(crate) const QUORUM_STATE: &str = "quorum-state";
 pub(crate) enum FileKind {
     /// The record batches.
     Log,
-    /// Offset to position.
+    /// The index that maps offsets to file positions.
     OffsetIndex,
-    /// Timestamp to offset.
+    /// The index that maps timestamps to offsets.
     TimeIndex,
     /// Aborted transactions.
     TransactionIndex,

@@ -62,7 +62,7 @@ impl<const N: usize> EntryFile<N> {
         {
             let mut state = entries.state.lock();
             state.written = usize::try_from(len).unwrap_or(0) / N;
-            // The previous process may not have synced the file.
+            // Treat the file as dirty, because the previous process may not have synced it.
             state.changes = 1;
         }
         Ok(Some(entries))
@@ -144,7 +144,7 @@ impl<const N: usize> EntryFile<N> {
 
     /// See [`LazyFile::pin`].
     pub(crate) fn pin(&self) -> io::Result<()> {
-        // Wait for a `snapshot` that is opening the file by its path.
+        // Take the lock to wait for any concurrent `snapshot` call that is opening the file by its path.
         let _state = self.state.lock();
         self.file.pin()
     }

@@ -22,7 +22,7 @@ const FIXED_BYTES: usize = 35;
 pub(super) struct Layout {
     pub(super) areas: u32,
     pub(super) area_bytes: u32,
-    /// The initial value of every entry's checksum.
+    /// The seed for every entry's checksum.
     pub(super) salt: u32,
 }
 

@@ -104,7 +104,7 @@ impl DiskFile for JournaledFile {
 
     fn seal(&self, len_bytes: u64) -> io::Result<()> {
         self.drain()?;
-        // Frees the reserved space that was not used.
+        // Truncating to the current length frees the unused preallocated space.
         if self.tail.take_reserved() > len_bytes { self.file.set_len(len_bytes) } else { Ok(()) }
     }
 
@@ -115,7 +115,7 @@ impl DiskFile for JournaledFile {
     fn set_len(&self, len_bytes: u64) -> io::Result<()> {
         self.invalidate_from(len_bytes)?;
         self.drain()?;
-        // This frees reserved space that was not used yet.
+        // Reset the reservation, because `set_len` frees the unused preallocated space.
         self.tail.take_reserved();
         let truncated = self.file.set_len(len_bytes);
         self.tail.unsynced.mark_dirty();

@@ -44,8 +44,8 @@ struct State {
     appended_bytes: u64,
     /// The length up to which space is preallocated in the segment file.
     reserved: u64,
-    /// Replaying the journal after a crash may write to the segment file at positions below this one. That remains true
-    /// after `evict`, because journal entries stay readable until they are overwritten.
+    /// The end of the range in the segment file that a journal replay could write to. `evict` does not reset it,
+    /// because evicted entries can be replayed until they are overwritten.
     journaled_end: u64,
 }
 
@@ -240,8 +240,8 @@ impl Tail {
         Some(Chunk { range, file: Arc::clone(&binding.file), journal: Arc::clone(&binding.journal), extents })
     }
 
-    /// Records that a flush is about to be acknowledged on the basis of the file's journal entries. Returns `false` if
-    /// there are none.
+    /// Records that a flush is about to be acknowledged after syncing only the journal. Returns `false` if the file has
+    /// no journal entries.
     pub(super) fn mark_acked_via_journal(&self) -> bool {
         let mut state = self.state.write();
         state.is_acked_via_journal |= state.binding.is_some();
@@ -250,8 +250,7 @@ impl Tail {
 
     /// Evicts the file from a range of the journal that is about to be reused.
     ///
-    /// Drains the data in that range. If a flush was acknowledged on the basis of the journal, also syncs the segment
-    /// file.
+    /// Drains the data in that range. Also syncs the segment file if an acknowledged flush relies on the journal.
     pub(super) fn evict(
         &self,
         part: Range<u64>,
@@ -286,7 +285,7 @@ impl Tail {
         std::mem::take(&mut self.state.write().reserved)
     }
 
-    /// Returns the segment file if a flush was acknowledged on the basis of its journal entries.
+    /// Returns the segment file if an acknowledged flush relies on its journal entries.
     pub(super) fn file_if_acked_via_journal(&self) -> Option<Arc<dyn DiskFile>> {
         let state = self.state.read();
         state.binding.as_ref().filter(|_| state.is_acked_via_journal).map(|binding| Arc::clone(&binding.file))

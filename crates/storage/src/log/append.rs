@@ -141,8 +141,8 @@ impl Log {
 
     /// Seals the active segment and creates a new one at `base`. The caller must hold `writer`.
     pub(super) fn roll(&self, active: &Segment, base: Offset) -> Result<Arc<Segment>, StorageError> {
-        // Sync first, or a power loss could lose the active segment's directory entry but keep the new segment's,
-        // leaving a hole in the log.
+        // Sync the directory first. Otherwise, after a power loss, the new segment could exist without the previous
+        // one, leaving a hole in the log.
         self.sync_dir_entries()?;
         active.seal()?;
         active.complete_indexes()?;
@@ -154,8 +154,8 @@ impl Log {
         }
         active.close_indexes();
         let snapshot = FileKind::ProducerSnapshot.path(&self.dir, base);
-        // Recovery deletes the segments below the log start offset. If it would delete every segment before the new
-        // one, this snapshot is the only record of their producers and must be durable.
+        // Recovery deletes the segments below the log start offset. If that includes all earlier segments, their
+        // producer state survives only in this snapshot, so the snapshot must be durable.
         let is_first = self.offsets().start >= base;
         let is_needed = is_checkpointed || is_first;
         Snapshot::from_state(self.derived()).write(self.disk(), &snapshot, is_needed).context("write", &snapshot)?;

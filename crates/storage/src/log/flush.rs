@@ -57,8 +57,8 @@ impl RecoveryCheckpoint {
 impl Log {
     /// Flushes the log to its end, unless everything below `up_to` is already durable. Returns the recovery point.
     ///
-    /// A failed flush is never reported as a full disk. That error allows a retry, and a flush cannot be retried
-    /// safely.
+    /// A failed flush is never reported as a disk-full error, because callers may retry after that error and a flush
+    /// cannot be retried safely.
     pub(crate) fn flush(&self, up_to: Offset) -> Result<Offset, StorageError> {
         let _flushing = self.flushing.read();
         let offsets = self.offsets();
@@ -127,7 +127,7 @@ impl Log {
         producers.write(self.disk(), &snapshot, true).context("write", &snapshot)?;
         let flushed = self.flush_with_indexes(&active, end);
         if flushed.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Full) {
-            // Free the space. The next attempt takes a new snapshot.
+            // Remove the new snapshot to free its space. The next attempt takes another one.
             let kept = self.recovery_checkpoint.lock().snapshot;
             self.drop_snapshot(Some(end), kept.unwrap_or(Offset::ZERO))?;
         }
@@ -227,7 +227,8 @@ impl Log {
 
     /// Flushes and checkpoints the log for a clean shutdown, so that the next startup reads almost nothing.
     ///
-    /// A checkpoint takes several fsyncs, so it is skipped for an unmodified log that has one already or is empty.
+    /// A checkpoint takes several fsyncs, so it is skipped if the log is unmodified and either empty or already
+    /// checkpointed.
     pub(crate) fn close(&self) -> Result<(), StorageError> {
         let _cleaning = self.stop_cleaning();
         let _flushing = self.flushing.read();
@@ -236,7 +237,7 @@ impl Log {
         if is_modified || (!self.was_closed_cleanly && self.offsets().end > Offset::ZERO) {
             self.advance_checkpoint(Timestamp::default())?;
         } else if !self.was_closed_cleanly {
-            // Recovery may have truncated the indexes.
+            // Sync the indexes anyway, because recovery may have truncated them.
             active.sync_indexes()?;
             self.sync_dir_entries()?;
         }

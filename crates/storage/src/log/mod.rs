@@ -184,8 +184,8 @@ impl Log {
         let LogOffsets { start, end, .. } = self.offsets();
         let start = start.max(to.min(end));
         if let Some(first) = self.segments_from(start).first() {
-            // Once the new log start offset is checkpointed, recovery after a crash deletes the segments before
-            // `first`.
+            // Make the producer snapshot durable first. Once the new log start offset is checkpointed, crash recovery
+            // deletes the segments before `first`.
             self.sync_producer_snapshot(first.base)?;
         }
         *self.pending_start.lock() = Some(start);

@@ -1,8 +1,7 @@
 //! Reads whole batches as ranges of a segment file.
 //!
-//! A read within the log (`start <= from < upper <= end`) never leaves the reader waiting for data that is missing. The
-//! result is empty if the first batch exceeds the size limit and `at_least_one` is false. Otherwise the read returns
-//! one of:
+//! A read within the log (`start <= from < upper <= end`) never stalls the reader on missing offsets. The result is
+//! empty if the first batch exceeds the size limit and `at_least_one` is false. Otherwise the read returns one of:
 //!
 //! - Batches that advance the reader. The first batch contains the offset, or follows it if compaction left a gap. If
 //!   the gap extends to `upper`, the read synthesizes an empty batch like those that compaction leaves. Such a gap
@@ -159,7 +158,7 @@ impl Log {
             return Ok(read.at_least_one.then_some(range));
         }
         cursor.seek_near(limit, upper)?;
-        // Stop at a corrupt batch. The read that starts there reports the error.
+        // Stop before a corrupt batch. A later read that starts at that batch reports the error.
         while let Some(next) = cursor.next_valid()? {
             let base = next.header.base_offset;
             if next.position > range.end {

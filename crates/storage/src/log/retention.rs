@@ -39,7 +39,7 @@ impl Log {
         if paused_round.exists() && self.config().cleanup_policy.compact {
             return Ok(Removed::default());
         }
-        // The engine does not resume the round of a log that is no longer compacted.
+        // Abandon any paused round: `cleanup.policy` no longer includes `compact`, so the engine will not resume it.
         paused_round.abandon();
         let _writer = self.writer.lock();
         let mut removal = Removal { save_start, removed: Removed::default() };

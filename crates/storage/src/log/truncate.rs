@@ -35,9 +35,8 @@ impl Log {
         self.exclusively(|| {
             let LogOffsets { start, end, .. } = self.offsets();
             if start < at && at <= end {
-                // `reset_to` checkpoints `at` as the log start offset before it deletes the segments. After a crash
-                // between the two, recovery discards the old segments only if they end below `at`, so truncate to
-                // `start` first.
+                // Truncate to `start` first. `reset_to` checkpoints `at` as the log start offset and then deletes the
+                // segments. After a crash between those steps, recovery discards only the segments that end below `at`.
                 self.truncate_to(start, save_end)?;
             }
             self.reset_to(at, save_end)
@@ -57,7 +56,7 @@ impl Log {
         self.truncations.fetch_add(1, Ordering::AcqRel);
         match &result {
             Ok(()) => writer.rejects_appends = false,
-            // Appends in flight were assigned offsets on the assumption that the truncation would succeed.
+            // Reject in-flight appends, because their offsets assume that the truncation succeeded.
             Err(error) => writer.rejects_appends |= error.kind == StorageErrorKind::Full,
         }
         result
@@ -170,8 +169,8 @@ impl Log {
         let config = self.config();
         let mut recovery = Recovery::new(&self.shared, &self.dir, &config, Checkpointed::default(), &bases);
         let states = recovery.states_at(producers, &segments, end)?;
-        // `states_at` deleted the producer snapshots above `end`. A crash must not bring them back once the log has
-        // grown past their offsets. The next flush syncs the directory.
+        // Make the next flush sync the directory. `states_at` deleted the producer snapshots above `end`, and a crash
+        // must not bring them back once the log has grown past their offsets.
         self.dir_entries.mark_dirty();
         self.derived.update_producers(|producers| producers.undo(end, states));
         self.recovery_checkpoint.lock().set_snapshot(recovery.snapshot);

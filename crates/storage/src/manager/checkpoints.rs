@@ -55,7 +55,8 @@ struct File {
 impl Checkpoints {
     /// Loads the files with `read`. `exists` returns whether there is a partition directory with a given name.
     pub(super) fn load(read: impl Fn(&str) -> Offsets, exists: impl Fn(&str) -> bool) -> Self {
-        // The files are written one after another, so after a crash they can list different logs.
+        // Check every file for stale entries. They are written one by one, so after a crash they can list different
+        // logs.
         let mut removed = BTreeSet::new();
         let [recovery_points, high_watermarks, starts] = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS].map(|name| {
             let mut offsets = read(name);
@@ -132,7 +133,8 @@ impl Checkpoints {
     ) -> Result<(), StorageError> {
         self.writes.persist(|| {
             let changed = mem::take(&mut *self.changed.lock());
-            // Look the logs up under the lock, so that a log that is being deleted cannot get its entries back.
+            // Look up the logs under the lock, so that this write cannot re-add the entries of a log that is being
+            // deleted.
             let contents = self.files.lock().begin_write(changed.iter().copied().filter_map(find));
             let written = contents.iter().try_for_each(|(name, content)| {
                 let path = dir.join(name);

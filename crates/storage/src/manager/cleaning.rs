@@ -31,8 +31,8 @@ impl LogManager {
             return Ok(CleanReport::default());
         }
         self.modify_log(log, |log_dir, log| {
-            // The engine does not resume a round after an error, and a paused round would keep retention from freeing
-            // a full disk.
+            // On error, abandon any paused round. The engine would not resume it, and it would keep retention from
+            // freeing space on a full disk.
             if log.maybe_advance_checkpoint(now).inspect_err(|_| log.abandon_paused_round())? {
                 log_dir.checkpoints.mark_changed(log.id);
             }

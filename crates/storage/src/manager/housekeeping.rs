@@ -50,7 +50,8 @@ impl LogManager {
                 match log.maybe_advance_checkpoint(now) {
                     Ok(false) => {}
                     Err(_) if log.is_deleted() => {}
-                    // The checkpoint may have advanced before an error.
+                    // Mark the log as changed even on error, because the checkpoint may have advanced before the
+                    // failure.
                     advanced => {
                         log_dir.checkpoints.mark_changed(log.id);
                         errors.extend(advanced.err().map(|error| self.handle_error(&log_dir, error)));

@@ -76,7 +76,7 @@ pub struct LogManager {
     /// The index in `log_dirs` of the metadata log directory.
     metadata: usize,
     logs: RwLock<BTreeMap<LogId, LogEntry>>,
-    /// Includes every log whose recovery checkpoint can advance, so that housekeeping need not visit the idle logs.
+    /// The logs whose recovery checkpoint may be able to advance. Housekeeping visits only these and skips idle logs.
     checkpoints_behind: Mutex<BTreeSet<LogId>>,
     pending_deletions: Mutex<Vec<PendingDeletion>>,
     /// See [`LogManager::take_new_strays`].
@@ -334,7 +334,8 @@ impl LogManager {
         let name = names::partition_dir(&open.topic, log.partition);
         let renamed = self.rename_uniquely(log_dir, &name, log.topic_id, new_name);
         if renamed.is_err() {
-            // Let a later open of this name, or `mark_stray`, find the leftover directory.
+            // Record the leftover directory, so that `mark_stray` or a later `open` of a log with the same name finds
+            // it.
             log_dir.scanned.lock().insert(log, name.clone());
             log_dir.unopened.lock().insert(name.clone());
         }

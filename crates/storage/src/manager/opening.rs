@@ -80,7 +80,8 @@ impl LogManager {
                 DirName::Partition(..) | DirName::Deleted | DirName::Stray | DirName::Other => {}
             }
         }
-        // After a reboot nothing is cached, and each topic id takes several dependent disk reads.
+        // Read the topic ids in parallel. After a reboot nothing is cached, and each id takes several sequential disk
+        // reads.
         self.disk.run_parallel(partitions.len(), &|at| {
             if let Some((name, _, _, id)) = partitions.get(at) {
                 let path = log_dir.path.join(name);
@@ -142,7 +143,7 @@ impl LogManager {
         let is_stale = state.lost_below.is_some() || log_dir.checkpoints.has_stale_entry(&name);
         if is_stale && let Err(error) = self.write_checkpoints(&log_dir) {
             let error = self.handle_error(&log_dir, error);
-            // On a full disk, housekeeping writes the checkpoints later.
+            // Ignore a disk-full error, because housekeeping retries the checkpoint write.
             if error.kind != StorageErrorKind::Full {
                 return Err(error);
             }

@@ -25,8 +25,8 @@ impl LogManager {
         std::mem::take(&mut *self.new_strays.lock())
     }
 
-    /// Renames a log's directory to `-stray` and keeps it. An open log is closed first. Any other log must have been
-    /// found by [`LogManager::scan`].
+    /// Adds the suffix `-stray` to a log's directory, keeping its data. If the log is open, it is closed first.
+    /// Otherwise it must have been found by [`LogManager::scan`].
     ///
     /// # Errors
     /// Fails if the log does not exist or the rename cannot be persisted.
@@ -71,7 +71,7 @@ impl LogManager {
         new_name: NewName,
     ) -> Result<PathBuf, StorageError> {
         let from = log_dir.path.join(name);
-        // POSIX allows either error for a target that is not empty.
+        // POSIX allows `rename` to return either error if the target is a non-empty directory.
         let is_taken =
             |error: &io::Error| matches!(error.kind(), io::ErrorKind::DirectoryNotEmpty | io::ErrorKind::AlreadyExists);
         loop {

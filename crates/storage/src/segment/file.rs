@@ -28,7 +28,7 @@ pub(crate) struct LazyFile {
     /// Set for files whose appends may go through the journal.
     tail: Option<Arc<Tail>>,
     slot: Arc<Slot>,
-    /// Set before the file is replaced, because it cannot be reopened by path afterwards.
+    /// Keeps the file open. Set before the file is replaced, because it cannot be reopened by path afterwards.
     pinned: OnceLock<Arc<dyn DiskFile>>,
 }
 

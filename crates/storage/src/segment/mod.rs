@@ -30,7 +30,7 @@ const ASSIGNED_BYTES: usize = 16;
 /// Maximum offset relative to the segment's base offset. The indexes store relative offsets in 31 bits.
 pub(crate) const MAX_RELATIVE_OFFSET: i64 = i32::MAX as i64;
 
-/// A log segment. Only the holder of the log's writer lock appends. Readers take the size first and never read beyond
+/// A log segment. Appending requires the log's writer lock. Readers first load the segment's size and never read beyond
 /// it.
 #[derive(Debug)]
 pub(crate) struct Segment {
@@ -181,7 +181,7 @@ impl Segment {
             let mut state = self.state.lock();
             (state.next_offset, state.end_known) = (next_offset, true);
         }
-        // Appends need the largest timestamp so far.
+        // Load the largest timestamp now, because appends need it.
         self.newest().map(drop)
     }
 

@@ -16,7 +16,7 @@ fn colliding_topic_does_not_overwrite_an_existing_log() {
     let records = read_all(&node, at(0));
     node.stop(1).unwrap();
     drop(node);
-    // Symbolic links imitate such a file system, unless the test already runs on one.
+    // Use symbolic links to imitate a case-insensitive file system, unless the test already runs on one.
     let add_alias = |name: &str| {
         let alias = harness.root.join("d0").join(name.to_uppercase());
         if !alias.exists() {

@@ -648,7 +648,7 @@ fn first_batch_of_each_leader_epoch_keeps_its_header() {
     assert_eq!(kept, [(2, 2, 0), (5, 3, 0), (6, 5, 0)]);
 }
 
-/// A job that handles one batch.
+/// A cleaning job whose I/O budget allows only one batch.
 const ONE_BATCH: LogClean =
     LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20, max_io_bytes: 0 };
 

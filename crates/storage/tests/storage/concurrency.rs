@@ -243,7 +243,8 @@ fn concurrent_operations_are_unaffected_by_truncation() {
             let mut next = None;
             for header in headers(&bytes(&slice.records)) {
                 assert!(next.is_none_or(|next| header.base_offset == next) || is_compacted);
-                // The read must not find a gap. It would fill a gap with an empty batch, which has no timestamp.
+                // The read must not see an offset gap. A gap would show up as a synthesized empty batch without a
+                // timestamp.
                 assert!(header.max_timestamp.get() >= 0, "a gap at {}", header.base_offset);
                 next = Some(header.next_offset());
             }

@@ -1,4 +1,4 @@
-//! Tests that unchanged logs are not written, and that a log is not read once the response is full.
+//! Tests that unchanged logs cause no writes, and that a log is not read once the fetch response is full.
 
 use std::path::Path;
 

@@ -250,7 +250,7 @@ fn retention_deletes_the_oldest_segments(harness: &Harness) {
     let end = fill(&node, 0, 50);
     node.update_high_watermark(LOG, at(end));
     assert_eq!(node.apply_retention(LOG, Timestamp::new(i64::MAX)).unwrap(), []);
-    // By size: at least `retention.bytes` is retained.
+    // Retention by size keeps at least `retention.bytes`.
     let by_size = LogConfig { retention_ms: None, retention_bytes: Some(3000), ..config() };
     node.configure(LOG, Arc::new(by_size));
     let removed = node.apply_retention(LOG, Timestamp::new(0)).unwrap();
@@ -260,11 +260,11 @@ fn retention_deletes_the_oldest_segments(harness: &Harness) {
     let start = removed[0].log_start_offset;
     assert_eq!(all(&node, start.get()).first(), Some(&start.get()));
     assert_eq!(read(&node, 0, end, 1000), (vec![], 0), "a read that was issued before the deletion skips nothing");
-    // By record timestamp.
+    // Retention by record timestamp.
     node.configure(LOG, Arc::new(LogConfig { retention_ms: Some(100), ..config() }));
     let removed = node.apply_retention(LOG, Timestamp::new(980)).unwrap();
     assert_eq!(removed.iter().map(|pass| pass.reason).collect::<Vec<_>>(), [RemovalReason::Time]);
-    // By log start offset.
+    // Retention by log start offset.
     assert_eq!(node.advance_log_start(LOG, at(99)).unwrap(), at(99));
     let removed = node.apply_retention(LOG, Timestamp::new(0)).unwrap();
     assert!(removed.iter().all(|pass| pass.reason == RemovalReason::LogStart));

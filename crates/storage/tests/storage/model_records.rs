@@ -406,8 +406,8 @@ impl Model {
             prop_assert_eq!(last(found), last(expected));
         }
         if is_restored || self.live_batches().next().is_none() {
-            // Skip the epoch comparison. The crash may have rolled back the log start offset without restoring the
-            // epochs that were removed with it.
+            // Skip the epoch comparison. The crash may have undone an advance of the log start offset without restoring
+            // the epochs that the advance removed.
             return Ok(());
         }
         let assigned = self.batches.iter().map(|stored| (stored.pending.leader_epoch, stored.base()));

@@ -57,8 +57,8 @@ fn recent_writes_are_served_from_the_page_cache() {
     // Without flushes, all data is in the segment files. With flushes, they hold at least the data that no longer fits
     // in the journal.
     for (flush_messages, min_file_bytes) in [(None, VALUE_BYTES * 160), (Some(1), VALUE_BYTES)] {
-        // The kernel may evict any clean page at any time, so a miss alone proves nothing. Storage that bypasses the
-        // cache, or drops what it has written, misses most of the log in every attempt.
+        // Try several times, because the kernel may evict any clean page at any time. If the storage layer bypassed the
+        // cache or dropped written pages, most of the log would be uncached in every attempt.
         let is_cached = (0..ATTEMPTS).any(|_| {
             let Reads { file_bytes, cached_bytes } = write_and_read(flush_messages);
             assert!(file_bytes > min_file_bytes, "only {file_bytes} bytes are in the segment files");

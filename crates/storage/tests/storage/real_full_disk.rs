@@ -29,7 +29,7 @@ fn full_file_system_rejects_only_writes() {
     let mount = "mount -t tmpfs -o size=256k none \"$1\"";
     let tried = in_namespace(mount, &harness.root).output();
     if !tried.as_ref().is_ok_and(|tried| tried.status.success()) {
-        // Full disks are still covered by the tests on the in-memory disk.
+        // Skipping is acceptable, because the tests on the in-memory disk also cover full disks.
         eprintln!("SKIPPED: this system does not allow mounting a tmpfs in a user namespace ({tried:?})");
         return;
     }

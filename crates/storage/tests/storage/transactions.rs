@@ -26,7 +26,7 @@ const WITHOUT_SEQUENCE: i64 = 2;
 const FILLER: &str = "filler=";
 const LARGE_BUFFER_BYTES: u64 = 1 << 20;
 
-/// Records by offset. A record is written `key=value`, or `key` if it is a tombstone.
+/// Records by offset. Each is formatted as `key=value`, or as `key` if it is a tombstone.
 type Records = BTreeMap<i64, String>;
 
 /// A compacted log on an in-memory disk. Each batch uses its base offset as both its timestamp and its base sequence.

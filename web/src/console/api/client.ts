@@ -12,7 +12,7 @@ export class ApiError extends Error {
     super(message);
   }
 
-  /** Converts a thrown value. */
+  /** Converts any thrown value to an `ApiError`. */
   static from(thrown: unknown): ApiError {
     return thrown instanceof ApiError ? thrown : new ApiError(0, sentence(messageOf(thrown)));
   }
@@ -28,7 +28,7 @@ export class ApiError extends Error {
   }
 }
 
-/** A list. `warnings` name what it lacks, such as the data of a broker that is down. */
+/** A list response. `warnings` describes any missing data, such as that of a broker that is down. */
 export interface List<Item> {
   items: Item[];
   warnings: string[];
@@ -49,9 +49,9 @@ export async function request<T>(...args: Parameters<typeof send>): Promise<T> {
 /** Like `request`, but leaves the body of a successful response unread, for streaming. */
 export async function send(method: "GET" | "POST", path: string, body?: unknown, signal?: AbortSignal) {
   const target = new URL(`api/v1/console/${path}`, document.baseURI);
-  // `fetch` rejects credentials in a URL. The browser already has them if the page was opened with them.
+  // Strip credentials from the URL, because `fetch` rejects them. The browser cached them when it opened the page.
   target.username = target.password = "";
-  // Another origin cannot set a custom header, so this one protects against cross-site request forgery.
+  // `X-Ottla-Console` protects against cross-site request forgery, because other origins cannot set custom headers.
   const headers = { "Content-Type": "application/json", "X-Ottla-Console": "1" };
   const response = await fetch(target, {
     method,

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { ApiError, request } from "./client";
 
 const POLL_MS = 2000;
-/** A request that takes this much longer than the previous one marks the data as stale, but may still succeed. */
+/** The data is marked as stale once a pending request has taken this much longer than the previous request. */
 const OVERDUE_MS = 3000;
 const MAX_BACKOFF_MS = 5000;
 const TIMEOUT_MS = 45_000;
@@ -22,8 +22,8 @@ const revision = signal(0);
 export const refresh = () => void revision.value++;
 
 /**
- * Polls an API path while the page is visible. Requests never overlap, and a slow endpoint is polled less often.
- * A null `path` requests nothing. An `interval_ms` of null requests it only once, and again on `refresh`.
+ * Polls an API path while the page is visible. Requests never overlap, and a slow endpoint is polled less often. If
+ * `path` is null, no request is sent. If `interval_ms` is null, the path is loaded once and on each `refresh`.
  */
 export function useApi<T>(path: string | null, interval_ms: number | null = POLL_MS): Resource<T> {
   const [state, setState] = useState<Resource<T> & { path?: string }>({});
@@ -39,7 +39,7 @@ export function useApi<T>(path: string | null, interval_ms: number | null = POLL
         const start_ms = performance.now();
         const error = await load(path, signal, duration_ms + OVERDUE_MS, update);
         duration_ms = performance.now() - start_ms;
-        // Repeating a denied request would fill the audit log, or prompt for a login again and again.
+        // Stop polling after a denial. Retries would fill the audit log or repeatedly prompt for a login.
         if (interval_ms === null || error?.status === 401 || error?.status === 403) return;
         await waitToPoll(Math.max(interval_ms, Math.min(duration_ms, MAX_BACKOFF_MS)), signal);
       }

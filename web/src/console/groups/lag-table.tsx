@@ -53,7 +53,7 @@ export const GROUP_COLUMNS: Column<GroupRow>[] = [
   },
 ];
 
-/** The groups of the cluster or of one topic. With a `limit`, it has only the most lagging ones. */
+/** The groups of the cluster or of one topic. With a `limit`, shows only the groups with the highest lag. */
 export function LagTable({ topic, limit }: { topic?: string; limit?: number }) {
   const groups = useApi<List<GroupRow>>(withQuery("groups", { topic }));
   return (

@@ -45,7 +45,7 @@ const COLUMNS: Column<GroupPartition>[] = [
 /** How far a group is behind, why, and since when. */
 export function Lag({ group }: { group: Group }) {
   const samples = withPresent(group);
-  // If a group's coordinator is unavailable, nothing is known about the group, and the page's warning says so.
+  // Show no findings if the group's coordinator is unavailable. The page already shows a warning about that.
   const findings = group.state === "Unknown" ? [] : group.findings;
   const times_ms = samples.map(({ time_ms }) => time_ms);
   return (

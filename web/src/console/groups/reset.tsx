@@ -18,7 +18,7 @@ const KINDS = [
 ] as const;
 type Kind = (typeof KINDS)[number][0];
 
-/** The label and the initial text of the field that a kind of target needs. */
+/** The label and initial text of the input field for each kind of reset target. */
 const INPUTS: Partial<Record<Kind, [string, string]>> = {
   ago: ["Minutes", "10"],
   time: ["Local time", ""],
@@ -71,7 +71,7 @@ function ResetDialog({ group, onApplied }: { group: Group; onApplied(plan: Reset
   const [partition, setPartition] = useState("");
   const [label, initial = ""] = INPUTS[kind] ?? [];
   const text = typed[kind] ?? initial;
-  // "Ago" counts from the server's time when the dialog opened, so the applied reset is the previewed one.
+  // Resolve relative times against the server time at which the dialog opened, so that the reset matches its preview.
   const to = target(kind, text, group.time_ms);
   const body: ResetOffsets | null = to && {
     group: group.id,
@@ -120,7 +120,7 @@ function target(kind: Kind, text: string, now_ms: number): ResetOffsets["to"] | 
   return { time_ms: kind === "ago" ? now_ms - Math.round(Number(text) * 60_000) : Date.parse(text) };
 }
 
-/** Keeps the offsets from before a reset across navigation and reloads. */
+/** Stores the pre-reset offsets, so that undo still works after navigation or a reload. */
 function useUndo(group: string): [CommittedOffset[], (offsets: CommittedOffset[]) => void] {
   const key = `undo-reset ${document.baseURI} ${group}`;
   const [offsets, setOffsets] = useState(() => {

@@ -16,7 +16,7 @@ const CONSEQUENCES: Record<string, string> = {
   replication: "Another failure could interrupt clients.",
 };
 
-/** The overall result. It claims health only if every check could run. */
+/** The overall result. The cluster is shown as healthy only if every check was able to run. */
 export function HealthStatus({ overview: { status, warnings } }: { overview: Overview }) {
   if (status === "degraded" || status === "failing") return <Status tone="bad">{capitalize(status)}</Status>;
   return warnings.length > 0 ? <Status tone="idle">Partly checked</Status> : <Status tone="ok">Healthy</Status>;

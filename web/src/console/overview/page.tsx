@@ -113,7 +113,7 @@ function Traffic() {
 }
 
 function ThroughputCharts(throughput: Throughput) {
-  // The first reading has no earlier one to derive a rate from.
+  // Skip the first sample if it has no rate. Computing a rate requires an earlier sample.
   const samples = throughput.samples.filter((sample, index) => index > 0 || sample.records_per_second !== null);
   const times_ms = samples.map(({ time_ms }) => time_ms);
   return (

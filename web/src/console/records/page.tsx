@@ -78,7 +78,7 @@ function Browser({ topic }: { topic: string }) {
   );
 }
 
-/** Fits the longest offset, which can have up to 19 digits, and leaves the rest to the value. */
+/** Returns a column width that just fits the longest offset (up to 19 digits), leaving more space for the value. */
 const offsetWidth = (records: RecordView[]) => 30 + 10 * Math.max(4, ...records.map(({ offset }) => offset.length));
 
 const columns = (topic: string, records: RecordView[]): Column<RecordView>[] => [

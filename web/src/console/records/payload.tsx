@@ -14,7 +14,7 @@ import { Problem } from "../ui/status";
 const HIDDEN = /(?![\t\n])[\p{Cc}\p{Bidi_Control}\u200b\ufeff]/gu;
 const BYTES_PER_LINE = 16;
 
-/** A key or value within a line. `absent` is the word for null. */
+/** Shows a key or value inline. `absent` is the text to show for null. */
 export function InlinePayload({ payload, absent = "null" }: { payload: Payload | null; absent?: string }) {
   if (!payload?.text) return <span class="tag">{payload ? "empty" : absent}</span>;
   const { text, is_binary, is_truncated, decode_error } = payload;
@@ -35,7 +35,7 @@ export function InlinePayload({ payload, absent = "null" }: { payload: Payload |
   );
 }
 
-/** A key or value in full. `children` are further actions. */
+/** Shows a key or value in full. `children` are additional action buttons. */
 export function PayloadSection(props: {
   title: string;
   payload: Payload | null;

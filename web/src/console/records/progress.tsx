@@ -14,7 +14,7 @@ const ENDS: Record<ScanEnd, string> = {
   time_limit: "Paused at the time limit.",
 };
 
-/** States how far a scan has got and what it could not read, with a button to stop or continue it. */
+/** Shows a scan's progress and read failures, with a button to stop or continue the scan. */
 export function ScanProgress({ scan, isTail = false }: { scan: Scan; isTail?: boolean }) {
   const { isRunning, progress, error, matches, records } = scan;
   if (error && !progress) return <ErrorMessage>{error.message}</ErrorMessage>;

@@ -9,7 +9,7 @@ import { Section } from "../ui/page";
 import { recordLink } from "./link";
 import { InlinePayload, PayloadSection } from "./payload";
 
-/** Formats a record's timestamp. A producer can set any 64-bit number, which is then shown as it is. */
+/** Formats a record's timestamp. A producer can set any 64-bit value, so an out-of-range one is shown as a number. */
 export const timestampOf = ({ timestamp_ms }: RecordView) =>
   timestamp_ms !== null && Number.isSafeInteger(Number(timestamp_ms))
     ? dateTime(Number(timestamp_ms), "ms")

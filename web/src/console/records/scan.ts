@@ -70,7 +70,7 @@ async function* accumulate(updates: AsyncIterable<ScanUpdate>, earlier: ScanStat
   let { records, parts, matches } = earlier;
   let [round, insertAt] = [0, records.length];
   for await (const update of updates) {
-    // Each round of a live tail goes above the previous one.
+    // In a live tail, insert each round's records above those of the previous round.
     if (update.round !== round) [round, insertAt] = [update.round, 0];
     records = records.toSpliced(insertAt, 0, ...update.records);
     records = round > 0 ? records.slice(0, MAX_RECORDS) : records.slice(-MAX_RECORDS);
@@ -83,7 +83,7 @@ async function* accumulate(updates: AsyncIterable<ScanUpdate>, earlier: ScanStat
 }
 
 function continued(earlier: ScanUpdate, update: ScanUpdate): ScanUpdate {
-  // A partition that never reported its offsets has no range to continue, and so stays unread.
+  // Keep the failures of partitions that never reported their offsets. A continued scan does not retry them.
   const unread = earlier.failures.filter(
     (failure) => !earlier.remaining.some((it) => it.partition === failure.partition),
   );

@@ -9,7 +9,7 @@ import { ErrorMessage, Problem, Status } from "../ui/status";
 
 /** Checks an edited copy of the latest version against the subject, without registering it. */
 export function CompatibilityCheck({ name, versions }: Subject) {
-  // Fixed when the tab opens, so that a new version does not replace the user's draft.
+  // Pin the version when the tab opens, so that a newly registered version does not replace the user's draft.
   const [version] = useState(String(versions.at(-1)));
   const latest = useApi<SchemaVersion>(url`schema?subject=${name}&version=${version}`, null);
   return <Loaded resource={latest}>{(schema) => <Editor {...schema} />}</Loaded>;
@@ -65,7 +65,7 @@ function Outcome({ outcome }: { outcome: Compatibility | ApiError }) {
           )}
         </div>
       ))}
-      {/* Other registries return only messages. */}
+      {/* Third-party registries return only plain messages, so show those instead. */}
       {incompatibilities.length === 0 && <pre class="code-block">{messages.join("\n")}</pre>}
     </>
   );

@@ -4,7 +4,7 @@ import { Command } from "../ui/command";
 import { Empty } from "../ui/page";
 import { CreateTopic } from "./dialogs";
 
-/** The first steps in a cluster without topics. */
+/** Shows how to get started when the cluster has no topics. */
 export function NoTopics() {
   const { bootstrap, principal } = useSession();
   return (

@@ -79,7 +79,10 @@ function TopicTable({ topics }: { topics: TopicRow[] }) {
   );
 }
 
-/** The API lists only active topics. The others have a rate of zero, provided that the measurement is complete. */
+/**
+ * Returns a lookup for each topic's rate. The API lists only active topics, so an unlisted topic has a rate of zero,
+ * unless the measurement is incomplete.
+ */
 function useRates(): (topic: string) => number | null {
   const { data, error } = useApi<Throughput>("throughput", POLL_MS);
   if (!data || error) return () => null;

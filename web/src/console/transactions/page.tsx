@@ -46,7 +46,7 @@ const OPEN_COLUMNS: Column<OpenTransaction>[] = [
   numberColumn("Idle for", 110, (row) => row.idle_ms, timeSpan),
 ];
 
-/** The transactional ids, and the partitions whose last stable offset a transaction holds back. */
+/** Lists the transactional ids, and the partitions where an open transaction is blocking the last stable offset. */
 export default function TransactionsPage() {
   return (
     <Page title="Transactions">

@@ -41,7 +41,9 @@ interface ChangeDialogProps<Result> {
   children?: ComponentChildren;
 }
 
-/** A form with the effect of its change, the equivalent command and, if the server asks for it, a confirmation. */
+/**
+ * A form that previews a change and shows the equivalent command. It asks for confirmation if the server requires it.
+ */
 export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
   const { title, action, path, body, preview, isWide, children } = props;
   const dryRun = useDryRun<Result>(path, body);

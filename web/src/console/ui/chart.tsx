@@ -30,7 +30,7 @@ export function Chart(props: ChartProps) {
   const hasLine = times_ms.length > 1;
   useEffect(() => {
     if (!hasLine) return;
-    // The chart library is larger than the rest of the page, so the page does not wait for it.
+    // Load the chart library lazily, because it is larger than the rest of the page.
     const created = import("./plot").then(
       ({ createPlot }) => box.current && createPlot(box.current, { ...props, format }, setHovered),
       () => (setFailed(true), null),

@@ -36,7 +36,7 @@ export function TextField({ label, hint, onChange, rows, type = "text", ...rest 
   };
   return (
     <Labeled id={id} label={label} hint={hint}>
-      {/* Preact types each kind of input separately, and accepts no union of them. */}
+      {/* The cast is needed because Preact does not accept a union of input types. */}
       {rows ? <textarea rows={rows} {...attributes} /> : <input type={type as "text"} {...attributes} />}
     </Labeled>
   );

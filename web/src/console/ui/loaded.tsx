@@ -40,7 +40,7 @@ export function Loaded<T extends object>(props: { resource: Resource<T>; childre
   );
 }
 
-/** Names what a partial response lacks. */
+/** Lists the data that is missing from a partial response. */
 export function Missing({ reasons }: { reasons: string[] }) {
   const [first, ...rest] = reasons.map(sentence);
   if (!first) return null;

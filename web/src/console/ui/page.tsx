@@ -86,7 +86,7 @@ export function Stats({ items }: { items: Stat[] }) {
   );
 }
 
-/** Takes the place of missing content. `children` explain it and offer a next step. */
+/** A placeholder for missing content. `children` explain why it is missing and offer a next step. */
 export function Empty({ title, children }: { title: string; children?: ComponentChildren }) {
   return (
     <div class="empty-state">

@@ -1,4 +1,4 @@
-// Adapts TanStack Table, which holds a table's rows and sorts them, to Preact.
+// A Preact adapter for TanStack Table, which holds and sorts a table's rows.
 
 import {
   createTable,
@@ -10,7 +10,7 @@ import {
 import { useMemo } from "preact/hooks";
 import type { Column } from "./table";
 
-// The library's alphanumeric order splits both names in every comparison, and cannot compare big integers.
+// Replaces TanStack's alphanumeric sort, which splits both names on every comparison and cannot compare big integers.
 const COLLATOR = new Intl.Collator("en", { numeric: true });
 
 /** Returns the model of a table. `sort` is a column's name, with a leading `-` for descending order. */
@@ -20,7 +20,7 @@ export function useTableModel<Row>(
   sort: string,
   setSort: (sort: string) => void,
 ) {
-  // Rows cache their values, so other columns need a new table.
+  // Re-create the table when the columns change, because rows cache their cell values.
   const table = useMemo(
     () =>
       createTable<Row>({

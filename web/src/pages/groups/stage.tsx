@@ -47,7 +47,8 @@ function affectedPartition({ state, pastEvents }: View): Id | undefined {
   const move = ofKind(pastEvents, "rebalance.finished")
     .flatMap(({ seq, d }) => (seq > fault.seq && d.group === group.id ? d.moved : []))
     .find(({ from }) => from === member.id);
-  // During the rebalance, no partition records its former consumer. The stalled partition has the largest lag.
+  // During a rebalance, the state does not record previous owners. Assume that the unowned partition with the largest
+  // lag belonged to the stalled consumer.
   const [stalled] = group.offsets.filter(({ owner }) => owner === null).sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0));
   const partition = move?.partition ?? member.assigned[0] ?? stalled?.id;
   return partition === undefined ? undefined : `part:${group.topic}/${partition}`;

@@ -29,7 +29,7 @@ export const SPEC: Spec = {
       config: { "linger.ms": "5" },
     },
   ],
-  // Processing takes long enough that the producer receives its ack first, which is the order of `STEPS`.
+  // `process_us` is long enough for the producer's ack to arrive before processing ends, matching the order of `STEPS`.
   groups: [{ id: "billing", topic: "orders", members: 3, commit: "sync", process_us: 10_000, schema: "base" }],
   script: [
     { at_us: SECOND / 10, cmd: { type: "send", prod: "Orders", count: EARLIER_RECORDS } },

@@ -3,7 +3,7 @@ import { number } from "../../text/format";
 
 export interface Copy {
   spec: Spec;
-  /** One sentence for each change made to fit the simulation. Configs that are not copied are not listed. */
+  /** One sentence for each change needed to fit the simulation's limits. Omitted configs are not reported. */
   differences: string[];
 }
 

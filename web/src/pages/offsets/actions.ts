@@ -16,7 +16,7 @@ const ACTION_GAP_US = SECOND / 4;
 const FETCH_MAX_WAIT_US = SECOND / 2;
 const CRASH: Command = { type: "fault", fault: "crash", target: CONSUMER };
 const RESTART: Command = { type: "heal", target: CONSUMER };
-/** Events after which an action's effect will not occur. */
+/** Events that indicate that an action has failed. */
 const FAILURES: Filter = { kinds: ["command.rejected", "commit.failed", "txn.failed"] };
 const POSITIONED: Filter = { kinds: ["consumer.positioned"] };
 
@@ -32,7 +32,7 @@ async function performAction(player: Player, effect: Filter, ...commands: Comman
   }
   const isDone = view.events.some((event) => mayMatch(event, effect) || mayMatch(event, FAILURES));
   const result = isDone ? null : await player.advance(TIMEOUT_US, [effect, FAILURES]);
-  // After a failed transaction, the consumer needs time to recover.
+  // Keep playing after a failed transaction, so that the consumer has time to recover.
   if (player.view.value?.event.kind === "txn.failed") player.play(HOLD_MS);
   return result;
 }
@@ -112,7 +112,7 @@ export function consumerActions(player: Player, state: State): Action[] {
       label: "Poll",
       disabled: disabledIf(position === partition.hw, "There are no new records. Send one first."),
       run() {
-        // After a rewind, the poll would time out while the consumer still waits for its previous fetch.
+        // After a rewind, let the consumer's pending fetch complete first. Otherwise, the poll would time out.
         if ((position ?? 0) < offsets.delivered_to) void player.advance(FETCH_MAX_WAIT_US);
         return performAction(player, { kinds: ["consumer.polled"] }, { type: "poll", target, count: 1 });
       },

@@ -87,7 +87,7 @@ interface ReaderProps extends ClientProps {
   reader: Reader;
 }
 
-/** A group, with the records that it has received and its offsets, each directly below its place in the log. */
+/** Draws a group. Its received records and its offsets are aligned with the matching cells of the log above. */
 export function ReaderPlate(props: ReaderProps) {
   const { state, t_us, highlight, past = [], layout, block, reader } = props;
   const { group, box } = reader;
@@ -146,7 +146,7 @@ export function ReaderPlate(props: ReaderProps) {
 function countsOf(group: Group): [string, string] {
   const total = `${number(group.processed)} read`;
   const [twice, failed] = [group.applied_twice + group.absorbed, group.discarded + group.dead_lettered];
-  // Reprocessing does no harm if the first results were aborted.
+  // In a transactional group, do not flag reprocessing as a problem: the first results were aborted.
   if (twice > 0 && group.is_transactional) return [`${total}, ${number(twice)} again`, ""];
   const flaws = twice > 0 ? `${number(twice)} twice` : failed > 0 ? `${number(failed)} failed` : "";
   return [flaws ? `${total}, ` : total, flaws];
@@ -210,7 +210,7 @@ function Offsets({ block: { axis, box: logBox, log }, reader: { group, box, trac
   );
 }
 
-/** The system in which a group's processing has its effect. Each square is one request that it has received. */
+/** Draws the external system that a group writes to, with one square per request received. */
 function ExternalSystem({ layout, block, reader, isHighlighted }: ReaderProps & { isHighlighted: boolean }) {
   const { group, box } = reader;
   const { processed, applied_twice, absorbed } = group;

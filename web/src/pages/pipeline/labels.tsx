@@ -31,8 +31,8 @@ export function AxisLabels({ labels, y, from, to }: { labels: AxisLabel[]; y: nu
 }
 
 /**
- * Puts each label beside its own point, shortening it if necessary. Failing that, puts both labels on one side of both
- * points.
+ * Puts each label beside its own point, shortening the label if necessary. If that fails, puts the labels together to
+ * the left or right of the two points.
  */
 function place(labels: AxisLabel[], from: number, to: number): Placed[] | undefined {
   const points = labels.map(({ x }) => x);
@@ -69,7 +69,7 @@ function place(labels: AxisLabel[], from: number, to: number): Placed[] | undefi
     .find((placed) => placed.every(fits));
 }
 
-/** Joins the labels, and truncates them to the wider side of the points. */
+/** Joins the labels, and truncates the result to fit on whichever side of the points has more space. */
 function squeeze(labels: AxisLabel[], from: number, to: number): Placed[] {
   const [a, b] = [labels[0]?.x ?? from, labels.at(-1)?.x ?? from];
   const [x, right] = a - from > to - b ? [from, a - SPACE] : [Math.max(from, b + SPACE), to];

@@ -93,7 +93,8 @@ export function Log({ state, block, isStacked, highlight }: LogProps) {
       {axis.offsets
         .filter((offset) => !tail.some((cell) => cell.offset === offset))
         .map((offset) => (
-          // The state has only the latest cells. In a transactional log, an older one may be a marker.
+          // The state has only the latest cells. In a transactional log, an older cell could be a record or a marker,
+          // so draw it in a neutral style.
           <rect class={hasLso ? "plate" : "lead"} {...cellBox(offset)} />
         ))}
       {axis.folds.map(({ from }) => (

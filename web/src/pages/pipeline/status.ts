@@ -1,4 +1,4 @@
-// What the state says about the records and clients of a pipeline.
+// Status helpers for the records and clients of a pipeline.
 
 import type { TopicPartition } from "../../cluster/entities";
 import type { Cell, Event, Group, Member, OrderSchema, Partition, State } from "../../contract";

@@ -1,4 +1,4 @@
-// Places the six stages. In the wide layout, the first two are above the rest, which have one row per partition.
+// Places the six stages. In the wide layout, stages 1 and 2 are on top. Stages 3 to 6 have one row per partition.
 
 import { partitionsOf } from "../../cluster/entities";
 import type { Producer } from "../../contract";

@@ -160,7 +160,7 @@ function narrateSerializer({ serialized, lookup, version }: RecordProgress): Nar
 const CACHED = "The serializer had cached the schema id, so it sent no registry request.";
 
 function narrateRejection({ d, seq }: EventOf<"producer.failed">, { state, pastEvents }: View): NarrationText {
-  // A later command may have changed the compatibility level.
+  // Name the compatibility level only if no later command could have changed it.
   const isCurrent = (lastOf(pastEvents, "command.given")?.seq ?? 0) < seq;
   const level = isCurrent ? `${state.registry?.compatibility} ` : "";
   const outcome = "send() fails, and the record never reaches a broker.";

@@ -38,7 +38,10 @@ export const utf8 = (text: string) => [...new TextEncoder().encode(text)];
 
 export const schemaIdBytes = (id: number) => [24, 16, 8, 0].map((shift) => (id >>> shift) & 0xff);
 
-/** Encodes an `Order` as Avro, for display. Events give only the length. Returns `null` if `json` is not an `Order`. */
+/**
+ * Encodes an `Order` as Avro for display, because events carry only the encoded length. Returns `null` if `json` is not
+ * an `Order`.
+ */
 export function avroBytes(json: string, schema?: OrderSchema): number[] | null {
   try {
     const { id, amount, coupon, currency } = JSON.parse(json) as Record<string, unknown>;

@@ -22,7 +22,7 @@ const RECORD_EVENTS = ["log.appended", "log.copied", "hw.advanced", "consumer.po
 const DISPLAY_US = { record: SECOND / 2, fault: 2 * SECOND, incident: 5 * SECOND, phantoms: 10 * SECOND };
 /** The simulation reports data loss at most this long after the election that caused it. */
 const LOSS_KNOWN_US = SECOND / 2;
-/** This scene has a consumer group only to show which records are readable, so its events are not narrated. */
+/** Group events are not narrated. This scene's consumer group exists only to show which records are readable. */
 const isGroupEvent = ({ on }: Event) => /^(group|cons):/.test(on);
 
 export const PLAYBACK: PlaybackConfig = {

@@ -20,7 +20,7 @@ const specFor = (rf: number): Spec => ({
   name: "Replication",
   stage: "replication",
   seed: 1,
-  // Kafka's defaults (30 s for replica lag, 2 min for delivery) are too long to watch.
+  // Shorten the timeouts. Kafka's defaults (30 s for replica lag, 2 min for delivery) take too long to watch.
   cluster: { brokers: rf, config: { "replica.lag.time.max.ms": "10000" } },
   topics: [{ id: "orders", partitions: 1, rf, config: { "min.insync.replicas": "2" } }],
   producers: [

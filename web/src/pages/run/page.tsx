@@ -51,7 +51,7 @@ function Progress({ player, view: { state, comparison, t_us } }: { player: Playe
   const variant = variantOf(player.setup);
   const narrated = steps.filter(({ text }) => text);
   const reached = narrated.findIndex(({ id }) => id === state.narration?.id) + 1;
-  // A step's text can also become outdated without any user action. The page shows no notice in that case.
+  // Show the notice only after a user command, because a step's text can also become outdated on its own.
   const isDiverged = !state.narration?.text && player.setup.run.commands?.some(({ at_us }) => at_us <= t_us);
   return (
     <>

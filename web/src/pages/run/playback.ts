@@ -20,7 +20,7 @@ const SCENARIO_STEPS: Filter[] = [{ kinds: ["scenario."] }];
 
 const DERIVED = clusterPlayback();
 
-/** Returns the current step's narration if it is true of this frame, or else one derived from the frame. */
+/** Returns the current step's narration if it still applies. Otherwise derives a narration from the frame. */
 export function narrate(view: View): Narration {
   const { text, highlight = null } = view.state.narration ?? {};
   return text ? { text, highlight } : narrateCluster(view, "Select any component to inspect it.");
@@ -29,7 +29,10 @@ export function narrate(view: View): Narration {
 /** The time to read the narration at 260 words per minute, plus time to look at the drawing. */
 export const readingTime = (view: View) => 800 + 230 * narrate(view).text.join(" ").split(" ").length;
 
-/** After a fault by the user, the next step may never come, so playback also holds at the fault's consequences. */
+/**
+ * Whether the user has injected a fault. The next scenario step may then never start, so playback also pauses briefly
+ * at the fault's consequences.
+ */
 const isInterrupted = ({ state, pastEvents }: View) =>
   !state.narration?.text && ofKind(pastEvents, "fault.injected").some(({ d }) => d.by === "you");
 

@@ -164,7 +164,7 @@ export function additions({ player, state, limits, topic, producer, group }: San
           topic: topic.id,
           rate: 2,
           keys: MANY_KEYS,
-          // Consumers that expect a schema could not deserialize plain values.
+          // Use the schema that the topic's consumers expect. Otherwise, they could not deserialize the values.
           schema: state.groups.find((it) => it.topic === topic.id)?.schema ?? undefined,
         },
       }),

@@ -95,7 +95,7 @@ function Sandbox() {
 function useCurrentSection() {
   const [current, setCurrent] = useState<string | null>(null);
   useEffect(() => {
-    // The browser tried to scroll to the fragment before the page had rendered.
+    // Scroll to the URL fragment now. The browser's own attempt happened before the page had rendered.
     document.getElementById(location.hash.slice(1))?.scrollIntoView();
     const observer = new IntersectionObserver(
       (entries) => entries.forEach(({ isIntersecting, target }) => isIntersecting && setCurrent(target.id)),

@@ -48,7 +48,7 @@ public final class OpenTransactions {
                 writer.begin(size, 3 * size);
             }
         }
-        // Closing a producer would abort its transaction.
+        // Halt without closing the producers, because closing one would abort its transaction.
         Runtime.getRuntime().halt(0);
     }
 

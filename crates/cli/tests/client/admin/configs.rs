@@ -8,7 +8,7 @@ use crate::harness::{Cluster, eventually, unique};
 fn a_config_is_set_explained_and_restored() {
     let cluster = Cluster::with_three_brokers();
     let topic = cluster.topic_with("-p 1 -c segment.bytes=64MiB");
-    // A broker applies a change shortly after the controller.
+    // Poll, because a broker applies a change slightly later than the controller does.
     let wait_for_source = |source| {
         let explain = || cluster.items(&format!("config explain -t {topic} retention.ms"))[0].take();
         eventually(|| Some(explain()).filter(|config| config["source"] == source))

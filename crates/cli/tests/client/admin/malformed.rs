@@ -79,7 +79,7 @@ fn start_proxy(address: &str, cluster: &Cluster) {
         let (Some(seed), Some(body)) = (seed_of(request), response.get_mut(RESPONSE_HEADER_BYTES..)) else { return };
         let address_at = body.windows(encoded.len()).position(|it| *it == *encoded);
         mutate(body, seed);
-        // Restore the address, because another one could lead to the node of another test, or to a name server.
+        // Restore the address, because a corrupted one could reach another test's node or cause a DNS lookup.
         if let Some(at) = address_at {
             body[at..at + encoded.len()].copy_from_slice(&encoded);
         }
@@ -101,7 +101,7 @@ fn no_command_panics_or_hangs() {
     eventually(|| cluster.run("txn list --open -o name").text().contains("checkout").then_some(()));
 
     let check = |index: usize, command: &str| {
-        // With intact responses, the command works. Exit code 10 is the result of a check.
+        // With intact responses, the command works. Exit code 10 only means that a check found a problem.
         let intact = cluster.run(&format!("{command} -b {address}"));
         assert!(matches!(intact.code, 0 | 10), "`{command}`: {}", intact.stderr);
         for seed in index * SEEDS_PER_COMMAND..(index + 1) * SEEDS_PER_COMMAND {

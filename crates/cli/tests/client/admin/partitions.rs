@@ -123,7 +123,7 @@ async fn throttled_move_is_held_back_until_its_rate_is_raised() {
     assert_eq!(column(&running, "topic"), json!([slow]));
     assert_eq!(running[0]["throttle_bytes_per_second"], 100);
 
-    // Cancelling another throttled move keeps the rate of broker 2, which both moves need.
+    // Cancelling another throttled move must keep broker 2's throttle rate, because both moves use it.
     cluster.await_metadata();
     cluster.run(&format!("partition move {other} -p 0 --to 3 --throttle 100 --no-wait --yes")).success();
     assert_eq!(of_broker(3).await, ["100", "100"]);

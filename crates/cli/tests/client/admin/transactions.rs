@@ -37,7 +37,7 @@ async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
 
     cluster.run(&format!("txn abort {id} --yes")).success();
     assert!(producer.commit_transaction().await.is_err());
-    // The aborted record and the marker are not lag.
+    // The aborted record and the marker do not count as lag.
     let lag = wait_for("caught_up");
     assert_eq!(
         (&lag["committed_offset"], &lag["high_watermark"], &lag["lag_records"]),
@@ -54,7 +54,7 @@ async fn exclusive_hanging_transaction_is_found_and_aborted() {
     let topic = cluster.topic_with("-p 1 -r 1");
     let admin = cluster.admin_client().await;
     let leader = admin.describe_topic(&topic).await.unwrap().partitions[0].leader.unwrap();
-    // The raw request is not retried, so the leader must already serve the partition.
+    // Wait until the leader serves the partition, because the raw request is not retried.
     eventually(|| (cluster.partitions(&topic, "records") == json!([0])).then_some(()));
     let producer =
         ProducerBatch { id: ProducerId::new(77), epoch: ProducerEpoch::new(0), base_sequence: Some(Sequence::new(0)) };

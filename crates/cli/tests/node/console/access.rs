@@ -50,7 +50,7 @@ fn anonymous_access_can_be_extended_to_remote_visitors() {
 fn stalled_uploads_do_not_block_changes() {
     let dir = TempDir::new("console");
     let node = Node::start_on(&dir.join("data"), &[]);
-    // The node responds with 100 when it starts to read the body.
+    // The node responds with `100 Continue` when it starts to read the body.
     let stall = |size_bytes: usize| {
         let (mut stream, mut status) = (TcpStream::connect(node.http).unwrap(), String::new());
         let head = format!("POST /api/v1/console/topics/create HTTP/1.1\r\nHost: localhost\r\n{CSRF}\r\n{PROXIED}");
@@ -76,7 +76,8 @@ fn policy_violation_is_not_reported_as_a_missing_permission() {
 fn oversized_body_is_not_parsed() {
     let dir = TempDir::new("console");
     let node = Node::start_on(&dir.join("data"), &[]);
-    // With its quotes, the body is one byte too large. So the node reads all of it, and does not reset the connection.
+    // With its JSON quotes, the body exceeds the limit by only one byte. The node therefore reads all of it and does
+    // not reset the connection.
     let (_, response) = Console(node.http).send("records/produce", &[CSRF], Some(&json!("x".repeat((2 << 20) - 1))));
     assert!(response.to_string().contains("at most 2097152 bytes"));
 }

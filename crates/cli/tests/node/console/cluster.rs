@@ -20,7 +20,7 @@ fn killed_broker_and_its_partitions_are_named() {
     Console(second.http).until("overview", |it| it["status"] == "ok" && it["topics"] == 2);
 
     second.kill();
-    // These respond even before the broker is fenced.
+    // These endpoints respond even before the broker is fenced.
     assert_eq!(console.get("topics")["items"].as_array().unwrap().len(), 2);
     assert_ne!(console.get("brokers")["items"][1]["state"], "up");
     let overview =
@@ -59,7 +59,7 @@ fn lost_controller_does_not_make_a_live_broker_look_unreachable() {
     let first = start_first_node(&dir);
     let second = join(&first, &dir, "2");
     first.kill();
-    // The first check leaves requests for the controller hanging.
+    // Check twice, because the first check leaves hanging requests to the controller.
     for _ in 0..2 {
         let checks = &Console(second.http).get("overview")["checks"];
         assert_eq!(item(checks, "check", "quorum")["status"], "failing");

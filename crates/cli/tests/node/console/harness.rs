@@ -19,7 +19,7 @@ impl Console {
     pub(crate) fn send(self, path: &str, headers: &[&str], body: Option<&Value>) -> (u16, Value) {
         let (method, body) = body.map_or(("GET", String::new()), |body| ("POST", body.to_string()));
         let headers: String = headers.iter().map(|header| format!("{header}\r\n")).collect();
-        // HTTP/1.0 has no chunked responses.
+        // Use HTTP/1.0, so that the response is never chunked.
         let head = format!("{method} /api/v1/console/{path} HTTP/1.0\r\n{headers}Content-Length: {}", body.len());
         let mut stream = TcpStream::connect(self.0).unwrap();
         stream.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();

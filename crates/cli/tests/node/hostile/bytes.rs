@@ -15,7 +15,7 @@ use crate::process::Node;
 
 fn send_raw(address: SocketAddr, bytes: &[u8]) -> Client {
     let mut client = Client::connect(address);
-    // The node may have closed the connection before everything was sent.
+    // Ignore write errors, because the node may close the connection before everything is sent.
     let _ = client.stream.write_all(bytes);
     client
 }

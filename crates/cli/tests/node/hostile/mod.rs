@@ -14,7 +14,7 @@ use super::client::{Client, batch};
 use super::process::{Node, TempDir};
 
 /// The memory allowed in addition to request memory: the process itself, its responses, and allocator overhead.
-/// Only Linux can leave out the executable, which is large in a debug build.
+/// The allowance is lower on Linux, where the measurement excludes the large debug executable.
 const BASE_MIB: u64 = if cfg!(target_os = "linux") { 72 } else { 128 };
 /// The additional memory allowed if a Metadata request creates thousands of topics.
 const CREATED_TOPICS_MIB: u64 = 32;

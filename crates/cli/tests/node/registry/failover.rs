@@ -12,7 +12,7 @@ use crate::client::Client;
 use crate::cluster::wait_for_isr;
 use crate::process::TempDir;
 
-/// The id of each acknowledged schema, by its name, which is also its subject.
+/// Maps the name of each acknowledged schema to its id. The name is also the schema's subject.
 type Acknowledged = BTreeMap<String, i64>;
 
 #[test]
@@ -60,10 +60,10 @@ fn no_schema_is_lost_and_no_id_is_reused_while_leaders_are_killed() {
     assert!(acknowledged.values().all(|id| *id < i64::from(next_id)));
 }
 
-/// Makes one attempt. A failed one is not repeated, so that a write with an unknown outcome stays in the history.
+/// Tries to register a schema without retrying, so that a write with an unknown outcome stays in the history.
 fn try_register(registry: Registry, name: String, acknowledged: &Mutex<Acknowledged>) {
     let Some((status, body)) = registry.attempt(&format!("POST /subjects/{name}/versions"), "", &record(&name)) else {
-        // Leave the CPU to the nodes while this one is down.
+        // Back off while this node is down, to leave CPU time for the other nodes.
         return thread::sleep(Duration::from_millis(10));
     };
     assert_eq!(status, 200, "{name}: {body}");
@@ -71,7 +71,7 @@ fn try_register(registry: Registry, name: String, acknowledged: &Mutex<Acknowled
     acknowledged.lock().unwrap().insert(name, id);
 }
 
-/// Kills the leader of the topic, waits until the other nodes have acknowledged more schemas, and starts it again.
+/// Kills the leader of the topic, waits until the other nodes have acknowledged more schemas, and restarts it.
 fn restart_leader(cluster: &mut Cluster, acknowledged: &Mutex<Acknowledged>) {
     let count = || acknowledged.lock().unwrap().len();
     for address in &cluster.kafka {
@@ -101,7 +101,7 @@ fn assert_consistent(cluster: &Cluster, acknowledged: &Acknowledged) {
             assert_eq!(stored.get(id), Some(&Value::from(record_text(name))), "id {id} at {registry:?}");
         }
     }
-    // A write that failed may still commit between two of these requests.
+    // Retry, because a write that failed may still commit between two of these requests.
     eventually(|| {
         let [first, second, third] = cluster.registries.map(|registry| registry.get("/schemas"));
         (first == second && second == third).then_some(())

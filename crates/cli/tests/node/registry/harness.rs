@@ -45,7 +45,7 @@ impl Registry {
             self.0,
             body.len()
         );
-        // A node may respond and reset the connection before it has read the body, so only the response counts.
+        // A node may respond and reset the connection before it has read the body, so ignore write errors.
         let _ = stream.write_all(request.as_bytes());
         let mut response = Vec::new();
         let _ = stream.read_to_end(&mut response);
@@ -92,7 +92,7 @@ pub(super) fn record(name: &str) -> String {
     schema("AVRO", &record_text(name))
 }
 
-/// Starts a node. Returns it with the registry that its ready file names, if any.
+/// Starts a node. Returns the node and, if its ready file lists one, its registry.
 pub(super) fn start_with(dir: &TempDir, args: &[&str]) -> (Node, Option<Registry>) {
     let ready = dir.join("ready.json");
     let node = Node::start_on(&dir.join("data"), &[&["--ready-file", ready.as_str()], args].concat());

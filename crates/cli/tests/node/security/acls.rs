@@ -17,7 +17,7 @@ use super::login::{REJECTED, SCRAM};
 use crate::client::{FETCH_VERSION, PRODUCE_VERSION, batch, produce_request};
 
 const DENIED: i16 = ErrorCode::TopicAuthorizationFailed.code();
-/// Together, the topics of a request have enough partitions for three parts, and two of the topics span parts.
+/// Large enough that the node splits a request into three parts, with two topics crossing a part boundary.
 const PARTITIONS: i32 = 700;
 const TOPICS: [&str; 3] = ["closed", "open", "absent"];
 

@@ -186,7 +186,7 @@ impl Cluster {
              Content-Length: {}\r\n{headers}\r\n{body}",
             body.len()
         );
-        // The node may close the socket abruptly once it has responded, so only the response counts.
+        // The node may close the socket abruptly once it has responded, so ignore I/O errors.
         let mut response = Vec::new();
         let _ = stream.write_all(request.as_bytes());
         let _ = stream.read_to_end(&mut response);

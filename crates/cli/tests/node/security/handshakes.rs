@@ -43,7 +43,7 @@ fn oversized_handshakes(cluster: &Cluster) {
         client.stream.write_all(announcement).unwrap();
         client.wait_for_close();
     }
-    // A timeout would be logged with another reason.
+    // The logged reason proves that the connections did not simply time out.
     cluster.wait_for_lines(2, "the TLS handshake failed");
 
     let mut client = cluster.connect();

@@ -22,7 +22,7 @@ const CLUSTER_DENIED: i16 = ErrorCode::ClusterAuthorizationFailed.code();
 
 #[test]
 fn a_client_cannot_act_as_a_node_or_as_another_user() {
-    // Between brokers, the nodes have a principal without ACLs. Their followers therefore never make progress, and only
+    // The inter-broker principal has no ACLs. The followers therefore never make progress, and only
     // a forged fetch could move a high watermark or an ISR.
     let cluster = Cluster::start(&[
         "--nodes",

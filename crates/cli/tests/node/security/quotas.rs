@@ -11,7 +11,7 @@ use crate::client::{FETCH_VERSION, PRODUCE_VERSION, batch, error_codes, fetch_re
 
 #[test]
 fn quotas_throttle_and_mute_only_their_own_clients() {
-    // A client may use one second's worth of its quota at once, so each record exceeds it by about a second.
+    // The allowed burst is one second of quota, so each record throttles the client for about a second.
     let cluster = Cluster::start(&["--set=quota.window.num=2"]);
     let produce = produce_request("orders", -1, batch(&[[0; 10_000]]));
     let metadata = MetadataRequest { topics: None, ..Default::default() }.into();
@@ -25,7 +25,7 @@ fn quotas_throttle_and_mute_only_their_own_clients() {
     });
 }
 
-/// Gives a quota to a user of the same name, who then repeats `request`.
+/// Sets the quota `key` for a user who is also named `key`, then repeats `request` as that user.
 fn is_throttled(cluster: &Cluster, (key, value): (&str, f64), version: i16, request: &RequestBody) {
     set_quota(&mut cluster.admin(), ("user", key), key, Some(value));
     cluster.allow(key, Operation::All, "orders");
@@ -38,7 +38,7 @@ fn is_throttled(cluster: &Cluster, (key, value): (&str, f64), version: i16, requ
     });
     assert_eq!(cluster.admin().request(version, request).unwrap().throttle_time_ms(), 0, "{key}");
     client.metadata().unwrap();
-    // The throttle time is rounded up.
+    // Subtract 1 ms, because the throttle time is rounded up.
     assert!(sent_at.elapsed() >= Duration::from_millis((throttle_time_ms - 1).into()), "{key}: not muted");
 }
 

@@ -57,7 +57,7 @@ fn secrets_appear_in_no_output() {
     assert!(configs.contains("ssl.key.password"), "{configs}");
     let (metrics, ready_file) = (cluster.metrics(), fs::read_to_string(cluster.dir.join(READY_FILE)).unwrap());
     cluster.stop();
-    // Searching for a line that does not exist waits for the end of the log.
+    // Wait for the end of the log by searching for a line that does not exist.
     assert_eq!(cluster.lines.find("no line contains this"), None);
     let log: String = cluster.lines.all().iter().map(|line| format!("{line}\n")).collect();
     assert!(log.contains("authenticated") && log.contains("authentication failed"));

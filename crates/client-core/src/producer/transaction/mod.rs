@@ -37,7 +37,8 @@ impl Producer {
     ///
     /// Take both arguments from the consumer, right after the poll that returned the records:
     /// [`positions`](crate::Consumer::positions) and [`group_metadata`](crate::Consumer::group_metadata). The consumer
-    /// needs `enable.auto.commit=false`. If the transaction aborts, seek back to where its input began.
+    /// needs `enable.auto.commit=false`. If the transaction aborts, seek the consumer back to the transaction's first
+    /// input records.
     ///
     /// # Errors
     /// Fails unless the state is [`TransactionState::InTransaction`], or if an earlier call has not completed.

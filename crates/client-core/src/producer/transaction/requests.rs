@@ -126,7 +126,7 @@ impl Sender {
     }
 }
 
-/// Returns the error in a response, or else the producer id and epoch if it has them.
+/// Returns the response's error or, on success, the producer id and epoch if the response contains them.
 #[allow(clippy::wildcard_enum_match_arm, reason = "a response always matches the API of its request")]
 pub(super) fn result_of(body: &ResponseBody) -> Result<Option<ProducerIdAndEpoch>, ErrorCode> {
     let identity = |id, epoch| (id >= 0).then(|| (ProducerId::new(id), ProducerEpoch::new(epoch)));

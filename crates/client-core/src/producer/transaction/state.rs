@@ -28,11 +28,11 @@ pub enum TransactionState {
     InTransaction,
     /// The transaction is being committed. It cannot be aborted, because the commit may already have taken effect.
     Committing,
-    /// The transaction cannot be committed, for this reason.
+    /// The transaction cannot be committed because of the given error.
     AbortRequired(ProduceError),
     /// The transaction is being aborted.
     Aborting,
-    /// The producer can no longer be used, for this reason.
+    /// The producer can no longer be used because of the given error.
     Fatal(ProduceError),
 }
 

@@ -69,7 +69,8 @@ impl GroupMonitor {
 
     async fn measure_on_node(self: Arc<Self>, node: &NodeView, only: Option<String>) -> Result<Listing<GroupLag>> {
         let measurement = node.lag.measure_with_time_lag(|id| only.as_deref().is_none_or(|only| only == id)).await;
-        // With thousands of groups, this would delay the Kafka requests on the same thread.
+        // Convert on a blocking thread. With thousands of groups, the conversion would delay the Kafka requests on this
+        // thread.
         let converting = tokio::task::spawn_blocking(move || {
             let groups = node::convert(&measurement, only.as_deref());
             self.record(&groups, only.is_none());
@@ -98,7 +99,8 @@ impl GroupMonitor {
     fn record(&self, groups: &Listing<GroupLag>, is_whole_cluster: bool) {
         let now_ms = ottla_operations::now_ms();
         let mut history = self.history.lock();
-        // A group whose coordinator is down has not been deleted.
+        // Drop the history of deleted groups only after a complete measurement. A group may also be missing because its
+        // coordinator is down.
         if is_whole_cluster && groups.warnings.is_empty() {
             let ids: BTreeSet<_> = groups.items.iter().map(|it| &*it.group).collect();
             history.retain(|id| ids.contains(id));

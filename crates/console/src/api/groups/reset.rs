@@ -145,7 +145,7 @@ impl ResetOffsets {
             (None, Some(topic), Some(partition)) => vec![TopicPartition::new(topic.as_str(), partition)],
             (None, Some(topic), None) => admin.describe_topic(topic).await?.topic_partitions().collect(),
             (None, None, None) => {
-                // Offsets can outlive their topic.
+                // Skip partitions that no longer exist, because committed offsets can outlive their topic.
                 let metadata = admin.metadata().await?;
                 committed.keys().filter(|it| metadata.partition(it).is_some()).cloned().collect()
             }

@@ -1,7 +1,7 @@
 //! A group's recent rebalances.
 //!
-//! Only the coordinator knows the trigger and the duration of a rebalance. If it does not report them,
-//! the timeline has the changes of membership that the measurements have shown.
+//! Only the coordinator knows the trigger and the duration of a rebalance. If it does not report them, the timeline
+//! shows the membership changes between successive lag measurements.
 
 use ottla_client::{ErrorCode, NodeId};
 use ottla_operations::diagnostics::{self, Rebalance};

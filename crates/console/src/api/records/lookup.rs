@@ -23,7 +23,8 @@ pub(super) struct RecordQuery {
     offset: Int64,
 }
 
-/// A committed offset often points to a transaction marker or to a compacted record, so this returns the next record.
+/// Returns the first record at or after the offset, because a committed offset often points to a transaction marker or
+/// to a record that compaction has removed.
 pub(super) async fn describe(user: User, query: RecordQuery) -> Result<RecordView> {
     let work = async |mut scan| Ok(RecordView::new(&first(&mut scan).await?, &mut scan, Detail::Full).await);
     user.api.scans.spawn(&user, query.up_to(i64::MAX), work).await?.join().await
@@ -33,7 +34,7 @@ pub(super) async fn download(user: User, query: RecordQuery) -> Result<Response>
     let (end, work) = (query.offset.0.saturating_add(1), async |mut scan| first(&mut scan).await);
     let found = user.api.scans.spawn(&user, query.up_to(end), work).await?.join().await?;
     let value = found.record.value.ok_or_else(|| ApiError::new(Code::NotFound, "the record is a tombstone"))?;
-    // A browser must never render the value as a page of this origin.
+    // Serve the value as a download, so that a browser never renders it as a page of this origin.
     Ok(([(CONTENT_TYPE, MEDIA_TYPE), (CONTENT_DISPOSITION, "attachment")], value).into_response())
 }
 

@@ -26,12 +26,12 @@ const TAIL_TIME_MAX: Duration = Duration::from_secs(600);
 const TAIL_INTERVAL: Duration = Duration::from_millis(500);
 /// A tail that cannot keep up skips to the newest records after this long.
 const TAIL_ROUND_MAX: Duration = Duration::from_secs(5);
-/// A browser holds the whole export in memory.
+/// Limits the size of a response, because a browser holds the whole export in memory.
 const RESPONSE_BYTES_MAX: usize = 128 << 20;
 const UPDATE_INTERVAL: Duration = Duration::from_millis(200);
 const UPDATE_RECORDS_MAX: usize = 200;
 const UPDATE_BYTES_MAX: usize = 1 << 20;
-/// A client that stops reading loses its scan after this long.
+/// A scan is cancelled if the client stops reading for this long.
 const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The matches since the previous update, and the progress after them. A scan can be continued from any update.
@@ -89,7 +89,7 @@ pub(super) async fn scan(user: User, request: ScanRequest) -> Result<Response> {
     let rest =
         stream::unfold((receiver, task), async |(mut receiver, task)| Some((receiver.recv().await?, (receiver, task))));
     let lines = stream::iter([first]).chain(rest).map(Ok::<_, std::convert::Infallible>);
-    // The second header keeps nginx from holding back the progress.
+    // `x-accel-buffering` keeps nginx from buffering the progress updates.
     Ok(([(CONTENT_TYPE.as_str(), MEDIA_TYPE), ("x-accel-buffering", "no")], Body::from_stream(lines)).into_response())
 }
 
@@ -189,7 +189,8 @@ impl Streamer {
     }
 
     async fn send(&mut self, end: Option<ScanEnd>) -> Result<()> {
-        // Reserve first, so that a timeout does not drop records that a later update would report as covered.
+        // Reserve a channel slot before building the update. Otherwise a timeout would drop records that a later update
+        // reports as scanned.
         let Ok(Ok(slot)) = timeout(SEND_TIMEOUT, self.sender.reserve()).await else {
             return Err(ApiError::new(Code::TimedOut, "the client did not read the results in time"));
         };

@@ -106,7 +106,8 @@ impl Payload {
         payload
     }
 
-    /// A small big-endian integer is valid UTF-8, so a zero byte also makes the data binary.
+    /// Shows the stored bytes as text or hex. Data with a zero byte counts as binary, because a small big-endian
+    /// integer is also valid UTF-8.
     fn stored(data: &[u8], limit_bytes: usize) -> Self {
         if let Some(text) = str::from_utf8(data).ok().filter(|_| !data.contains(&0)) {
             return Self::text(text, limit_bytes);

@@ -48,7 +48,7 @@ impl Api for JoinGroupRequest {
     }
 
     fn normalize(&mut self) {
-        // One entry more than `MAX_PROTOCOLS` is enough to get the request rejected.
+        // Keep one entry more than `MAX_PROTOCOLS`, so that an oversized request is still rejected.
         self.protocols.truncate(MAX_PROTOCOLS + 1);
     }
 }
@@ -199,7 +199,7 @@ impl Api for DeleteGroupsRequest {
         Self::Response { results: results.collect(), ..Default::default() }
     }
 
-    /// Kafka also returns each group only once.
+    /// Removes duplicate group names. Kafka also returns each group only once.
     fn normalize(&mut self) {
         limit_occurrences(1, &mut self.groups_names);
     }

@@ -48,8 +48,8 @@ impl<E> Denied<E> {
 }
 
 /// Removes the entries that `require` rejects, and returns an error result for each, in the format of the API's error
-/// response. Fails with the complete response if no entry is left, so that a client without any permission never
-/// reaches a handler.
+/// response. If no entry is left, returns `Err` with the complete response, so that a client without any permission
+/// never reaches a handler.
 pub(super) fn remove_denied<A: Api, T: Clone, E>(
     request: &mut A,
     check: &mut Check<'_>,

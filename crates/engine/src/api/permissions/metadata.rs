@@ -30,7 +30,8 @@ impl Authorize for MetadataRequest {
         topics.sort_unstable_by(|one, other| (one.topic_id, &one.name).cmp(&(other.topic_id, &other.name)));
         topics.dedup();
         let denied = Denied::extract(topics, |topic| deny_topic(&mut check.guard, topic, may_auto_create));
-        // In version 0, an empty list selects all topics.
+        // If all requested topics were denied, the list is now empty. In version 0 that selects all topics, so they
+        // must be removed from the response.
         let is_nothing_left = topics.is_empty() && !denied.is_empty();
         amend(move |response: &mut Self::Response, access| {
             response.topics.retain_mut(|topic| {
@@ -67,7 +68,8 @@ fn restrict_cluster_operations(field: &mut i32, access: Access<'_>) {
     }
 }
 
-/// The handler checks DESCRIBE as it fills the page, because the cursor must not reveal a topic either.
+/// The handler checks DESCRIBE as it fills the page, because the cursor must not reveal the name of an unauthorized
+/// topic.
 impl Authorize for DescribeTopicPartitionsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         for topic in &self.topics {

@@ -93,7 +93,7 @@ impl fmt::Debug for Amendment {
     }
 }
 
-/// Authorizes a request of any API. Fails with the response to send instead of serving it.
+/// Authorizes a request of any API. If the request must not be served, returns `Err` with the response to send.
 pub(super) fn authorize<A: Api>(
     request: &mut A,
     check: &mut Check<'_>,

@@ -20,8 +20,8 @@ use crate::metadata::{TopicRef, names};
 impl Authorize for CreateTopicsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         let access = check.guard.access;
-        // A broker auto-creates topics under its own principal. CLUSTER_ACTION grants nothing new here, because it
-        // already allows sending an Envelope with any principal.
+        // A broker auto-creates topics under its own principal, so accept CLUSTER_ACTION in place of CREATE. This
+        // grants nothing new, because CLUSTER_ACTION already allows sending an Envelope with any principal.
         let is_broker = check.listener == ListenerType::Controller && access.may_on_cluster(ClusterAction);
         let may_create_any = is_broker || access.may_on_cluster(Create);
         let duplicates = duplicates(self.topics.iter().map(|topic| &topic.name));
@@ -49,7 +49,8 @@ impl Authorize for CreatePartitionsRequest {
     }
 }
 
-/// Returns the names that occur more than once. The controller rejects them, and as in Kafka that error comes first.
+/// Returns the names that occur more than once. The controller rejects them, and as in Kafka that error takes
+/// precedence over an authorization error.
 fn duplicates<'a>(topics: impl Iterator<Item = &'a String>) -> BTreeSet<String> {
     names::duplicates(topics.map(String::as_str)).into_iter().map(Into::into).collect()
 }
@@ -81,14 +82,16 @@ impl Authorize for DeleteTopicsRequest {
     }
 }
 
-/// A client that may describe the topic learns whether it exists.
+/// Returns an error result if the deletion is denied. The error reveals whether the topic exists only if the client may
+/// describe it.
 fn deny_deletion_by_name(guard: &mut Guard<'_>, name: &str) -> Option<DeletableTopicResult> {
     let code = guard.on_topic(Delete, name).err()?;
     let is_missing = guard.access.may_describe_topic(name) && guard.access.image.topics.by_name(name).is_none();
     Some(failure(Some(name.into()), Uuid::ZERO, if is_missing { ErrorCode::UnknownTopicOrPartition } else { code }))
 }
 
-/// A client that may describe the topic learns its name.
+/// Returns an error result if the deletion is denied. The result includes the topic's name only if the client may
+/// describe the topic.
 fn deny_deletion_by_id(guard: &mut Guard<'_>, id: Uuid) -> Option<DeletableTopicResult> {
     let code = guard.on_topic_ref(Delete, TopicRef::Id(id)).err()?;
     let name = guard.access.topic_name(TopicRef::Id(id)).filter(|name| guard.access.may_describe_topic(name));

@@ -145,7 +145,7 @@ impl Fetchers {
         if let Some(leader) = leader {
             let id = FetcherId { leader, index: fetcher_index(log, self.per_leader) };
             self.followed.insert(log, id);
-            // Errors from the previous leader epoch no longer apply.
+            // Reset the backoff: errors from the previous leader epoch no longer apply.
             self.by_id.entry(id).or_default().partitions.insert(log, Backoff::default());
             self.on_replica_changed(log);
         }
@@ -186,8 +186,8 @@ impl Fetchers {
     }
 }
 
-/// Spreads partitions over `count` fetchers. A leader often has every nth partition of a topic, so a plain remainder
-/// could give them all to one fetcher.
+/// Hashes a partition to one of `count` fetchers. A broker often leads every nth partition of a topic, so `partition %
+/// count` could assign all of them to the same fetcher.
 fn fetcher_index(log: LogId, count: u32) -> u32 {
     /// 2^64 divided by the golden ratio, for Fibonacci hashing.
     const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;

@@ -48,7 +48,7 @@ impl Fetcher {
         let mut request = self.session.request(follower, &cx.config.replication)?;
         request.max_wait_ms = self.stalls.on_fetch(now, request.max_wait_ms);
         if let Some((at, _)) = self.retries.first() {
-            // A partition can rejoin the session only with the next request.
+            // End this fetch by the next retry time, because a partition can rejoin the session only in a new request.
             let retry_ms = i32::try_from(at.since_us(now).div_ceil(1000)).unwrap_or(i32::MAX);
             request.max_wait_ms = request.max_wait_ms.min(retry_ms);
         }

@@ -15,10 +15,10 @@ use crate::api::MAX_PARTITIONS_PER_FETCH;
 use crate::config::ReplicationConfig;
 use crate::replica::FetchPosition;
 
-/// The part of a request that is reserved for new partitions.
+/// The number of partition entries in each request that are reserved for partitions joining the session.
 const MIN_ADDITIONS: usize = MAX_PARTITIONS_PER_FETCH / 10;
-/// A leader that declines a session gets all partitions in each request. A request of that size may be too large to
-/// create a session, so after this many requests the follower tries a smaller one again.
+/// If the leader declines to create a session, the follower lists all partitions in each request. Such a request may be
+/// too large to create a session, so after this many declines the follower tries a smaller one again.
 const DECLINES_PER_ATTEMPT: u32 = 32;
 
 /// A partition's new position, or `None` to remove the partition from the session.
@@ -50,8 +50,8 @@ impl Session {
         self.epoch = 0;
     }
 
-    /// Makes the leader report a partition's offsets again. Within a session, it sends each high watermark and log
-    /// start offset only once, so the partition has to leave the session and return.
+    /// Makes the leader report a partition's offsets again. Within a session, the leader sends each high watermark and
+    /// log start offset only once, so the partition has to leave the session and return.
     pub(super) fn rejoin(&mut self, log: LogId) {
         if let Some(position) = self.sent_position(log) {
             self.rejoining.insert(log);
@@ -155,7 +155,8 @@ impl Session {
         updates
     }
 
-    /// Selects at most `count` changes. Successive calls take turns, so that busy partitions cannot starve the others.
+    /// Selects at most `count` changes. Successive calls rotate through the partitions, so that busy partitions cannot
+    /// starve the others.
     fn next_changes(&mut self, count: usize) -> Vec<LogId> {
         let Some(start) = self.resume_at.or_else(|| self.changes.keys().next().copied()) else { return Vec::new() };
         let mut logs = self.changes.range(start..).chain(self.changes.range(..start)).map(|(log, _)| *log);

@@ -102,8 +102,8 @@ fn a_discarded_response_is_requested_again() {
     expect_rejoin(&mut f);
 }
 
-/// Checks that the partition leaves the fetch session and returns, which makes the leader report its offsets again.
-/// Returns the request with which it returns.
+/// Checks that the partition leaves and rejoins the fetch session, which makes the leader report its offsets again.
+/// Returns the request that adds the partition back.
 fn expect_rejoin(f: &mut Fixture) -> Call {
     let topic_counts = |call: &Call| {
         let RequestBody::Fetch(request) = &call.body else { panic!("not a fetch") };

@@ -44,7 +44,7 @@ impl Fixture {
         );
     }
 
-    /// Fetches as `broker`, and returns whether the leader reads. A read returns 3,000 bytes.
+    /// Fetches as `broker`, and returns whether the leader issues a disk read. A read returns 3,000 bytes.
     fn is_served(&mut self, broker: i32) -> bool {
         let request = follower_request(&self.cluster, broker, self.log.topic_id, 0..0);
         self.cluster.node.jobs.clear();

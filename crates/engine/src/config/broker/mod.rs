@@ -115,7 +115,7 @@ pub fn is_not_applicable(name: &str) -> bool {
 }
 
 /// Returns whether DescribeConfigs lists this property even if it is not set. In Apache Kafka, the authorizer's
-/// properties belong to a plugin, so they are not among the broker's.
+/// properties belong to a plugin, so they are not listed by default.
 pub(crate) fn is_always_described(name: &str) -> bool {
     !matches!(name, "super.users" | "allow.everyone.if.no.acl.found")
 }

@@ -37,7 +37,7 @@ pub(super) enum ReplicaLog {
     /// The log is online.
     Online {
         end: LogEnd,
-        /// An earlier leader epoch that the controller has queried, and the end of the log up to that epoch.
+        /// An earlier leader epoch that the controller has queried, and where that epoch ends in this log.
         prefix: Option<(LeaderEpoch, LogEnd)>,
     },
     /// The broker has restarted without the log directory.

@@ -25,8 +25,8 @@ pub(super) enum Next {
     Wait,
 }
 
-/// The state of one recovery. It is valid for one leader epoch. The partition has no leader in that epoch, so a log
-/// changes only if its broker restarts.
+/// The state of one recovery, valid for a single leader epoch. The partition has no leader in that epoch, so a
+/// replica's log can change only if its broker restarts.
 #[derive(Debug)]
 pub(super) struct PartitionRecovery {
     pub(super) leader_epoch: LeaderEpoch,
@@ -76,7 +76,8 @@ impl PartitionRecovery {
             return Next::Elect(leader);
         }
         let has_all = candidates.len() == partition.replicas.len();
-        // If no reporting replica had every committed record, the missing replicas may hold the only copies.
+        // Require a report from a replica that had every committed record. Without one, the missing replicas may hold
+        // the only copies of some committed records.
         let has_complete = candidates.iter().any(|it| it.was_complete && it.log != ReplicaLog::Lost);
         let is_sufficient = timeout_ms.is_some() && has_complete && candidates.len() * 2 >= partition.replicas.len();
         self.sufficient_since = is_sufficient.then(|| self.sufficient_since.unwrap_or(now));

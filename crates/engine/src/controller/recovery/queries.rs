@@ -68,7 +68,8 @@ pub(super) struct Queries {
 }
 
 impl Queries {
-    /// Call ids include the quorum epoch, so that a late response to an earlier controller cannot match a new request.
+    /// Creates the state for one quorum epoch. Call ids include the quorum epoch, so that a late response to an earlier
+    /// controller cannot match a new request.
     pub(super) fn new(quorum_epoch: i32) -> Self {
         let last_call = u64::from(quorum_epoch.unsigned_abs()) << 32;
         Self { channels: BTreeMap::new(), outgoing: Vec::new(), last_call }

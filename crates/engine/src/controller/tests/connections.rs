@@ -89,7 +89,7 @@ fn broker_that_responds_to_probes_keeps_its_session() {
     assert_eq!(cluster.state("orders", 0).0, Some(2));
 }
 
-/// The broker may be paused or partitioned from the controller.
+/// A broker that does not respond may still be alive: it could be paused, or partitioned from the controller.
 #[test]
 fn unresponsive_broker_is_probed_until_its_session_expires() {
     let mut cluster = cluster();

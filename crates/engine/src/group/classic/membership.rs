@@ -35,7 +35,7 @@ impl ClassicGroup {
 
     /// Adds a member to the table.
     pub(super) fn insert_member(&mut self, member: Member) {
-        // A corrupt record may list the same member id twice.
+        // Replace any member with the same id, because a corrupt record may list an id twice.
         if let Some(key) = self.members.find(&member.id) {
             self.extract_member(key);
         }

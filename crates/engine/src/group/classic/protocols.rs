@@ -58,7 +58,7 @@ impl ClassicGroup {
 fn subscription(member: &Member, protocol: &str) -> Option<ConsumerProtocolSubscription> {
     let mut reader = Reader::new(member.metadata(protocol)?.clone());
     let version = reader.i16().ok().filter(|version| *version >= 0)?;
-    // Newer versions only append fields.
+    // Decode a newer version as the latest known version. This is safe because newer versions only append fields.
     let version = version.min(*ConsumerProtocolSubscription::VERSIONS.end());
     ConsumerProtocolSubscription::decode(&mut reader, version).ok()
 }

@@ -96,7 +96,7 @@ impl ClassicGroup {
     }
 
     fn arm_rebalance_timer(&mut self, now: Now) {
-        // A zero timeout would fire and re-arm forever within one tick.
+        // Wait at least 1 ms. With a zero timeout, the timer would fire and re-arm forever within one tick.
         let timeout_ms = self.rebalance_timeout_ms().max(1);
         self.timers.set(Timer::Join, now.mono.plus_ms(i64::from(timeout_ms)));
     }
@@ -108,7 +108,8 @@ impl ClassicGroup {
     fn complete_join(&mut self, now: Now, out: &mut Outcome) {
         self.timers.cancel(&Timer::Join);
         self.initial = None;
-        // A static member may be restarting, so only its session timeout removes it (KIP-345).
+        // Keep static members that have not rejoined. They may be restarting, so they are removed only when their
+        // sessions time out (KIP-345).
         let should_remove = |m: &Member| m.join.is_none() && m.instance_id.is_none();
         self.remove_where(should_remove, LeaveReason::DidNotRejoin, out);
         if self.members.is_empty() {

@@ -22,8 +22,8 @@ pub(super) fn subscription(metadata: &Bytes) -> Option<(i16, ConsumerProtocolSub
     decode(metadata)
 }
 
-/// Decodes the partitions of an assignment. Returns `None` if it is malformed or has a client-side assignor's user
-/// data.
+/// Decodes the partitions of an assignment. Returns `None` if the assignment is malformed, or contains user data from a
+/// client-side assignor.
 pub(super) fn assignment(bytes: &Bytes, topics: &Topics) -> Option<Partitions> {
     if bytes.is_empty() {
         return Some(Partitions::new());
@@ -67,7 +67,7 @@ pub(super) fn encode_assignment(partitions: &Partitions, topics: &Topics, versio
 pub fn decode<M: Message>(bytes: &Bytes) -> Option<(i16, M)> {
     let mut reader = Reader::new(bytes.clone());
     let version = reader.i16().ok().filter(|version| *version >= 0)?;
-    // Newer versions only append fields.
+    // Decode a newer version as the latest known version. This is safe because newer versions only append fields.
     let version = version.min(*M::VERSIONS.end());
     Some((version, M::decode(&mut reader, version).ok()?))
 }

@@ -103,7 +103,8 @@ pub enum VisibleTopics<'a> {
     All,
     /// The topics that the sender of the current heartbeat may describe.
     Describable(crate::authorization::Access<'a>),
-    /// ACLs apply, but this step has no sender to check them for. Matching waits for the next heartbeat.
+    /// ACLs apply, but this step has no sender whose permissions could be checked. Matching waits for the next
+    /// heartbeat.
     Unknown,
 }
 

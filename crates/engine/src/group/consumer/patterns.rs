@@ -77,7 +77,8 @@ fn invalid_regex(message: String) -> ApiError {
 pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError> {
     let mut regex = Regex::new(pattern).map_err(|error| invalid_regex(format!("SubscribedTopicRegex {error}")))?;
     let (mut topics, mut name_bytes, mut found_bytes) = (BTreeSet::new(), 0, 0);
-    // Hidden names are not matched at all, because the cost of matching them would reveal something about them.
+    // Filter out hidden topics before matching. Otherwise the cost of matching would leak information about their
+    // names.
     let is_visible = |name: &str| match cx.visible_topics {
         VisibleTopics::All => true,
         VisibleTopics::Describable(access) => access.may_describe_topic(name),

@@ -26,7 +26,7 @@ use crate::input::{Request, RequestId};
 
 /// The value of `authorized_operations` when the client did not request it.
 pub(super) const AUTHORIZED_OPERATIONS_OMITTED: i32 = i32::MIN;
-/// The bit field of all group operations. Authorization later clears the bits of the denied ones.
+/// The bit field of all group operations. Authorization later clears the bits of the denied operations.
 pub(super) const ALL_OPERATIONS: i32 = 0b1101_0100_1000;
 /// The first DescribeGroups version that returns an error for an unknown group (KIP-1043).
 const FIRST_VERSION_WITH_NOT_FOUND: i16 = 6;

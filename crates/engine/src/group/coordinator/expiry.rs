@@ -18,7 +18,8 @@ impl GroupCoordinator {
     /// Removes the committed offsets of a deleted topic.
     pub(crate) fn on_topic_deleted(&mut self, topic: &str, topic_id: TopicId, cx: &mut Context<'_>) {
         for log in self.shards().map(|(log, _)| log).collect::<Vec<_>>() {
-            // This fails only during shutdown. The next coordinator then removes the offsets when it loads the shard.
+            // Ignore the error, which occurs only during shutdown. The next coordinator then removes the offsets when
+            // it loads the shard.
             let _ = self.execute_on(log, cx, |groups, cx| groups.remove_topic_offsets(topic, topic_id, cx));
         }
     }

@@ -39,7 +39,7 @@ impl Group {
         }
     }
 
-    /// Returns the members, or `None` if the group is deleted and only waits for its tombstones to be committed.
+    /// Returns the members, or `None` if the group has been deleted and its tombstones are not committed yet.
     pub(super) fn existing_members(&self) -> Option<&Members> {
         Some(&self.members).filter(|members| !matches!(members, Members::Consumer(group) if group.is_dead()))
     }

@@ -9,9 +9,9 @@
 //! | above three quarters | existing members only, so that groups can complete rebalances |
 //! | the whole budget | existing members whose request needs no additional memory |
 //!
-//! The assignments that a group leader sends also count towards the budget. So that a rebalance can finish, a group may
-//! always use as much memory for assignments as for its members. A rejected client gets COORDINATOR_NOT_AVAILABLE and
-//! retries. Groups loaded from the log are never rejected.
+//! The assignments that a group leader sends also count towards the budget. A group may always use as much memory for
+//! assignments as for its members, so that its rebalance can finish. A rejected client gets COORDINATOR_NOT_AVAILABLE
+//! and retries. Groups loaded from the log are never rejected.
 
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, JoinGroupRequest, SyncGroupRequest};

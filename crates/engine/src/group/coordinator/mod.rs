@@ -134,7 +134,7 @@ impl GroupCoordinator {
         self.shared.reads.remove(&request);
         self.shared.unverified.remove(&request);
         let Some(id) = self.shared.parked.remove(&request) else { return };
-        // If the shard is no longer active, it has no parked requests.
+        // Ignore the error: a shard that is no longer active has no parked requests.
         let _ = self.execute(&id, cx, |groups, cx| {
             if let Some(Members::Classic(group)) = groups.state.groups.get_mut(&id).map(|group| &mut group.members) {
                 group.cancel_request(request, cx.now);

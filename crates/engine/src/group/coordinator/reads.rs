@@ -22,7 +22,7 @@ use crate::metadata::Image;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Visibility {
     Latest,
-    /// A group with uncommitted changes is unavailable.
+    /// Committed state only. A group with uncommitted changes is reported as unavailable.
     Committed,
 }
 

@@ -75,8 +75,8 @@ impl GroupShard {
         }
     }
 
-    /// Commits or drops the pending offsets of a producer, and returns their groups. Calls `on_commit` for each offset
-    /// that takes effect.
+    /// Commits or drops the pending offsets of a producer, and returns the affected groups. Calls `on_commit` for each
+    /// offset that takes effect.
     pub(super) fn end_transaction(
         &mut self,
         producer_id: ProducerId,

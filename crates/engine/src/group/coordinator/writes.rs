@@ -122,7 +122,8 @@ impl Groups<'_> {
     pub(super) fn discard(&mut self, record: &GroupRecord) {
         let Some((id, _)) = self.count_finished(record) else { return };
         if !matches!(record, GroupRecord::OffsetCommit(..) | GroupRecord::GroupMetadata(..)) {
-            // The consumer group has already applied this record, so its state is ahead of the log.
+            // Reload to roll back: the consumer group has already applied this record, so its state is ahead of the
+            // log.
             self.writes.request_reload();
         }
         self.reschedule(&id);

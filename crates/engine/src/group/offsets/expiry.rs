@@ -75,8 +75,8 @@ impl Offsets {
     }
 
     /// Returns whether a partition's committed offset and all its pending offsets satisfy `is_selected`. A tombstone is
-    /// safe only in that case, because it removes all of these offsets. Its key has only the topic name, so it cannot
-    /// distinguish a deleted topic's offsets from those of a re-created topic.
+    /// safe only in that case, because it removes all of these offsets. A tombstone's key has only the topic name, so
+    /// it cannot distinguish a deleted topic's offsets from those of a re-created topic.
     fn has_only(&self, topic: &str, partition: PartitionId, is_selected: impl Fn(&Committed) -> bool) -> bool {
         self.tables().filter_map(|table| table.get(topic)?.get(&partition)).all(is_selected)
     }

@@ -18,7 +18,7 @@ impl PartitionCounts {
         self.matching(partition).for_each(|count| *count += 1);
     }
 
-    /// `partition` must be in the state in which it was added.
+    /// Subtracts `partition` from the counts. Its state must be the same as when it was counted.
     pub(super) fn remove(&mut self, partition: &Partition) {
         self.matching(partition).for_each(|count| *count -= 1);
     }

@@ -45,7 +45,7 @@ fn with_authorizer() -> Node {
     Node::with(&[("authorizer.class.name", STANDARD_AUTHORIZER), ("super.users", "User:ANONYMOUS")])
 }
 
-/// Allows ann to read a topic.
+/// Returns an ACL that allows the user `ann` to read `topic`.
 fn acl(topic: &str) -> AclCreation {
     AclCreation {
         resource_type: 2,

@@ -1,4 +1,4 @@
-//! Authorization in the cases where it depends on the order of checks, or on a handler.
+//! Tests of authorization results that depend on the order of checks or on the request's handler.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -40,7 +40,7 @@ fn node() -> TestNode {
     m
 }
 
-/// A batch with a producer is transactional.
+/// Builds a Produce request. Its batch is transactional if `producer` is set.
 fn write(topic: &str, producer: Option<ProducerBatch>, transactional_id: Option<&str>) -> ProduceRequest {
     let mut batch = BatchBuilder::new().producer(producer).transactional(producer.is_some());
     batch.push(&NewRecord { timestamp: Timestamp::new(1_700_000_000_000), key: None, value: None, headers: &[] });
@@ -79,8 +79,8 @@ fn denial_without_acks_closes_the_connection_even_if_part_is_written() {
     assert_eq!(produced(m.request(11, write("open", None, None)))[0].base_offset, 1);
 }
 
-/// As in Kafka, these errors take precedence over a denial, so the entries reach the controller even if the client
-/// lacks permission.
+/// As in Kafka, errors for duplicate and reserved names take precedence over authorization errors. Entries with such
+/// names therefore reach the controller even if the client lacks permission.
 #[test]
 fn duplicate_and_reserved_names_change_nothing() {
     let mut m = node();

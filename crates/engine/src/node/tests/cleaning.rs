@@ -161,8 +161,8 @@ fn cleaner_honors_enable_flag_and_cleanup_policy_changes() {
     assert_eq!(clean_jobs(&mut m), 1);
 }
 
-/// Returns a node with one compacted log. Its cleaning round pauses after each of `jobs` jobs of `io_bytes`, and ends
-/// with the next job.
+/// Returns a node with one compacted log, whose cleaning round takes `jobs + 1` jobs. Each job except the last reports
+/// `io_bytes` of I/O and pauses the round.
 fn with_long_round(rate: &str, jobs: usize, io_bytes: u64) -> TestNode {
     let mut m = TestNode::with(&[("log.cleaner.io.max.bytes.per.second", rate)]);
     m.create_topic("state", 1, COMPACTED);

@@ -226,7 +226,8 @@ fn incremental_fetch_returns_only_changes() {
     assert_eq!(partitions(&fourth).iter().map(|data| data.partition_index).collect::<Vec<_>>(), [1]);
 }
 
-/// Opens a session on the two empty partitions of `orders`, which become idle. Returns its first incremental request.
+/// Opens a fetch session on the two empty partitions of `orders`, which become idle in the session. Returns the
+/// session's first incremental request.
 fn idle_session(m: &mut TestNode, max_wait_ms: i32, min_bytes: i32) -> FetchRequest {
     let id = fetched(m.request(12, in_session(0, 0, fetch(0, 1, "orders", &[(0, 0), (1, 0)])))).session_id;
     in_session(id, 1, FetchRequest { topics: vec![], ..fetch(max_wait_ms, min_bytes, "orders", &[]) })

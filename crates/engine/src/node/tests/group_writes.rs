@@ -175,7 +175,7 @@ fn oversized_request_is_rejected_before_it_changes_the_group() {
     ] {
         assert_eq!(send_heartbeat(&mut m, request), ErrorCode::InvalidRequest);
     }
-    // The same applies to members that use the classic protocol.
+    // Oversized requests in the classic protocol are also rejected before they change the group.
     let modern = |member_id: &str| JoinGroupRequest { group_id: "modern".into(), ..join_of(member_id) };
     let long_id = m.request(6, modern(&text));
     assert_eq!(code(joined(long_id).error_code), ErrorCode::UnknownMemberId);

@@ -142,7 +142,8 @@ fn no_snapshot_is_due_without_committed_records() {
     }
 }
 
-/// With one voter down, the other voter's FetchSnapshot requests may be the leader's only contact for a long time.
+/// While one voter is down and the other is downloading a snapshot, the leader may receive only FetchSnapshot requests
+/// for a long time. It must not resign.
 #[test]
 fn fetch_snapshot_requests_count_for_check_quorum() {
     let mut member = leader(Disk::default());
@@ -200,7 +201,7 @@ fn response_to_another_cluster_omits_leader_and_epoch() {
     assert_eq!(response.error_code, ErrorCode::InconsistentClusterId.code());
 }
 
-/// A fetching observer has no other way to discover the leader's endpoint.
+/// An observer can discover the leader's endpoint only from Fetch responses.
 #[test]
 fn standalone_leader_includes_its_endpoint_in_fetch_responses() {
     let mut member = Member::of(Disk::default(), Vec::new());
@@ -223,7 +224,8 @@ fn begin_quorum_epoch_includes_the_listener_name() {
     assert_eq!(names.collect::<Vec<_>>(), ["QUORUM"; 2]);
 }
 
-/// Any client that can reach the controller listener can claim any epoch.
+/// A sole voter must not trust the epoch in a request, because any client that can reach the controller listener can
+/// claim any epoch.
 #[test]
 fn sole_voter_ignores_epochs_claimed_by_others() {
     let mut member = Member::of(Disk::default(), Vec::new());

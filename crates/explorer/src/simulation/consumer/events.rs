@@ -55,7 +55,7 @@ impl ConsumerApp {
                     self.unprocessed.retain(|it| !partitions.contains(&it.part.partition));
                 }
                 self.uncommitted_from.retain(|it, _| !partitions.contains(&it.partition.get()));
-                // The next owner processes the input of the open transaction again.
+                // Abort the open transaction, because the partitions' next owner will process the same input again.
                 self.abort(cx.now);
                 Some(Detail::Revoked { group, member, partitions, is_lost })
             }
@@ -92,7 +92,8 @@ impl ConsumerApp {
         }
     }
 
-    /// Records the positions that a poll has moved past markers and aborted records. Returns whether there were any.
+    /// Records an event for each position that a poll has moved past markers or aborted records. Returns whether any
+    /// position has moved in this way.
     pub(super) fn record_advances(&self, cx: &mut Context<'_>) -> bool {
         let mut has_advanced = false;
         for position in self.consumer.positions() {

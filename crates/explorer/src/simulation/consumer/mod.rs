@@ -53,11 +53,11 @@ pub(super) struct ConsumerApp {
     /// When processing of the first unprocessed record started.
     busy_since: Option<u64>,
     must_commit: bool,
-    /// When the commit interval ends. It starts with the first processed record.
+    /// When the commit interval ends. The interval starts with the first processed record.
     commit_due_us: Option<u64>,
     commit: Option<CommitId>,
-    /// The membership with which the last records were polled. The group coordinator checks it in a transactional
-    /// commit, which fences a consumer that has lost its partitions since.
+    /// The consumer's group metadata when the last records were polled. The group coordinator checks it in a
+    /// transactional commit, and fences the consumer if it has lost its partitions since that poll.
     polled_as: Option<GroupMetadata>,
     /// The offsets that an aborted transaction rewinds to.
     uncommitted_from: BTreeMap<TopicPartition, Offset>,
@@ -87,7 +87,7 @@ struct Polled {
 pub(super) enum AfterStop {
     /// Restart, unless a fault keeps the consumer down.
     Restart,
-    /// Like `Restart`, after the delay of a supervisor.
+    /// Like `Restart`, but only after the supervisor's restart delay.
     RestartLater,
     Remove,
 }
@@ -169,7 +169,8 @@ impl ConsumerApp {
         }
     }
 
-    /// Returns the positions, moved back to the first unprocessed record of each partition.
+    /// Returns the offset of each partition's first unprocessed record, or the consumer's position if there is no such
+    /// record.
     fn processed_offsets(&self) -> Vec<PartitionOffset> {
         let move_back = |position: PartitionOffset| match self
             .unprocessed
@@ -303,9 +304,10 @@ impl ConsumerApp {
         self.finish_poll(!records.is_empty(), cx);
     }
 
-    /// Commits or schedules a commit if the position has moved. Returns whether it has.
+    /// Commits or schedules a commit if the position has moved. Returns whether the position has moved.
     fn finish_poll(&mut self, has_records: bool, cx: &mut Context<'_>) -> bool {
-        // Committing the position after a marker lets the lag reach 0, but is not worth a transaction of its own.
+        // Commit a position that has only moved past markers, so that the lag can reach 0. A transactional application
+        // skips this commit, because it would need a transaction of its own.
         let has_moved = (self.record_advances(cx) && self.transaction_state().is_none()) || has_records;
         match self.mode {
             CommitMode::Sync if has_moved => self.must_commit = true,

@@ -57,7 +57,7 @@ impl ConsumerApp {
         let offsets = self.committing.clone();
         self.record_commit(offsets.iter().map(|it| (&it.partition, it.offset)), true, cx);
         self.producer().send_offsets_to_transaction(cx.now, offsets, group).expect(VALID_CALL);
-        // The producer can fail while it adds the offsets.
+        // Check again, because the producer may have failed while adding the offsets.
         if self.can_write() {
             self.producer().commit_transaction(cx.now).expect(VALID_CALL);
         }
@@ -80,7 +80,8 @@ impl ConsumerApp {
                 TransactionEvent::Initialized { .. } | TransactionEvent::OffsetsSent => {}
             }
         }
-        // A failure that the transaction does not know about must not be followed by a commit.
+        // If a write failed without failing a transaction, exit without committing. A commit would skip input whose
+        // output was never written.
         if self.writer.as_mut().is_some_and(Writer::take_failure) && self.can_write() {
             self.must_commit = false;
             self.fail();
@@ -90,7 +91,7 @@ impl ConsumerApp {
     fn rewind(&mut self, now: Now) {
         self.unprocessed.clear();
         (self.must_commit, self.commit_due_us) = (false, None);
-        // The abort has failed the buffered records, which is expected.
+        // Clear the writer's failure. An abort fails all buffered records, so the failure is expected.
         self.writer.iter_mut().for_each(|writer| _ = writer.take_failure());
         for (partition, offset) in &self.uncommitted_from {
             if self.consumer.position(partition) != Some(*offset) {

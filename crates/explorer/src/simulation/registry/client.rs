@@ -23,7 +23,7 @@ pub(in crate::simulation) struct RegistryClient {
 }
 
 impl RegistryClient {
-    /// Returns the id of a topic's value schema, which it registers if necessary (`auto.register.schemas`).
+    /// Returns the id of a topic's value schema and registers the schema if necessary (`auto.register.schemas`).
     pub(in crate::simulation) fn id_of(
         &mut self,
         topic: &str,

@@ -37,10 +37,10 @@ impl SerdeError {
 }
 
 impl OrderSchema {
-    /// In the order of declaration, so that a discriminant is an index.
+    /// All versions in declaration order, so that the array can be indexed by discriminant.
     const ALL: [Self; 4] = [Self::Base, Self::OptionalField, Self::RequiredField, Self::ChangedType];
 
-    /// Returns the version with the text that the registry stores.
+    /// Returns the version that matches `text`, a schema as stored by the registry.
     pub(super) fn from_text(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|schema| schema.text() == text)
     }

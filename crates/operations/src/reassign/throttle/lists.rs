@@ -11,7 +11,7 @@ use crate::reassign::Move;
 /// The configs to set or remove, by resource.
 pub(super) type Changes = BTreeMap<ConfigResource, Vec<(String, Option<String>)>>;
 
-/// The end of a copy at which a throttle applies.
+/// The side of replication that a throttle applies to: leader or follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Side {
     Leader,
@@ -51,7 +51,7 @@ impl Side {
 pub(super) struct Lists {
     /// The listed brokers, by partition.
     pairs: BTreeMap<(Arc<str>, Side), BTreeMap<i32, BTreeSet<i32>>>,
-    /// The lists that are `*`. No move sets this value, so it is never changed.
+    /// The lists whose value is `*`. Moves never set `*`, so these lists are left unchanged.
     wildcards: BTreeSet<(Arc<str>, Side)>,
 }
 
@@ -79,7 +79,8 @@ impl Lists {
 
     /// Returns whether a move has a throttle that should end with it.
     pub(super) fn has_temporary_throttle(&self, it: &Move) -> bool {
-        // A broker may not show the lists yet if the move ended right after they were set.
+        // Also trust the move's own record of its throttle. If the move ended right after the lists were set, the
+        // broker may not report them yet.
         let is_expected = |side| it.throttle_bytes_per_second.is_some() && !self.is_wildcard(it, side);
         Side::BOTH.into_iter().any(|side| self.listed(it, side).is_some() || is_expected(side))
     }

@@ -121,7 +121,7 @@ async fn apply(admin: &Admin, changes: Changes) -> Result<()> {
     Ok(())
 }
 
-/// A deleted topic has no throttles, and needs none.
+/// Treats a deleted topic as a success, because it has no throttles to read or change.
 fn ignore_deleted_topic<T: Default>(error: Error) -> Result<T> {
     if error.code() == Some(ErrorCode::UnknownTopicOrPartition) { Ok(T::default()) } else { Err(error) }
 }

@@ -95,7 +95,8 @@ impl Filter {
     }
 }
 
-/// The tests treat `!=` as `=`. The caller negates the result, so that `!=` holds only if no repeated header is equal.
+/// These methods evaluate `!=` as `=`, and the caller negates the result. So if a header is repeated, `!=` holds only
+/// if none of its values equals the operand.
 impl Condition {
     fn test_field(&self, stored: Option<&[u8]>, decoded: Option<&str>, path: &[String]) -> bool {
         let data = match (decoded, stored) {
@@ -117,10 +118,11 @@ impl Condition {
         }
     }
 
-    /// Returns whether no part of `json` can be equal to the operand. This saves parsing most records.
+    /// Returns true if a substring search proves that no part of `json` equals the operand. This avoids parsing most
+    /// records.
     fn rules_out(&self, json: &[u8]) -> bool {
         let Operand { text, number, is_null } = &self.operand;
-        // Numbers and strings with escapes have several spellings.
+        // A substring search cannot rule out numbers or escaped strings, because they have several spellings.
         let is_literal = number.is_none() && !is_null;
         self.is_equality() && is_literal && text.find(json).is_none() && memchr::memchr(b'\\', json).is_none()
     }

@@ -18,7 +18,7 @@ use crate::registry::Field;
 const FILTER_BYTES_MAX: usize = 4096;
 /// Bounds the work per record.
 const CONDITIONS_MAX: usize = 16;
-/// Each name in a path takes one pass over the JSON.
+/// Limits the length of a path, because each name in it costs one pass over the JSON.
 const PATH_NAMES_MAX: usize = 16;
 /// If one operator is a prefix of another, the longer one comes first.
 const OPERATORS: [(&str, Operator); 8] = [
@@ -35,7 +35,8 @@ const OPERATORS: [(&str, Operator); 8] = [
 impl FromStr for Filter {
     type Err = String;
 
-    /// Text that starts like a condition must be valid, so that a typing error does not look like an empty result.
+    /// Parses a filter. Text that starts like a condition but is invalid is an error. Searching for it as plain text
+    /// would make a typo look like an empty result.
     fn from_str(text: &str) -> Result<Self, String> {
         let text = text.trim();
         if text.len() > FILTER_BYTES_MAX {

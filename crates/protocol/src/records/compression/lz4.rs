@@ -88,7 +88,7 @@ pub(super) fn check_frame(frame: &[u8]) -> Result<(), &'static str> {
                 None => Err(SHORT),
             };
         }
-        // The library skips such a block, but Kafka's reader takes it for the end mark.
+        // Reject an empty uncompressed block. The LZ4 library skips it, but Kafka's reader treats it as the end mark.
         if length == 0 {
             return Err("empty uncompressed block");
         }

@@ -68,7 +68,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-/// Returns the schema of the items after the tuple, if any, unless it allows any value.
+/// Returns the schema for the items after the tuple, or `None` if that schema is absent or allows any value.
 fn rest(array: View<'_>) -> Option<View<'_>> {
     array.subschema(&["items", "unevaluatedItems"]).filter(|view| view.shape != Shape::Any)
 }

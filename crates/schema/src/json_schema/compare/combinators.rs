@@ -38,7 +38,8 @@ impl<'a> Checker<'a> {
         self.budget.spend(read.len() + written.len())?;
         match (read.as_slice(), written.as_slice()) {
             (&[read], &[written]) => return self.check(read, written).map(drop),
-            // A single branch under the other side's combinator is compared as a list, below.
+            // If both sides use the same combinator, do not unwrap a single branch. The branch lists are compared
+            // below.
             _ if reader.combinator() == writer.combinator() => {}
             (&[read], _) => return self.check(read, writer).map(drop),
             (_, &[written]) => return self.check(reader, written).map(drop),
@@ -79,7 +80,8 @@ impl<'a> Checker<'a> {
         (reader, read): (View<'a>, &[View<'a>]),
         (writer, written): (View<'a>, &[View<'a>]),
     ) -> Result<(), TooComplex> {
-        // Every branch of a reader's `allOf` needs a partner, as does every alternative of a writer.
+        // If the reader is an `allOf`, each reader branch must be matched with a writer branch (its partner).
+        // Otherwise, each writer branch must be matched with a reader branch.
         let is_product = reader.combinator() == Some(Combinator::All);
         let (needy, partners) = if is_product { (read, written) } else { (written, read) };
         if needy.len() > partners.len() {
@@ -109,7 +111,8 @@ impl<'a> Checker<'a> {
 struct Matching {
     /// The branch that each partner is assigned to.
     owners: Vec<Option<usize>>,
-    /// The partner after the last one assigned. Starting there takes linear time if the order is unchanged.
+    /// The partner after the last one assigned. The next search starts there, so matching takes linear time if both
+    /// schemas list their branches in the same order.
     next: usize,
 }
 

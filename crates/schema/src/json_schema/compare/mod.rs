@@ -134,7 +134,8 @@ impl<'a> Checker<'a> {
             return Err(TooComplex);
         }
         let (violations, assumed) = (self.violations, self.assumed.len());
-        // A known incompatibility stays known while its reasons are reported.
+        // Assume that a new pair is compatible. Keep an existing negative verdict: such a pair is compared again only
+        // to report the reasons.
         let is_known = !*self.verdicts.entry(pair).or_insert(true);
         if is_known {
             self.reported.insert(pair);
@@ -169,7 +170,7 @@ impl<'a> Checker<'a> {
         verdict
     }
 
-    /// Runs `check` with a longer path.
+    /// Runs `check` with `segment` appended to the current path.
     fn at<T>(&mut self, segment: Segment<'a>, check: impl FnOnce(&mut Self) -> T) -> T {
         self.path.push(segment);
         let result = check(self);

@@ -159,7 +159,8 @@ impl<'a> Checker<'a> {
         Ok(())
     }
 
-    /// Returns the covers of a property. An unsupported pattern may or may not match, so both outcomes count.
+    /// Returns the schemas that apply to an undeclared property. An unsupported pattern may or may not match, so the
+    /// schemas for both outcomes are included.
     fn covers(&mut self, object: View<'a>, name: &str) -> Result<Vec<View<'a>>, TooComplex> {
         let (mut covers, mut is_matched) = (Vec::new(), false);
         for (pattern, id) in &object.node.pattern_properties {
@@ -178,7 +179,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-/// Returns the schema of the properties that no name or pattern covers, unless it allows any value.
+/// Returns the schema for properties that match no name or pattern, or `None` if it is absent or allows any value.
 fn additional(object: View<'_>) -> Option<View<'_>> {
     object.subschema(&["additionalProperties", "unevaluatedProperties"]).filter(|view| view.shape != Shape::Any)
 }

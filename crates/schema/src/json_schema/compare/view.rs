@@ -2,7 +2,7 @@
 
 use crate::json_schema::model::{Model, Node, NodeId, Type};
 
-/// A subschema, or the part of it that some of its keywords form.
+/// A subschema, or a subset of its keywords.
 #[derive(Clone, Copy)]
 pub(super) struct View<'a> {
     model: &'a Model,

@@ -66,7 +66,7 @@ impl Metric {
         Self { jmx: Some(name), ..self }
     }
 
-    /// Returns whether clients decide how many series this metric has, so that `ottla.metrics.max.series` applies.
+    /// Returns whether `ottla.metrics.max.series` applies, which it does if clients control the number of series.
     pub(super) fn is_limited(&self) -> bool {
         self.labels.iter().any(|label| matches!(*label, "topic" | "group"))
     }

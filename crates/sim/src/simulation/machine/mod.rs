@@ -349,7 +349,7 @@ impl Machine {
         self.opened(log).map_or(Offset::ZERO, |opened| opened.high_watermark)
     }
 
-    /// Like [`Self::high_watermark`], but includes the updates that still wait for the disk.
+    /// Like [`Self::high_watermark`], but includes updates that have not reached the storage yet.
     pub(crate) fn node_high_watermark(&self, log: LogId) -> Offset {
         self.opened(log).map_or(Offset::ZERO, |opened| opened.node_high_watermark)
     }
@@ -438,7 +438,8 @@ impl Machine {
             Now { mono: Mono::from_micros(now - process.started_at), wall: Timestamp::new(wall(now, epoch_ms)) };
         let mut effects = Vec::new();
         let mut events: Vec<Event> = Vec::new();
-        // A lost wakeup remains detectable until the partition changes again, so not every step needs a scan.
+        // Scan for lost wakeups only on ticks and requests. That is enough, because a lost wakeup remains detectable
+        // until the partition changes again.
         let scans = matches!(input, Input::Tick | Input::Request(_));
         process.node.step(clock, input, &mut effects, &mut events);
         if let Some(detail) = scans.then(|| process.node.find_lost_wakeup()).flatten() {
@@ -510,8 +511,8 @@ impl Machine {
             Effect::Fatal(why) => {
                 self.events.push(serde_json::json!({ "fatal": why }).to_string());
                 self.observe([Observation::Failed(self.at, why)]);
-                // An operator would take the machine down to repair its disk, so the disk loses the same data as in the
-                // plan's kind of crash.
+                // Treat this as a crash of the plan's kind, because an operator would take the machine down to repair
+                // its disk.
                 self.terminate(self.plan.crash);
                 self.became_stopped = true;
             }

@@ -14,7 +14,7 @@ pub(super) struct UncommittedBatches {
 }
 
 impl UncommittedBatches {
-    /// Handles a job that is about to run. An append counts even if it fails, because it may still reach the disk.
+    /// Handles a job that is about to run. An append is tracked even if it fails, because it may still reach the disk.
     pub(super) fn on_job(&mut self, job: &DiskJob) {
         match job {
             DiskJob::Append(write) => {

@@ -210,7 +210,8 @@ fn all_nodes_crash_and_one_returns_with_an_empty_disk() {
         for wiped in 0..MACHINES {
             let mut sim =
                 Simulation::under_load(u64::try_from(position * MACHINES + wiped).unwrap(), MACHINES, MACHINES);
-            // A static voter with an empty disk votes immediately, and could elect a voter that is behind (ADR 0010).
+            // Wait for all voters to catch up. A static voter whose disk was wiped votes immediately, and could
+            // otherwise help elect a voter that is behind (ADR 0010).
             sim.run_until("every voter has the committed metadata", |sim| {
                 sim.machines
                     .iter()

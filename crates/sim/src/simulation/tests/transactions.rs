@@ -1,5 +1,5 @@
-//! Scripted transaction failures on a cluster with replication factor 3: those that Jepsen found in Apache Kafka,
-//! Redpanda and Bufstream. The checkers verify the history at the end.
+//! Reproduces the transaction failures that Jepsen found in Apache Kafka, Redpanda and Bufstream, on a cluster with
+//! replication factor 3. The checkers verify the history at the end.
 
 use std::sync::Arc;
 

@@ -67,8 +67,7 @@ impl RecordFilter {
             return Ok(FilterResult::Unchanged);
         }
         if kind != BatchKind::Committed {
-            // Committed records are validated as they are filtered. The filter does not read the records of other kinds
-            // of batch, so verify their CRC here.
+            // Filtering validates only committed batches, so verify the CRC of all other batches here.
             BatchView::parse(batch).and_then(|view| view.check_crc()).map_err(|error| error.to_string())?;
         }
         let is_needed = || self.is_needed(log, header, is_end);
@@ -151,7 +150,7 @@ impl RecordFilter {
     }
 }
 
-/// Returns the result for a batch that retains no record. Its header stays if it `is_needed`.
+/// Returns the result for a batch that loses all its records. The header is kept if `is_needed` returns `true`.
 fn remove_records(header: &BatchHeader, is_needed: impl Fn() -> bool) -> FilterResult {
     match (is_needed(), header.record_count) {
         (true, 0) => FilterResult::Unchanged,

@@ -24,8 +24,9 @@
 //! `max.compaction.lag.ms` ([`range`]).
 //!
 //! A round is spread over several jobs, so that the engine can limit the cleaner's I/O without blocking a thread. A job
-//! that exhausts its budget leaves the round's state in the log, where the next job finds it. Until the round ends, its
-//! segments must stay in place: retention skips the log, and truncation, deletion and shutdown abandon the round.
+//! that exhausts its budget stores the round's state in the `Log`, and the next job resumes from it. Until the round
+//! ends, its segments must stay in place, so retention skips the log. Truncation, deletion and shutdown abandon the
+//! round.
 //!
 //! As in Apache Kafka, each replica compacts on its own. A replica that lags by more than `delete.retention.ms` can
 //! therefore miss a tombstone. It can also receive a transaction's records but miss the marker.
@@ -72,7 +73,7 @@ impl PausedRound {
         self.0.is_some()
     }
 
-    /// Gives up the round and removes its incomplete files. The next job starts a new round.
+    /// Abandons the round and removes its incomplete files. The next job starts a new round.
     pub(super) fn abandon(&mut self) {
         if let Some(Round::Rewriting(rewriting)) = self.0.take().map(|round| *round) {
             rewriting.abandon();

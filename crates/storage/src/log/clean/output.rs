@@ -24,7 +24,7 @@ pub(super) struct Output {
     dir: PathBuf,
     base: Offset,
     log: CleanedFile,
-    /// Created with its first entry.
+    /// The transaction index file, created when the first entry is written.
     txn_index: Option<CleanedFile>,
     /// Whether the output differs from its first source segment.
     pub(super) is_changed: bool,

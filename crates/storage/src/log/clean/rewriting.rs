@@ -34,7 +34,7 @@ impl Rewriting {
         Self { groups, filter, scan: Scan::default(), output: None, stats }
     }
 
-    /// Rewrites and swaps in further groups. After an error, the round cannot continue.
+    /// Continues rewriting the remaining groups and swapping them in. After an error, the round cannot continue.
     pub(super) fn advance(&mut self, log: &Log, budget: &mut Budget) -> Result<Progress, StorageError> {
         while let Some(group) = self.groups.pop_front() {
             let Some((first, last)) = group.first().zip(group.last()) else { continue };
@@ -62,7 +62,7 @@ impl Rewriting {
         Ok(Progress::Done)
     }
 
-    /// Gives up a paused round. The groups that are already swapped in stay compacted.
+    /// Abandons a paused round. The groups that are already swapped in stay compacted.
     pub(super) fn abandon(self) {
         if let Some(output) = self.output {
             output.abandon();

@@ -5,9 +5,9 @@
 //! | any `.cleaned` | still being written or renamed | roll back: delete the `.cleaned` and `.swap` files |
 //! | only `.swap` | complete, synced and committed | roll forward: delete the source segments and rename the files |
 //!
-//! Only the segment's `.log` file and, if it has aborted transactions, its transaction index take these suffixes. The
-//! other indexes are built after the swap. Apache Kafka uses the same sequence for all indexes. This module also
-//! recovers swaps that Apache Kafka began and did not finish.
+//! Only the `.log` file and the transaction index (if any) get these suffixes. The other indexes are built after the
+//! swap. Apache Kafka uses the same sequence for all indexes. This module also recovers swaps that Apache Kafka left
+//! unfinished.
 
 use std::io;
 use std::path::Path;

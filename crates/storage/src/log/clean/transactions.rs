@@ -38,8 +38,8 @@ pub(super) enum BatchKind {
 pub(super) struct TransactionTracker {
     /// The aborted transactions that overlap the current segment, by producer and marker offset.
     aborted: BTreeMap<(ProducerId, Offset), AbortedEntry>,
-    /// The producers that have a transactional batch since their last marker. The result is `Abort` if a transaction
-    /// index lists the transaction, and `Commit` otherwise.
+    /// The producers that have written a transactional batch since their last marker, each with its transaction's
+    /// outcome: `Abort` if a transaction index lists the transaction, and `Commit` otherwise.
     ///
     /// Empty batches count too. They open a transaction on a replica that replays them, so they need their marker.
     ongoing: BTreeMap<ProducerId, TransactionResult>,

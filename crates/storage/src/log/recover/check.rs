@@ -19,8 +19,8 @@ impl Recovery<'_> {
         let recovery_point = self.recovery_point();
         let first_index = segments.partition_point(|segment| segment.base <= recovery_point).saturating_sub(1);
         let Some(first) = segments.get(first_index) else { return Ok(Offset::ZERO) };
-        // If earlier segments were deleted, the snapshot at the first segment's base offset is the only record of their
-        // producers.
+        // Accept a snapshot at the first segment's base offset even if it is above the recovery point. If earlier
+        // segments were deleted, their producer state survives only in that snapshot.
         let front = segments.first().map_or(recovery_point, |front| front.base);
         let (producers, snapshot_at) = self.load_snapshot(recovery_point.max(front))?;
         (self.producers, self.producers_at) = (producers, snapshot_at);

@@ -20,10 +20,9 @@ impl Recovery<'_> {
             let is_indexed = is_indexed || (is_unwritten && self.recovery_point() == Offset::ZERO);
             segments.push(segment);
             if !is_indexed && self.recovery_point() > *base {
-                // The loss of a transaction index cannot be detected, because a segment without aborts has no such file
-                // either. So rebuild it whenever another index is missing, and rebuild it first. If the node crashed
-                // again after rebuilding only the other indexes, the next recovery would trust the incomplete
-                // transaction index.
+                // A missing transaction index does not prove a loss, because a segment without aborts has none. So
+                // rebuild it whenever another index is missing. Rebuild it before the other indexes: otherwise, after a
+                // second crash, recovery could find those present and trust an incomplete transaction index.
                 let end = next.map_or(self.recovery_point(), |next| next.min(self.recovery_point()));
                 self.rebuild_txn_index(&segments, end, &mut replayed)?;
             }
@@ -32,8 +31,8 @@ impl Recovery<'_> {
             if !is_indexed && is_trusted {
                 segment.rebuild_indexes(next, self.config.index_interval_bytes)?;
             } else if !is_indexed && self.recovery_point() > *base {
-                // The offset index and the time index are only valid together, and one is missing. An empty offset
-                // index makes recovery scan the whole segment and rebuild both.
+                // The offset index and the time index are only valid together, and one is missing. Clear the offset
+                // index, so that recovery scans the whole segment and rebuilds both.
                 segment.clear_offset_index()?;
             } else if next.is_none() && self.checkpointed.is_clean {
                 self.find_end(segment)?;

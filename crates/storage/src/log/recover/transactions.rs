@@ -72,7 +72,7 @@ impl Recovery<'_> {
         Ok(Replayed { producers, at: snapshot_at })
     }
 
-    /// Durably adds the missing entries below `end` to the transaction index of the last of `segments`.
+    /// Durably adds the missing entries below `end` to the last segment's transaction index.
     ///
     /// `replayed` carries the producer state from one call to the next, so that a log without snapshots is replayed
     /// only once.

@@ -247,7 +247,7 @@ fn old_snapshot_does_not_reopen_a_transaction_whose_marker_was_removed() {
     log.expire_producers();
     for round in 0..3 {
         log.seal();
-        // Keep the segments apart, so that the snapshot between the batch and its marker is not merged away.
+        // Prevent segment merging, which would delete the producer snapshot between the batch and its marker.
         log.set_segment_bytes(1);
         log.try_clean(round * RETENTION_MS, LARGE_BUFFER_BYTES).unwrap();
     }

@@ -23,7 +23,7 @@ enum Step {
         result: TransactionResult,
         bumps_epoch: bool,
     },
-    /// Advances the high watermark to all but the last `lag` batches.
+    /// Advances the high watermark past all but the last `lag` batches.
     Replicate {
         lag: usize,
     },
@@ -252,7 +252,8 @@ fn run(seed: u64, steps: &[Step]) {
         model.apply(&mut log, step);
     }
     model.check_follower(&log);
-    // Once all transactions have ended and all horizons have passed, only markers with data remain.
+    // Once all transactions have ended and all delete horizons have passed, a marker remains only if its transaction
+    // still has data in the log.
     for producer in 0..IDEMPOTENT {
         model.apply(&mut log, &Step::End { producer, result: TransactionResult::Abort, bumps_epoch: false });
     }

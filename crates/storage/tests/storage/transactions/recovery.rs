@@ -98,7 +98,7 @@ fn zeroed_index_entry_aborts_nothing() {
     log.replicate();
     log.node.stop(1).unwrap();
     log.restart(CrashKind::Process, |_| {});
-    // A power loss kept the length of an unsynced index, but not its content.
+    // Simulate a power loss that keeps the length of an unsynced index, but not its content.
     log.restart(CrashKind::Process, |disk| {
         let file = disk.open(&files(disk, ".log")[0].with_extension("txnindex"), FileMode::Create).unwrap();
         file.set_len(ENTRY_BYTES).unwrap();

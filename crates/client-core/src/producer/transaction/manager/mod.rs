@@ -1,4 +1,4 @@
-//! The state of a transactional producer, and the transitions that the application and failed records cause.
+//! The state of a transactional producer, and its transitions on application calls and record failures.
 
 mod steps;
 
@@ -52,7 +52,7 @@ pub(in crate::producer) struct TransactionManager {
     current: Transaction,
     coordinator: Coordinator,
     group_coordinator: Coordinator,
-    /// The group whose coordinator `group_coordinator` holds.
+    /// The id of the group that `group_coordinator` belongs to.
     group_id: String,
     is_in_flight: bool,
     failures: u32,

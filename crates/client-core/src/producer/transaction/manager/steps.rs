@@ -195,8 +195,8 @@ impl TransactionManager {
         step: &Step,
         error: ErrorCode,
     ) -> Option<TransactionEvent> {
-        // These errors are retriable, but unlike records, offsets have no `delivery.timeout.ms`. A commit for a deleted
-        // topic would therefore be retried forever.
+        // Do not retry an offset commit for a deleted topic, although these errors are retriable. Offset commits have
+        // no `delivery.timeout.ms`, so the retries would never end.
         let is_deleted = matches!(step, Step::CommitOffsets)
             && matches!(error, ErrorCode::UnknownTopicId | ErrorCode::UnknownTopicOrPartition);
         if error.is_retriable() && !is_deleted {

@@ -104,7 +104,7 @@ impl ConsumerGroup {
         }
         self.check_max_size(&request.member_id, request.group_instance_id.as_deref(), cx)
             .map_err(|error| error.code)?;
-        // A later downgrade needs a protocol that all classic members support.
+        // Require a protocol that all classic members support, because a later downgrade needs one.
         let all_support =
             |name: &str| self.durable.classic_protocols.get(name).copied().unwrap_or(0) == self.durable.classic_members;
         if request.protocol_type != CONSUMER || !request.protocols.iter().any(|protocol| all_support(&protocol.name)) {

@@ -106,7 +106,7 @@ impl ConsumerGroup {
         Ok(())
     }
 
-    /// Returns whether no other member owns a partition in this member's target assignment.
+    /// Returns whether the other members have released all partitions in this member's target assignment.
     fn is_target_released(&self, member_id: &Arc<str>) -> bool {
         let target = self.durable.targets.get(member_id).into_iter().flatten();
         let mut tps = target.flat_map(|(topic, ids)| ids.iter().map(|partition| (*topic, *partition)));
