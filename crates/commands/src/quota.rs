@@ -86,7 +86,7 @@ struct DeleteArgs {
     confirm: Confirm,
 }
 
-/// The flags that name the clients of a quota.
+/// The flags that select a quota entity.
 #[derive(Debug, Args)]
 struct EntityArgs {
     /// A user.
@@ -231,7 +231,8 @@ impl EntityArgs {
 
     fn required(&self) -> Result<QuotaEntity> {
         Some(self.entity()).filter(|entity| entity.parts().next().is_some()).ok_or_else(|| {
-            Error::usage("name the clients of the quota").hint("add --user, --client-id, --ip or a --default- option")
+            Error::usage("specify the user, client id or IP address that the quota applies to")
+                .hint("add --user, --client-id, --ip, --default-user, --default-client-id or --default-ip")
         })
     }
 }

@@ -47,7 +47,8 @@ impl State {
         commit
     }
 
-    /// Returns why the core has rejected a call with these partitions and their offsets.
+    /// Returns the error for a call that the core rejected: either one of `partitions` is not assigned, or an offset
+    /// was negative.
     pub(super) fn explain_rejection<'a>(&self, mut partitions: impl Iterator<Item = &'a TopicPartition>) -> Error {
         match partitions.find(|it| !self.core.is_assigned(it)) {
             Some(partition) => ConsumeError::NotAssigned { partition: partition.clone() }.into(),

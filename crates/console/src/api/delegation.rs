@@ -1,4 +1,5 @@
-//! How a node acts as the sender of an HTTP request: it logs in to a client listener with the sender's credentials.
+//! How a node acts on behalf of the user who sent an HTTP request (the *sender*): it logs in to a client listener with
+//! that user's credentials.
 //!
 //! The node's own password and certificate are never used. If the brokers would grant such a connection more than they
 //! would grant the sender, the request is rejected.
@@ -68,9 +69,9 @@ pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -
     })
 }
 
-/// Prefers a listener that accepts the login, then the one that secures the HTTP port, and then the inter-broker
-/// listener, which is certain to be reachable. This order keeps users from bypassing a secured listener through an open
-/// internal one.
+/// Prefers a listener that accepts the login, then the listener whose security settings the HTTP port uses, and then
+/// the inter-broker listener, which is certain to be reachable. This order keeps users from bypassing a secured
+/// listener through an open internal one.
 fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
     let config = &node.config;
     let preference = |it: &&Listener| {

@@ -13,8 +13,8 @@ use crate::event::{Cause, EventKind};
 /// The lower bound for `log.cleaner.backoff.ms`. Prevents a busy loop while cleaning waits for a flush.
 const MIN_BACKOFF_MS: i64 = 100;
 
-/// The bounds of a job's I/O budget. The lower bound limits the number of jobs. The upper bound makes even an
-/// unthrottled round pause, so that a newly configured I/O limit can take effect.
+/// The bounds of a job's I/O budget. The lower bound limits the number of jobs. The upper bound splits a long round
+/// into several jobs even without throttling, so that a new I/O limit can take effect between jobs.
 const JOB_BYTES: RangeInclusive<f64> = 65_536.0..=67_108_864.0;
 
 /// A job's I/O budget, in seconds of `log.cleaner.io.max.bytes.per.second`.
