@@ -151,7 +151,7 @@ def gzip(head, zeros):
 
 
 def snappy(head, zeros):
-    """Uses xerial framing, like the Java client."""
+    """Compresses with Snappy in xerial framing, like the Java client."""
     out = bytearray(b"\x82SNAPPY\0" + struct.pack(">ii", 1, 1))
     while zeros:
         take = min(zeros, 32768)

@@ -9,7 +9,7 @@ import uuid
 import brokers
 
 SIZE = 3
-# Acknowledged records survive the loss of any one node.
+# With these settings, acknowledged records survive the loss of any one node.
 SETTINGS = {
     "default.replication.factor": SIZE,
     "min.insync.replicas": 2,

@@ -75,7 +75,7 @@ def avro_datum(kind, datum):
 
 
 def protobuf_payload(fields):
-    """Starts with the message index, which is one zero byte for a file's first message."""
+    """Encodes the fields after the message index, which is one zero byte for the first message in a schema."""
     return b"\0" + b"".join(protobuf_field(number, kind, datum) for number, (_, kind, datum) in enumerate(fields, 1))
 
 

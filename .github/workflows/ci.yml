@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     env:
-      # Ubuntu packages Chromium only as a snap, and the runner image includes Chrome.
+      # Use the runner image's Chrome, because Ubuntu packages Chromium only as a snap.
       CHROMIUM: /usr/bin/google-chrome
     steps:
       - uses: actions/checkout@v5

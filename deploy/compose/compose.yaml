@@ -1,6 +1,6 @@
 # Three nodes on one machine, without authentication or encryption. Build the image first; see docs/deploying.md.
 #
-# Programs on the host connect to localhost:19091, and other services in this file to ottla-1:9092.
+# Programs on the host connect to localhost:19091, and other services in this file connect to ottla-1:9092.
 name: ottla
 
 x-node: &node
@@ -30,7 +30,7 @@ x-settings: &settings
   OTTLA_INTER_BROKER_LISTENER_NAME: INTERNAL
   OTTLA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   OTTLA_HTTP_LISTENER: ":9080"
-  # Anyone who can reach the HTTP ports can also reach the Kafka ports, so the console grants nothing more.
+  # Allow anonymous writes: anyone who can reach the console can already reach the unsecured Kafka ports.
   OTTLA_CONSOLE_ANONYMOUS_ACCESS: write
   OTTLA_DEFAULT_REPLICATION_FACTOR: "3"
   OTTLA_MIN_INSYNC_REPLICAS: "2"

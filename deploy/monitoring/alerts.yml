@@ -229,7 +229,7 @@ groups:
           summary: "{{ $labels.instance }} cannot complete a transaction"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlatransactionstuck
       - alert: OttlaTransactionHanging
-        # `resets` counts decreases. The distance decreases whenever the oldest transaction ends.
+        # The lag decreases whenever the oldest transaction ends, and `resets` counts those decreases.
         expr: ottla_last_stable_offset_lag_max_records > 0 and resets(ottla_last_stable_offset_lag_max_records[5m]) == 0
         for: 15m
         labels: {severity: warning}

@@ -34,7 +34,7 @@ pub fn run(input: &[u8]) {
     let state = node.open(&open_request(false)).expect("recovery succeeds for any file content");
     let mut next = Offset::new(0);
     while next < state.log_end_offset {
-        // Each call returns batches of one segment.
+        // Read in a loop, because each call returns the batches of only one segment.
         let held = node.load_records(LOG, next, 1 << 20).expect("recovery validated the whole log");
         for found in batches(&held) {
             let found = found.expect("recovery validated the whole log");

@@ -82,8 +82,8 @@ struct Observed {
 
 impl Observed {
     /// Asserts that this startup agrees with an earlier one. Producer state is compared only if no batch is corrupt.
-    /// With a corrupt batch, that state depends on which batches the indexes point to, and recovery may change the
-    /// indexes.
+    /// With a corrupt batch, the producer state depends on which batches the indexes point to, and recovery may change
+    /// the indexes.
     fn assert_same_state(&self, other: &Self, is_intact: bool) {
         let (now, then) = (&self.state, &other.state);
         assert_eq!(now.log_start_offset, then.log_start_offset, "log start offset: {now:?} {then:?}");
@@ -98,7 +98,8 @@ impl Observed {
     /// fail instead.
     fn assert_same_reads(&self, other: &Self) {
         for (offset, then) in &other.served {
-            // Not every offset was read: reads advance by batch, and by single offsets only after an error.
+            // Skip offsets that this startup did not read. Reads advance one batch at a time, except after an error,
+            // when they advance by one offset.
             let Some(now) = self.served.get(offset).copied() else { continue };
             assert!(now.is_none() || now == *then, "{offset} was {then:?} and is {now:?} in {:?}", self.state);
             assert!(now == *then || *offset < self.state.recovery_point, "{offset} is lost in {:?}", self.state);

@@ -1,4 +1,4 @@
-//! Fuzzes the schema registry with sequences of requests and of records from other writers.
+//! Fuzzes the schema registry with sequences that mix HTTP requests and `_schemas` records from other writers.
 //!
 //! Input: one step per line. A step is `METHOD TARGET [BODY]` for a request, or `LOG KEY [VALUE]` for a record.
 
@@ -7,8 +7,8 @@ use ottla_registry::{Change, HttpRequest, Request, State};
 const MAX_STEPS: usize = 32;
 
 /// # Panics
-/// If a rejected request writes, the registry cannot decode its own record, or an immediate response differs from the
-/// response of `Request::handle`.
+/// If a rejected request writes a record, the registry cannot decode its own record, or an immediate response differs
+/// from the response of `Request::handle`.
 pub fn run(input: &[u8]) {
     let mut state = State::default();
     for line in input.split(|byte| *byte == b'\n').take(MAX_STEPS) {

@@ -57,7 +57,7 @@ fn run_client<'a>(mechanism: Mechanism, messages: impl Iterator<Item = &'a [u8]>
     ]));
     let token = AccessToken::from_text("token");
     let (mut session, first) = ClientSession::start(&config.expect("the properties are valid"), Some(&token));
-    // The fuzzer cannot guess the client's SCRAM nonce, so a leading `$` stands for it.
+    // The fuzzer cannot guess the client's SCRAM nonce, so a `$` at the start of a message is replaced with the nonce.
     let nonce = first.rsplit(|byte| *byte == b',').next().unwrap_or_default();
     for message in messages {
         let _ =

@@ -159,7 +159,8 @@ LOG {"keytype":"NOOP","magic":0}"#;
     [evolve, import, replay].map(|session| session.as_bytes().to_vec()).into()
 }
 
-/// Returns a certificate with an unusual subject, a key with its certificate, and mapping rules with a name.
+/// Returns a certificate with an unusual subject, a key with its certificate, and mapping rules followed by a name to
+/// map.
 pub fn tls() -> Vec<Vec<u8>> {
     let key = include_str!("../../crates/tls/testdata/ec.key");
     let certificate = include_str!("../../crates/tls/testdata/ec.pem");

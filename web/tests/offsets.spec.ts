@@ -27,7 +27,7 @@ test("only a commit reduces lag, and uncommitted records are redelivered after a
   await choose(page, "Rewind", "By 2 records");
   await expectReadouts(page, { position: "2" });
   await expect(page.getByRole("img", { name: "Commit of 3, still in the log" })).toBeVisible();
-  // The next commit rolls the segment that contains the previous one.
+  // Commit again to roll the segment that contains the previous commit, so that the segment can be compacted.
   await click(page, "Commit");
   await stepUntil(page, "Compaction has removed one older commit.");
   await expect(page.getByRole("img", { name: "Commit of 3, removed by compaction" })).toBeVisible();

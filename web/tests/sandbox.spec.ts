@@ -87,7 +87,7 @@ test("killing a broker says how Ottla differs from Kafka, in the menu and in the
 
 test("the pipeline preset rejects an incompatible schema, and recovers from a poison pill", async ({ page }) => {
   await open(page, "explore/sandbox?variant=pipeline&t=3");
-  // Changing the replication factor restarts the run, which must keep the components.
+  // Changing the replication factor restarts the run. The new run must still have all of the pipeline's components.
   await choose(page, /^Replication factor/, "2");
   await advance(page, 3);
   const select = (id: string) => page.locator(`.stage [data-id="${id}"]`).first().press("Enter");

@@ -117,7 +117,7 @@ test("reduced motion disables movement, and values still update", async ({ page 
   await press(page, "+", "+", "Space");
   await expect.poll(acked).toBeGreaterThan(before + 5);
   await expect(page.locator("body")).not.toHaveAttribute("data-moved");
-  // The event log above the checkbox grows during playback, so a real click could miss.
+  // Dispatch the click directly. A real click could miss, because the growing event log moves the checkbox.
   await page.getByLabel("Reduce motion").dispatchEvent("click");
   await expect(page.locator("body")).toHaveAttribute("data-moved");
 });

@@ -65,7 +65,7 @@ const connection = (clientId) =>
     clientId,
     ssl,
     sasl,
-    // The default is longer than the sessions in the re-authentication cases.
+    // Lower the threshold, because its default exceeds the session lifetime in the re-authentication cases.
     reauthenticationThreshold: 1000,
     logLevel: logLevel.NOTHING,
     requestTimeout: 30000,

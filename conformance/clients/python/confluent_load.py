@@ -204,7 +204,8 @@ emit("produced")
 sys.stdin.readline()
 stop_consuming.set()
 for thread in readers:
-    # A consumer can deadlock if a partition leader fails at the wrong moment (librdkafka issue 5476).
+    # Limit the wait, because a consumer can deadlock if a partition leader fails at the wrong moment (librdkafka issue
+    # 5476).
     thread.join(CLOSE_TIMEOUT)
     if thread.is_alive():
         emit("note", "a member did not shut down")

@@ -57,7 +57,7 @@ def read(request):
 def serializer(schema, config):
     registry = SchemaRegistryClient({"url": REGISTRY_URL})
     if schema["format"] == "PROTOBUF":
-        # This serializer registers the imported files itself.
+        # There are no references to register here, because `ProtobufSerializer` registers imported files itself.
         order = order_class(schema)
         serialize = ProtobufSerializer(order, registry, config)
         return lambda record, context: serialize(json_format.ParseDict(record, order()), context)

@@ -179,6 +179,7 @@ class MixedGroup:
             partitions = {batch[value] for value in consumed[name] if value in batch}
             if len(partitions) != PARTITIONS // len(names):
                 raise ClusterFailure(f"{context}, {name} read the partitions {sorted(partitions)}")
-        # The agents commit only on request. `ottla consume` must commit by itself before it gives a partition up.
+        # Tell the agents to commit, because they do not commit automatically. `ottla consume` is expected to commit on
+        # its own before it gives up a partition.
         for name, member in self.members.items():
             request(member.agent, op="commit", member=name)

@@ -129,8 +129,8 @@ class Runner(Driver):
                 self.set_elr(True)
             case ["erase"]:
                 self.erase()
-                # With eligible leader replicas, the ISR of an offline partition is empty, and Kafka then refuses to
-                # cancel its reassignment.
+                # Turn off eligible leader replicas. With that feature on, an offline partition has an empty ISR, so
+                # Kafka rejects a request to cancel the partition's reassignment.
                 self.set_elr(False)
             case _:
                 raise ClusterFailure(f"unknown command {' '.join(words)}")

@@ -103,7 +103,8 @@ class ChurnHistory(History):
         everywhere = list(range(TRANSACTIONS["partitions"]))
         allowed = {"committed": [everywhere], "aborted": [[]], "unknown": [everywhere, []]}
         for number, outcome in self.outcomes.items():
-            # The reader stops after the last committed transaction, possibly within a later one.
+            # The reader stops after the last transaction that is known to have committed, so it may have read only part
+            # of a later transaction whose outcome is unknown.
             is_cut_off = outcome == "unknown" and int(number) > int(self.last_committed)
             if (partitions := sorted(self.visible[number])) not in allowed[outcome] and not is_cut_off:
                 text = f"transaction {number} ({outcome}) was read in partitions {partitions}"

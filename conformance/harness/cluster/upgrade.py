@@ -81,7 +81,7 @@ class Upgrade(Runner):
             for index, node in enumerate(self.cluster.nodes):
                 node.binary = self.binaries[version]
                 self.log(f"{node} gets the {version} binary")
-                # A kill leaves a journal and unflushed segments for the other version to recover.
+                # Kill one node per pass, so that the other version has to recover a journal and unflushed segments.
                 self.inject(faults.kill if index == turn else faults.stop, node, self.cluster.check_balanced)
                 self.wait_for_records(f"after {node} got the {version} binary")
                 self.compare_state(expected, node)
@@ -90,7 +90,10 @@ class Upgrade(Runner):
         return self.finish()
 
     def create_state(self):
-        """Creates state that no client rewrites, because a rewrite would hide its loss."""
+        """Creates state that must survive the upgrade.
+
+        No client writes this state again, because a second write would hide the loss of the first.
+        """
         for entity, config in {**CONFIGS, "--entity-type topics --entity-name compacted": COMPACTION_CONFIG}.items():
             self.tool("kafka-configs", "--alter", *entity.split(), "--add-config", config)
         reset = ["--reset-offsets", "--topic", "plain", "--to-latest", "--execute"]

@@ -7,7 +7,8 @@ import statistics
 import time
 
 MIB = 1 << 20
-# The growth that counts as noise, as (fraction, absolute amount). Segments come and go, each with 1 MiB and 4 files.
+# The growth that counts as noise, as (fraction, absolute amount). The absolute amounts allow for a varying number of
+# segments, each of which takes 1 MiB and 4 files.
 TOLERANCE = {"memory_mib": (0.1, 0), "descriptors": (0, 20), "disk_mib": (0.1, 8)}
 PERIODS = 3
 

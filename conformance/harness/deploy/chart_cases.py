@@ -108,7 +108,7 @@ def tls(runtime):
 
 
 def readiness(runtime):
-    """The first restarted node reaches the controllers but cannot replicate, which must pause the rolling restart."""
+    """Checks that a rolling restart pauses if a restarted node reaches the controllers but cannot replicate."""
     release = Release(runtime)
     kubelet, rules = release.kubelet, []
 

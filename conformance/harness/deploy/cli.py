@@ -56,7 +56,10 @@ def entry():
 
 
 def install_tools():
-    """Uses the programs on PATH. If micromamba is available, it installs the ones that Debian does not package."""
+    """Finds the required programs on PATH.
+
+    Programs that Debian does not package are installed with micromamba, if micromamba is available.
+    """
     prefix = WORK_DIR / "deploy-tools"
     os.environ["PATH"] += os.pathsep + str(prefix / "bin")
     if not all(map(shutil.which, CONDA_TOOLS)) and shutil.which("micromamba"):

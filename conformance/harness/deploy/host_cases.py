@@ -26,7 +26,7 @@ def image(runtime):
     expect(runtime.uid != 0, "the image runs as root")
     version = run("buildah", "run", runtime.working_container, "--", *runtime.image["Entrypoint"], "--version")
     expect(version.startswith("ottla "), f"buildah run printed {version}")
-    # Docker initializes a new volume with the image's content and owner.
+    # Imitate Docker, which initializes a new volume with the image's content and owner.
     (path,) = runtime.image["Volumes"]
     run("cp", "-a", f"{runtime.root}{path}", runtime.dir / "volume")
     node = Container(runtime, "node", runtime.image["Cmd"], mounts={path: runtime.dir / "volume"}).start()

@@ -30,7 +30,8 @@ CONNECTOR_SETTINGS = {
     "connector.class": "FileStreamSource",
     "topic": "output",
     "exactly.once.support": "required",
-    # By default, a transaction covers one poll, and is too brief for a kill to interrupt it.
+    # Make transactions last longer. By default, a transaction covers one poll, and is too brief for a kill to interrupt
+    # it.
     "transaction.boundary": "interval",
     "transaction.boundary.interval.ms": "1500",
     # Small batches spread a transaction over the partitions. A round-robin partitioner would do so too, but it would

@@ -102,7 +102,7 @@ class Copier(Application):
 
     def find_key(self, key_type, prefix, node):
         """Returns a group ID or transactional ID that `node` coordinates."""
-        # The first request creates the internal topic.
+        # The first FindCoordinator request creates the internal topic, so wait until that topic is ready.
         context = "while waiting for a coordinator"
         self.runner.wait(lambda: not self.coordinator(key_type, prefix) and f"{prefix} has none", context)
         self.runner.wait(self.runner.cluster.check_balanced, context)

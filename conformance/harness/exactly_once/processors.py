@@ -31,7 +31,8 @@ class Flink(Application):
 
     def start(self):
         directory = self.dir / "checkpoints"
-        # Flink writes `_metadata` when a checkpoint is complete, and only then commits the transactions.
+        # Resume from the newest checkpoint that has a `_metadata` file. Flink writes that file when the checkpoint is
+        # complete, and only then commits the transactions.
         complete = [path.parent for path in directory.glob("*/chk-*/_metadata")]
         complete.sort(key=lambda path: int(path.name.removeprefix("chk-")))
         command = brokers.jvm_command("FlinkJob", classpath=self.classpath)

@@ -60,7 +60,10 @@ class Runner(Driver):
         self.recover(f"kill the application during transaction {transaction.id}")
 
     def kill_application_and_coordinator(self):
-        """The next coordinator has to load the open transaction from the log, and then complete it."""
+        """Kills the application and the coordinator of its open transaction.
+
+        The next coordinator has to load that transaction from the log, and then complete it.
+        """
         transaction = self.kill_in_transaction()
         node = self.broker(transaction.coordinator)
         node.kill()
@@ -71,7 +74,7 @@ class Runner(Driver):
         self.recover(f"kill the application and {node}, the coordinator of transaction {transaction.id}")
 
     def check_failed_over(self, killed):
-        """Returns None once no broker lists the node `killed`. Until then, listing transactions would block."""
+        """Returns None once `killed` is gone from all metadata. Until then, listing transactions would block."""
         for node in self.cluster.brokers:
             if node is not killed and killed.number in topics.metadata(node.host, node.port)[0]:
                 return f"{node} still lists it"

@@ -23,7 +23,7 @@ def kill_one(cluster):
 
 
 def kill_two(cluster):
-    """Leaves only a follower of the quorum, which has to notice by itself that its leader is gone."""
+    """Kills all nodes except one quorum follower, which must notice by itself that the leader is gone."""
     survivor = next(node for node in cluster.nodes if "\nottla_controller_active 0" in scrape(node))
     return killed(*(node for node in cluster.nodes if node is not survivor))
 

@@ -57,7 +57,7 @@ class MonitoredCluster(nodes.Cluster):
         """Starts the clients that are not running. A client may give up during an outage."""
         commands = {
             "producer": ["bench", "produce", TOPIC, "--rate", 50, "--size", "1KiB"],
-            # The consumer must commit several times within a shortened range window.
+            # Commit often, so that several commits fall within each of the alert rules' shortened range windows.
             "consumer": ["consume", TOPIC, "--group", GROUP, "--format", "", "-X", "auto.commit.interval.ms=500"],
         }
         for name, args in commands.items():

@@ -14,7 +14,8 @@ from ..topics import wait_until
 
 MONITORING_DIR = ROOT / "deploy" / "monitoring"
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # ignores the proxy variables
-# A shortened duration must still outlast a controller election. The maximum bounds the length of the run.
+# The bounds for the shortened durations in the alert rules. The minimum must outlast a controller election, and the
+# maximum keeps the run short.
 MIN_SECONDS, MAX_SECONDS = 5, 10
 
 

@@ -120,7 +120,7 @@ def rejection(session, writer, format_name):
 
 
 def restart(session):
-    """Kills all nodes at once. Covers the schemas of all earlier cases, in addition to its own."""
+    """Kills all nodes at once, and checks that all schemas survive, including those of earlier cases."""
     cluster, writer = session.cluster, session.clients[0]
     topic = session.create_topic("restart")
     old, new = schemas.records([1]), schemas.records([2], note="fragile")
@@ -153,7 +153,10 @@ def identities(cluster, node):
 
 
 def without_empty_note(record):
-    """Some clients fill in the default of a field that an old record lacks, and others omit the field."""
+    """Removes an empty `note`.
+
+    If an old record lacks this field, some clients fill in the default and others omit the field.
+    """
     return {name: value for name, value in record.items() if (name, value) != ("note", "")}
 
 

@@ -51,7 +51,7 @@ def parse_args():
 
 def run_cases(options, directory):
     """Returns the number of cases that passed."""
-    # A failed installation ends the run here, instead of failing every case.
+    # Install the clients first, so that a failed installation ends the run instead of failing every case.
     for client in options.clients:
         if client.install:
             client.install()

@@ -65,7 +65,10 @@ def json_order(has_note, id_type, has_reference):
 
 
 def protobuf_order(has_note, id_type, has_reference):
-    """With a reference, the schema has only the descriptor form, and `Order` is the file's second message."""
+    """Returns the Protobuf schema.
+
+    With `has_reference`, the schema is given only as a descriptor, and `Order` is the file's second message.
+    """
     id_type = "int32" if id_type == "int" else id_type
     address = {"name": "Address", "field": [field("city", 1, "string")]}
     entry = {

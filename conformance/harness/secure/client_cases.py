@@ -65,7 +65,7 @@ class Session(Driver):
         with self.admin() as admin:
             admin.allow(user, [(TOPIC, name, READ), (TOPIC, name, WRITE), (GROUP, name, READ)])
         self.tool("kafka-topics", "--create", "--topic", name, "--partitions", 1)
-        # The broker applies changes in order, so it also has the ACLs and the user once it has the topic.
+        # Waiting for the topic also waits for the ACLs and the user, because the broker applies changes in order.
         self.wait(lambda: self.cluster.check_access(self.cluster.admin, name), f"after creating topic {name}")
 
     def certificate_login(self, authority, user, store_type):
@@ -165,7 +165,8 @@ def rotate_signing_key(session, names):
     session.oidc.rotate_key()
     deadline = time.monotonic() + TIMEOUT
     for client in names:
-        # Apache Kafka rejects the first token with an unknown key, and then fetches the keys in the background.
+        # Retry, because Apache Kafka rejects the first token that is signed with an unknown key, and only then fetches
+        # the keys in the background.
         while True:
             try:
                 authenticate(client, session.token_login(user_of(client, "sasl-ssl/oauthbearer")))

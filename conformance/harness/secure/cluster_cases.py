@@ -52,7 +52,8 @@ class SecureRunner(Runner):
         self.wait(lambda: self.cluster.check_brokers(login, lambda _: None, None), "after creating the load's user")
 
     def authorize_load(self):
-        # With one ACL per resource, a running load is never denied while the ACLs take effect one by one.
+        # Grant ALL in a single ACL per resource. ACLs take effect one by one, so with one ACL per operation, the
+        # running load could be denied until the last of them took effect.
         grants = [*((GROUP, name, ALL) for name in GROUPS), *((TOPIC, name, ALL) for name in TOPICS)]
         with self.admin() as admin:
             admin.allow(self.cluster.load_login.user, grants)
@@ -80,7 +81,7 @@ class Rotation(SecureRunner):
         self.start()
         self.inject_faults()
         self.rotate()
-        # The other nodes must connect to the restarted one with the files that they reloaded.
+        # Restart a node, which forces the other nodes to open new connections with their reloaded TLS files.
         self.inject(faults.stop, self.cluster.nodes[0], self.cluster.check_in_sync)
         self.options.seed += 1
         self.inject_faults()

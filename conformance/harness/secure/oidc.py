@@ -18,7 +18,7 @@ def install_server():
 
 
 class OidcServer:
-    """The subject of a token is the ID of the client that requested it."""
+    """A server that issues tokens. The subject of each token is the ID of the client that requested it."""
 
     def __init__(self, directory, client_ids):
         port = free_port()

@@ -86,7 +86,8 @@ def create_acls(s):
     s.request("twice at v1", ADMIN, "CREATE_ACLS", 1, {"creations": [valid | {"resourceName": "twice"}] * 2})
     creations = [valid | {"resourceName": name} for name in ("batched", "")]
     s.request("valid and invalid", ADMIN, "CREATE_ACLS", 3, {"creations": creations})
-    # Depending on the value, Apache Kafka closes the connection or returns UNKNOWN_SERVER_ERROR or INVALID_REQUEST.
+    # Compare only whether the ACL is rejected, and not how. Depending on the value, Apache Kafka closes the connection
+    # or returns UNKNOWN_SERVER_ERROR or INVALID_REQUEST.
     fields = ("resourceType", "resourcePatternType", "operation", "permissionType")
     for field, value in [*itertools.product(fields, (UNKNOWN, ANY, UNDEFINED)), ("resourcePatternType", MATCH)]:
         response = s.wire.send(ADMIN, "CREATE_ACLS", 3, {"creations": [valid | {field: value}]})
@@ -240,7 +241,10 @@ def describe_client_quotas(s):
 
 
 def mutation_quota(s):
-    """At this rate, the first mutation is admitted and exhausts the quota for several minutes (KIP-599)."""
+    """Tests the controller mutation quota (KIP-599).
+
+    The quota is so low that the first mutation, which is still accepted, exhausts it for several minutes.
+    """
 
     def set_rate(rate):
         entries = [quota_entry({"user": "mutator"}, {"controller_mutation_rate": rate})]

@@ -1,7 +1,8 @@
 """Runs the authorization matrix: each request, at several versions, as users with different ACLs.
 
-Grants cover the resources named `acl.*`, and not those named `hidden.*`. A batch names an existing and an absent
-resource of each kind. Authorized requests are harmless: they only validate, or fail a check that follows authorization.
+Grants cover the resources named `acl.*`, and not those named `hidden.*`. A request that takes a list of resources names
+an existing and an absent resource with each prefix. Authorized requests are harmless: either they are validate-only, or
+they fail a check that comes after authorization.
 """
 
 import dataclasses

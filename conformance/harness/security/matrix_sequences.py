@@ -40,7 +40,7 @@ def auto_creation(s):
 
 
 def revoked_fetch_session(s):
-    """The partitions of an incremental fetch are authorized again, although the request does not name them."""
+    """Checks that an incremental fetch reauthorizes the session's partitions, although the request omits them."""
     topic = "revoked.topic"
     s.wire.create(topic)
     acl = grants.acl("revoked", "topic", topic, "read")
@@ -103,7 +103,7 @@ def join(s, user, group, expected_count, **subscription):
 
 
 def consumer_groups(s):
-    """A regex matches only topics that the member may describe, and a description must not reveal any others."""
+    """Checks that regex subscriptions and group descriptions reveal only topics that the user may describe."""
     member, regex = grants.user_of(MEMBER), "(acl|hidden)[.]topic"
     join(s, member, "acl.names", 1, subscribedTopicNames=["acl.topic"])
     join(s, member, "acl.denied", 1, subscribedTopicNames=EXISTING_TOPICS)

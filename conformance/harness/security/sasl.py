@@ -43,7 +43,7 @@ class Exchange:
         return self
 
     def send(self, step, api, version, body):
-        """Does nothing once the connection is closed."""
+        """Sends a request and traces the result. Does nothing once the connection is closed."""
         self.response = {}
         if self.connection.is_open:
             self.response = self.connection.send(api, version, body)
@@ -163,7 +163,8 @@ def scram(s):
         "wrong nonce": {"edit": lambda message: message + "x"},
     }.items():
         Exchange(s, label).scram(1, **options).probe()
-    # A broker may reject these logins at either SCRAM step, for example to hide which users exist.
+    # Compare only the last two steps, because a broker may reject these logins at either SCRAM step, for example to
+    # hide which users exist.
     for label, options in {
         "unknown user": {"user": "absent"},
         "static PLAIN user": {"user": "alice"},

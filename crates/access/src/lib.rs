@@ -1,7 +1,7 @@
 //! Principals, ACLs, SCRAM credentials and quotas, and the rules that evaluate them.
 //!
-//! The broker enforces these rules, and the commands explain them, with the same code. The crate has no I/O, clock or
-//! source of randomness.
+//! The broker uses this crate to enforce the rules, and the CLI commands use it to explain them. The crate has no I/O,
+//! clock or source of randomness.
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]

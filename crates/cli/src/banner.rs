@@ -65,7 +65,7 @@ fn connection_flags(nodes: &[&Addresses], admin: Option<&AdminAccess>) -> Option
     Some(format!("-b {}{settings}", local_address(*listener.addresses.first()?)))
 }
 
-/// Omits the rows that have no value.
+/// Formats the banner's rows, and omits those that have no value.
 fn render(rows: impl IntoIterator<Item = (&'static str, Option<String>)>) -> String {
     let rows: Vec<String> =
         rows.into_iter().filter_map(|(label, value)| Some(format!("    {label:<10}{}\n", value?))).collect();

@@ -45,7 +45,8 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
         None => find_cluster(&connectors, nodes, NO_NODE_ADVICE).await?,
         Some(owner) => match try_find_cluster(&connectors, nodes, RESTART_TIMEOUT).await {
             Ok(cluster) => cluster,
-            // The --join nodes may be permanently down, or may need this node's vote to form a quorum.
+            // Do not wait for the `--join` nodes: they may be permanently down, or may need this node's vote to form a
+            // quorum.
             Err(error) => {
                 tracing::info!("{error}; starting with the controllers known from the previous run");
                 if let Some(saved) = saved {

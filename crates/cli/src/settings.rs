@@ -237,7 +237,8 @@ fn controller_listener(port: u16, others: &[Listener], sources: &Sources) -> Lis
         port,
         advertised: None,
         is_controller: true,
-        // Unused: the listener is written to `listeners`, and then takes its protocol from the protocol map.
+        // This value is ignored. The listener is written to the `listeners` property, and its real protocol then comes
+        // from `listener.security.protocol.map`.
         protocol: SecurityProtocol::Plaintext,
     }
 }

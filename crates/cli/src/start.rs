@@ -151,7 +151,7 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
     }
     platform::raise_open_file_limit();
     if let Some(path) = &args.ready_file {
-        // A file left by an earlier run would signal readiness too early.
+        // Remove any ready file from an earlier run, because it would signal readiness too early.
         let _ = std::fs::remove_file(path);
     }
     if let Some(count) = args.nodes.filter(|count| *count > 1) {

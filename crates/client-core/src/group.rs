@@ -12,7 +12,8 @@ pub struct GroupMetadata {
     /// The group's id.
     pub group_id: String,
     /// The member that consumed the records. The coordinator rejects the offsets if that membership has ended. With
-    /// `None` it accepts them from any producer, so only the transactional id protects against zombies.
+    /// `None`, the coordinator accepts offsets from any producer, so only the transactional id protects against
+    /// zombies.
     pub member: Option<GroupMember>,
 }
 

@@ -119,7 +119,7 @@ fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<(
     cx.listen_for_signals().map_err(failed)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().map_err(failed)?;
     let result = runtime.block_on(Box::pin(command));
-    // A name lookup that is still running must not delay the exit.
+    // Do not wait for background tasks, because a pending DNS lookup would delay the exit.
     runtime.shutdown_background();
     result
 }
@@ -142,8 +142,8 @@ impl Subcommand for Command {
     }
 }
 
-/// Adds the flags to the innermost commands. If clap accepted them on several levels, it would silently drop an `-X`
-/// before the verb if another `-X` followed the verb.
+/// Adds the flags to the innermost commands. If they were accepted on several levels, clap would silently drop the
+/// first `-X` in `ottla topic -X a=1 list -X b=2`.
 fn add_shared_flags(command: clap::Command) -> clap::Command {
     if command.has_subcommands() {
         command.mut_subcommands(add_shared_flags)

@@ -179,8 +179,9 @@ impl Context {
         Progress::start(if is_hidden { ProgressMode::None } else { progress }, &self.progress, label.into(), total)
     }
 
-    /// Keeps the first Ctrl-C or SIGTERM from ending the process until the returned `Interrupt` is dropped, or for
-    /// at most `--timeout`. `risk` tells the user what may be left undone if that time runs out.
+    /// Catches the first Ctrl-C or SIGTERM while the returned `Interrupt` exists. After that signal, the command has at
+    /// most `--timeout` to finish before the process exits. `risk` tells the user what may be left undone if that time
+    /// runs out.
     pub(crate) fn catch_interrupt(&self, risk: &'static str) -> Interrupt {
         self.signals.catch(risk)
     }

@@ -123,7 +123,7 @@ pub async fn run(
     let receiving = &Semaphore::new(0);
     let announce = async move {
         drop(receiving.acquire_many(member_count).await);
-        // The caller may have stopped waiting.
+        // Ignore a send error, because the caller may have stopped waiting.
         let _ = running.send(());
     };
     let producers =

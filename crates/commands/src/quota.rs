@@ -138,7 +138,7 @@ async fn load(cx: &Context) -> Result<Quotas> {
     quotas.map_err(|error| Error::from(error).context("cannot list the quotas"))
 }
 
-/// Lists the quotas of the entities that have all parts of `filter`.
+/// Lists the quotas of the entities that match every part (user, client id or IP address) that `filter` sets.
 fn list(quotas: &Quotas, filter: &QuotaEntity) -> Report {
     let filter = quotas.as_stored(filter.clone());
     let selected = quotas.iter().filter(|(entity, _)| filter.parts().all(|part| entity.parts().any(|it| it == part)));

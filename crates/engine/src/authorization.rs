@@ -18,7 +18,8 @@ use crate::metadata::{Image, TopicRef};
 /// A request can name millions of resources, so only its first denials are reported.
 const MAX_DENIALS_PER_REQUEST: usize = 8;
 
-/// The permissions of one client. Its checks do not reach the audit log, so use them to filter results.
+/// The permissions of one client. Use this type to filter results: unlike `Guard`, it does not report denials to the
+/// audit log.
 #[derive(Debug, Clone, Copy)]
 pub struct Access<'a> {
     authorizer: &'a Authorizer,
@@ -53,7 +54,8 @@ impl<'a> Access<'a> {
         self.authorizer.decide_for_any_resource(self.acls(), &action).is_allowed()
     }
 
-    /// Clears the bits of the denied operations in an authorized operations field (KIP-430), unless it is omitted.
+    /// Clears the bits of the denied operations in an authorized operations field (KIP-430). Does nothing if the field
+    /// is omitted (`i32::MIN`).
     pub(crate) fn restrict_operations(&self, field: &mut i32, resource_type: ResourceType, name: &str) {
         if *field != i32::MIN {
             let allowed = resource_type.operations().iter().filter(|it| self.may(**it, resource_type, name));

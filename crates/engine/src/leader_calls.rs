@@ -36,7 +36,7 @@ pub(crate) trait CallItem: Sized {
     fn request(batch: &[Self]) -> RequestBody;
 }
 
-/// The items that are waiting or in flight. Each is in exactly one of the collections.
+/// The items that are waiting or in flight. Each item is in exactly one of the collections.
 #[derive(Debug)]
 pub(crate) struct LeaderCalls<T> {
     /// Items to assign to a broker at the next [`Self::send`].

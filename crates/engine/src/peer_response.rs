@@ -23,8 +23,8 @@ impl VerifiedResponse {
 }
 
 impl Input {
-    /// Creates the [`Input::PeerResponse`] for a call's response. In a response to a replica fetcher, if a batch has a
-    /// wrong checksum, all records of its partition are replaced with the error `CORRUPT_MESSAGE`.
+    /// Creates the [`Input::PeerResponse`] for a call's response. If a replica fetcher receives a batch with a wrong
+    /// checksum, all fetched records of that partition are replaced with the error `CORRUPT_MESSAGE`.
     #[must_use]
     pub fn peer_response(call: CallId, mut body: Box<ResponseBody>) -> Self {
         // Skip responses for the metadata log. The quorum verifies those batches when it decodes them.

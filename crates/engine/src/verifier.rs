@@ -1,8 +1,8 @@
 //! Verifies with the transaction coordinator that a partition belongs to a producer's transaction (KIP-890).
 //!
-//! The partition's leader does this before it appends the transaction's first records. Otherwise a write that arrives
-//! after the transaction's marker would open a transaction that no coordinator ever ends. With `transaction.version` 2,
-//! the same request adds the partition to the transaction.
+//! The partition's leader runs this check before it appends the transaction's first records. Otherwise a write that
+//! arrives after the transaction's marker would open a transaction that no coordinator ever ends. With
+//! `transaction.version` 2, the same request adds the partition to the transaction.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::{String, ToString as _};
@@ -168,8 +168,8 @@ impl Verification {
     fn verdict(&self, code: ErrorCode) -> Result<(), VerificationError> {
         Err(match code {
             ErrorCode::None => return Ok(()),
-            // Return INVALID_PRODUCER_EPOCH instead, from which the producer can recover by aborting. If the producer
-            // really is fenced, the coordinator rejects the abort with PRODUCER_FENCED.
+            // Replace PRODUCER_FENCED with INVALID_PRODUCER_EPOCH, so that the producer can recover by aborting. If the
+            // producer really is fenced, the coordinator rejects the abort with PRODUCER_FENCED.
             ErrorCode::ProducerFenced => VerificationError::Rejected(ErrorCode::InvalidProducerEpoch),
             ErrorCode::TransactionAbortable if self.protocol == ClientProtocol::Original => {
                 VerificationError::Rejected(ErrorCode::InvalidTxnState)

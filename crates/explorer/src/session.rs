@@ -46,8 +46,8 @@ struct Reply<'a> {
     frame: Option<Frame<'a>>,
 }
 
-/// The fields of a reply. The second element is set if the reply includes a frame: it holds the player's position
-/// before the request, and the reason why the player stopped.
+/// The result of a request. The first element holds the reply's fields. The second element is set if the reply includes
+/// a frame: it holds the player's position before the request, and the reason why the player stopped.
 type Outcome = (Value, Option<(Seq, StopReason)>);
 
 /// One UI session. It owns at most one simulation at a time.

@@ -17,8 +17,8 @@ const MIN_PERIOD_MS: i64 = 4_000;
 const MAX_PERIOD_MS: i64 = 60_000;
 /// The minimum time between retained commits. It bounds memory use when measurements are frequent.
 const SPACING_MS: i64 = 9_000;
-/// Growth that is too slow to show within [`MAX_PERIOD_MS`] is measured against a baseline commit, which is between one
-/// and two of these periods old.
+/// How often the baseline commit is replaced. The baseline is between one and two of these periods old, and is used to
+/// detect lag growth that is too slow to show within [`MAX_PERIOD_MS`].
 const BASELINE_PERIOD_MS: i64 = 600_000;
 
 /// How far a group and the producers advanced between two of the group's commits.
@@ -96,7 +96,7 @@ impl Commits {
 }
 
 impl Commit {
-    /// Returns whether this commit certainly left more lag than `other` did.
+    /// Returns whether the lag at this commit exceeds the lag at `other`, even allowing for measurement uncertainty.
     fn is_further_behind(&self, other: &Self) -> bool {
         let lag = |commit: &Self| commit.end.distance_from(commit.committed);
         lag(self).saturating_sub(self.uncertainty) > lag(other)

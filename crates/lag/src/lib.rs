@@ -71,7 +71,8 @@ pub struct PartitionLag {
     pub age_ms: Option<i64>,
     /// Whether the lag is shrinking or growing; `None` if `bounds` is `None`.
     pub trend: Option<Trend>,
-    /// The basis of the trend; `None` until two commits have been seen, and while commits have stalled.
+    /// The offset advances from which `trend` was computed; `None` until two commits have been seen, and while commits
+    /// have stalled.
     pub advance: Option<Advance>,
     /// The reason for the lag.
     pub verdict: Verdict,

@@ -37,8 +37,9 @@ impl Scan {
     /// Advances through the complete batches in `data`, which must have been fetched from `self.offset`.
     #[must_use]
     pub fn advance(mut self, data: &PartitionData) -> Self {
-        // The response lists only aborted transactions that end at or after the fetch offset. So once the scan reaches
-        // such a transaction's first offset, the producer's batches are aborted up to that producer's next marker.
+        // A producer's batches are aborted from the first offset of a listed transaction up to that producer's next
+        // marker. The marker cannot precede the fetch offset, because the response omits transactions that ended
+        // earlier.
         let mut aborted: Vec<_> = data.aborted_transactions.iter().flatten().collect();
         let records = data.records.as_ref().and_then(Records::in_memory).map_or(&[][..], |bytes| bytes);
         for batch in batches(records).map_while(Result::ok) {
@@ -69,8 +70,8 @@ mod tests {
     use super::*;
 
     /// Scans a log that has one batch per character: `a` and `b` are records of producers 0 and 1, and `A` and `B` are
-    /// their markers. `aborted` has producer ids and first offsets. Returns the offset at which the scan stops, and the
-    /// timestamp found there. Each batch's timestamp is its offset plus 100.
+    /// their markers. `aborted` lists each aborted transaction as (producer id, first offset). Returns the offset at
+    /// which the scan stops, and the timestamp found there. Each batch's timestamp is its offset plus 100.
     fn scan(log: &str, aborted: &[(i64, i64)]) -> (i64, Option<i64>) {
         let mut bytes = Vec::new();
         for (offset, kind) in (0..).zip(log.chars()) {

@@ -8,7 +8,7 @@ use ottla_client::{Admin, Result};
 
 use crate::shell::shell_flag;
 
-/// Returns the ACLs that name `principal`, or all ACLs, in order.
+/// Returns the sorted ACLs of `principal`, or of all principals if it is `None`.
 ///
 /// # Errors
 /// Fails without DESCRIBE on the cluster, or if the cluster has no authorizer.
@@ -35,7 +35,7 @@ pub fn command(verb: &str, acl: &Acl) -> Option<String> {
     words.extend((acl.pattern_type == PatternType::Prefixed).then(|| "--prefix".to_owned()));
     words.push(shell_flag("operation", &spelling(acl.operation.name())));
     words.extend((acl.permission == Permission::Deny).then(|| "--deny".to_owned()));
-    // Without a host, `remove` would select every host.
+    // Always pass `--host` to `remove`, which would otherwise remove the matching ACLs of every host.
     words.extend((acl.host != WILDCARD || verb == "remove").then(|| shell_flag("host", &acl.host)));
     Some(format!("ottla acl {verb} {}", words.join(" ")))
 }

@@ -72,8 +72,8 @@ pub(crate) async fn survey(
     let warnings = log_dirs.iter().filter_map(|(broker, dirs)| {
         Some(format!("cannot read the log directories of broker {broker}: {}", dirs.as_ref().err()?))
     });
-    // An older cluster does not list fenced brokers, but the replica lists still name every fenced broker that has
-    // replicas.
+    // Ignore an error in `fenced`, because an older cluster cannot list fenced brokers. Fenced brokers that have
+    // replicas are still found through the replica lists.
     Listing { items: summarize(metadata, &fenced.unwrap_or_default(), &log_dirs), warnings: warnings.collect() }
 }
 

@@ -68,7 +68,7 @@ pub enum Action {
     Pause,
     /// Resumes them.
     Resume,
-    /// Restarts one task, or else the connector and all its tasks (KIP-745).
+    /// Restarts the given task. With `None`, restarts the connector and all its tasks (KIP-745).
     Restart(Option<u32>),
 }
 
@@ -109,7 +109,7 @@ impl Worker {
     /// Starts an action. The worker completes it in the background.
     ///
     /// # Errors
-    /// Like [`Self::connectors`], and if the connector or the task does not exist.
+    /// Fails in the same cases as [`Self::connectors`], and also if the connector or the task does not exist.
     pub async fn control(&self, name: &str, action: Action, timeout: Duration) -> Result<(), Error> {
         // Reject names that would make the URL path point to another resource.
         if matches!(name, "" | "." | "..") {

@@ -52,7 +52,7 @@ struct Snapshot {
 }
 
 /// Runs all checks. If the cluster does not support or permit a request that a check needs, that check is omitted or
-/// incomplete. A warning gives the reason, unless the reason is an unsupported quorum, reassignment or config request.
+/// incomplete. A warning then gives the reason. Unsupported quorum, reassignment and config requests cause no warning.
 ///
 /// # Errors
 /// Fails if no broker returns the metadata.
@@ -77,7 +77,8 @@ pub async fn check_with(
         metadata.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.isr.len() < it.replicas.len()));
     let lagging: Vec<_> = lagging.map(|topic| ConfigResource::Topic(topic.name.to_string())).collect();
     let (Listing { items: brokers, mut warnings }, configs) = (brokers, admin.describe_configs(lagging).await);
-    // Send these last. Without a controller they hang, and would block any later request on their connection.
+    // Send the controller requests last. Without an active controller they hang, and would block any later request on
+    // their connection.
     let (quorum, reassignments) = join(forwarder.describe_quorum(), forwarder.list_partition_reassignments()).await;
     let errors = [
         ("the quorum", quorum.as_ref().err().filter(|error| !error.is_retriable())),
@@ -97,7 +98,8 @@ pub async fn check_with(
     Listing { items: snapshot.evaluate(), warnings }
 }
 
-/// Runs only the checks that need no permission on the cluster. A replica that is being added counts as out of sync.
+/// Runs only the checks that need no permission on the cluster. Reassignments are not read, so a replica that a
+/// reassignment is adding counts as out of sync.
 #[must_use]
 pub fn check_metadata(metadata: Metadata) -> Vec<Check> {
     let (brokers, quorum) = (brokers::from_metadata(&metadata), Err(ErrorCode::ClusterAuthorizationFailed.into()));
@@ -151,7 +153,7 @@ impl Snapshot {
         let matching = |is_match: &dyn Fn(&TopicPartition, &PartitionDescription) -> bool| {
             Vec::from_iter(self.metadata.partitions().filter(|(name, it)| is_match(name, it)).map(|(name, _)| name))
         };
-        // A replica that a reassignment adds is expected to be out of sync.
+        // Do not count replicas that a reassignment is adding, because they are expected to be out of sync.
         let replication_factor = |name: &TopicPartition, it: &PartitionDescription| {
             it.replicas.len().saturating_sub(self.reassignments.get(name).map_or(0, |it| it.adding.len()))
         };

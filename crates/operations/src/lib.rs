@@ -2,8 +2,8 @@
 //! offsets, planning reassignments and checking health.
 //!
 //! The command line and the web console use this crate. It has no terminal code. Results implement `Serialize`, and a
-//! value that could not be measured is `None`, never 0. An operation that changes the cluster has two steps: a plan,
-//! which a pure function computes and the user can review, and its execution.
+//! value that could not be measured is `None`, never 0. An operation that changes the cluster has two steps. First, a
+//! pure function computes a plan that the user can review. Then the plan is executed.
 #![warn(missing_docs)]
 
 pub mod acls;

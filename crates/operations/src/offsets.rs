@@ -14,7 +14,7 @@ pub enum Position {
     Latest,
     /// An offset.
     Offset(i64),
-    /// A number of offsets from a base that depends on the operation.
+    /// A relative position. The operation chooses the base offset, such as the committed offset or the end of the log.
     Shift(i64),
     /// The first record at or after a time, in milliseconds since the Unix epoch.
     Time(i64),
@@ -43,7 +43,7 @@ impl Located {
         }
     }
 
-    /// Returns another position in the same partition.
+    /// Returns a copy with the position set to `offset`.
     #[must_use]
     pub const fn at(self, offset: Offset) -> Self {
         Self { position: Position::Offset(offset.get()), ..self }

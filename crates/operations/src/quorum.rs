@@ -78,7 +78,8 @@ impl From<&Quorum> for QuorumStatus {
 }
 
 impl ReplicaStatus {
-    /// Returns whether the replica has not had the leader's whole log for 10 s, or has never fetched from this leader.
+    /// Returns whether the replica last caught up with the leader more than 10 s ago, or has never fetched from this
+    /// leader.
     #[must_use]
     pub fn is_behind(&self) -> bool {
         const MAX_LAG_MS: u64 = 10_000;

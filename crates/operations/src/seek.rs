@@ -98,7 +98,7 @@ pub fn plan_seek(
         let committed = committed.get(partition).copied();
         let requested = target.offset(committed).ok_or_else(|| PositionError::NoCommittedOffset(partition.clone()))?;
         let new = target.clamp(requested);
-        // Deleted records can be neither replayed nor skipped.
+        // Clamp the committed offset to the log, so that deleted records do not count as replayed or skipped.
         let old = committed.map_or(new, |offset| target.clamp(offset));
         Ok(Seek {
             topic: Arc::clone(&partition.topic),

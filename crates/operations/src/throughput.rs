@@ -65,7 +65,8 @@ impl Reading {
 }
 
 impl Counters {
-    /// Counts only the partitions in both readings. One that comes back online would otherwise add its whole log.
+    /// Returns each topic's growth per second, counting only partitions that appear in both readings. Otherwise, the
+    /// whole log of a partition that comes back online would count as growth.
     fn rates(&self, earlier: &Self) -> BTreeMap<Arc<str>, f64> {
         let (mut rates, seconds) = (BTreeMap::new(), (self.at - earlier.at).as_secs_f64());
         for (partition, value) in &self.values {

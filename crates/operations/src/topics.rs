@@ -134,7 +134,7 @@ pub async fn describe(admin: &Admin, topic: TopicDescription) -> TopicDetails {
     TopicDetails { summary, records, size_bytes, configs, partitions, warnings }
 }
 
-/// Returns the size in bytes of the largest replica of every partition that has one on a responding broker.
+/// Returns the size in bytes of each partition's largest replica, among the brokers that respond.
 pub async fn sizes(admin: &Admin) -> Listing<(TopicPartition, u64)> {
     let log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(None).await;
     let warning = |(broker, dirs): (&NodeId, &Result<_>)| {

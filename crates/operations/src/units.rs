@@ -18,7 +18,7 @@ const BYTE_UNITS: [(&str, u64); 10] = [
 ];
 const COUNT_UNITS: [(&str, u64); 3] = [("", 1), ("k", 1_000), ("M", 1_000_000)];
 
-/// Parses `250ms`, `1.5s`, `7d` or `1h30m`. Only `0` needs no unit.
+/// Parses `250ms`, `1.5s`, `7d` or `1h30m`. Every value except `0` needs a unit.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
     let invalid = || "expected a duration such as 250ms, 30s, 5m, 2h or 7d".to_owned();
     if text == "0" {
@@ -28,7 +28,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
     loop {
         let unit_start = rest.find(char::is_alphabetic).ok_or_else(invalid)?;
         let end = rest[unit_start..].find(|c: char| !c.is_alphabetic()).map_or(rest.len(), |end| unit_start + end);
-        // Case matters here: `1M` could mean a month.
+        // Reject uppercase units, because `1M` could mean a month.
         let part = Some(&rest[..end]).filter(|part| !part.contains(char::is_uppercase));
         let part_ms = part.and_then(|part| scale(part, &DURATION_UNITS_MS));
         total_ms = part_ms.and_then(|part_ms| total_ms.checked_add(part_ms)).ok_or_else(invalid)?;

@@ -171,7 +171,7 @@ pub fn coordinator_partition(group: &str, partitions: i32) -> PartitionId {
     PartitionId::new(hash.checked_abs().unwrap_or(0) % partitions.max(1))
 }
 
-/// `prefix` is the record type for a key, or the version for a value.
+/// Encodes `prefix`, followed by `message`. `prefix` is the record type for a key, or the version for a value.
 pub(crate) fn encode<M: Message>(message: &M, prefix: i16, version: i16) -> Result<Bytes, EncodeError> {
     let mut w = Writer::new();
     w.i16(prefix);

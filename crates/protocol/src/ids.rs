@@ -1,6 +1,6 @@
 //! Newtypes for the protocol's identifiers and positions.
 //!
-//! Except for `Uuid`, they are plain integers on the wire, where `-1` means "none". `from_wire` converts that to
+//! Except for `Uuid`, they are plain integers on the wire, where `-1` means "none". `from_wire` converts `-1` to
 //! `None`.
 
 use std::fmt;

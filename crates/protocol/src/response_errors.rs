@@ -2,7 +2,8 @@
 
 use crate::messages::ResponseBody;
 
-/// Visits the error codes at each path of a list. All segments of a path except the last are arrays.
+/// Takes a list of field paths, and visits the error codes at each path. All segments of a path except the last are
+/// arrays.
 macro_rules! visit {
     ($visit:ident, $it:ident, [$($($field:ident).+),+]) => {{ $(visit!($visit, $it, $($field).+);)+ }};
     ($visit:ident, $it:ident, $code:ident) => {

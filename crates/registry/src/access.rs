@@ -1,7 +1,7 @@
 //! The permissions that requests need.
 //!
 //! Permissions are granted per topic. The subjects `T-key` and `T-value` belong to topic `T`, and any other subject
-//! belongs to the topic of the same name. The context makes no difference.
+//! belongs to the topic of the same name. A subject's schema context does not affect its permissions.
 
 use crate::config::Mode;
 use crate::error::{ApiResult, Code};
@@ -127,7 +127,7 @@ mod tests {
     use super::*;
     use crate::{Change, HttpRequest, Request, Response, State};
 
-    /// May do everything with the topic `mine`, and nothing else.
+    /// A client with all permissions on the topic `mine`, and no other permissions.
     struct Owner;
 
     impl Access for Owner {

@@ -22,7 +22,7 @@ use crate::subject::SubjectName;
 /// The maximum size of a new subject's context and name together. The name is repeated in records and in listings.
 const MAX_NAME_BYTES: usize = 2_000;
 
-/// Returns the response if it needs neither current state nor a parsed schema.
+/// Returns the response if it can be computed from possibly stale state, without parsing a schema.
 pub(crate) fn respond_immediately(
     state: &State,
     operation: &Operation,
@@ -49,7 +49,8 @@ pub(crate) fn handle(state: &State, operation: &Operation, query: &Query, guard:
             let call = Call::new(state, subject, query, guard);
             guard.check_subject(&SubjectName::parse(subject, query.context()), &call.subject, operation)?;
             let result = handle_subject(&call, operation);
-            // Discard the result if the handler exhausted its parsing allowance, because it may have missed a version.
+            // Discard the result if the handler exceeded the limit on parsed bytes. Every parse fails from that point
+            // on, so the handler may have missed a version.
             call.allowance.check().map_err(ApiError::invalid_schema)?;
             result?
         }
@@ -106,7 +107,7 @@ impl<'a> Call<'a> {
     /// Runs `read` on the subject. If that fails for an unqualified subject, tries its name in the other contexts.
     ///
     /// # Errors
-    /// The error for the subject itself.
+    /// If every attempt fails, returns the error for the original subject.
     fn read_with_fallback<T>(&self, read: impl Fn(&SubjectName) -> ApiResult<T>) -> ApiResult<T> {
         let result = read(&self.subject);
         if result.is_ok() || self.is_qualified {
@@ -122,7 +123,7 @@ impl<'a> Call<'a> {
     }
 }
 
-/// Rejects a write to a scope that is read-only.
+/// Rejects a write if `scope`, a subject or a context, is read-only.
 fn require_writable(state: &State, scope: &SubjectName) -> ApiResult<()> {
     if matches!(state.mode(scope), Mode::ReadOnly | Mode::ReadOnlyOverride) {
         return Err(Code::NotPermitted.with(format!("{} is in read-only mode.", describe(scope))));

@@ -17,7 +17,8 @@ const RECORD_OVERHEAD_BYTES: usize = 64;
 pub(crate) struct Batch<'a> {
     state: &'a State,
     records: Vec<LogRecord>,
-    /// The contexts in which this write removes a version with the highest id.
+    /// The contexts in which this write removes a version with the highest schema id. Each needs a marker record that
+    /// preserves that id across compaction.
     needs_marker: BTreeSet<&'a str>,
 }
 

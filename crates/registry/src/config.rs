@@ -71,7 +71,7 @@ impl Config {
 pub(crate) struct ConfigUpdate {
     #[serde(skip_serializing_if = "Option::is_none")]
     compatibility: Option<String>,
-    /// Shadows the field of `rest`, so that an unknown name gets its own error code.
+    /// Shadows `rest.compatibility_policy` with a plain string, so that an unknown policy name gets its own error code.
     #[serde(skip_serializing_if = "Option::is_none")]
     compatibility_policy: Option<String>,
     #[serde(flatten)]

@@ -2,9 +2,9 @@
 //!
 //! The driver follows the topic: it passes each record to [`Change::decode`] and the result to [`State::apply`], which
 //! is the only way to change the state. It turns each HTTP request into a [`Request`], whose handler reads the state
-//! and returns a [`Decision`]: the records to append, and the response to send once they are committed. The driver must
-//! append them only if the log has no records that the state has not applied. Otherwise, it must catch up and handle
-//! the request again.
+//! and returns a [`Decision`]: the records to append, and the response to send once they are committed. The driver may
+//! append these records only if the state has applied every record in the log. Otherwise, the driver must catch up and
+//! handle the request again.
 //!
 //! [`validation`] checks produced records against the registered schemas.
 #![forbid(unsafe_code)]

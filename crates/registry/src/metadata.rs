@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::error::{ApiResult, Code};
 
-/// The property that records the version number that a registration asked for.
+/// The metadata property that holds the version number requested at registration.
 pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
 
 /// Annotations that are part of a schema's identity.
@@ -52,7 +52,8 @@ impl Metadata {
 pub(crate) struct RuleSet(BTreeMap<String, Value>);
 
 impl RuleSet {
-    /// Rejects a list of rules that is not an array of objects. Other fields are settings of the whole set.
+    /// Checks that each field whose name ends in `Rules` is null or an array of objects. Other fields are settings of
+    /// the whole rule set, and are not checked.
     pub(crate) fn validate(&self) -> ApiResult<()> {
         let is_list = |value: &Value| value.as_array().is_some_and(|rules| rules.iter().all(Value::is_object));
         let invalid =

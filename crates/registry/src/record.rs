@@ -133,7 +133,7 @@ struct ValueFields {
 }
 
 impl Key {
-    /// Returns `None` for a `NOOP` record that carries nothing.
+    /// Decodes a record key. Returns `None` for a `NOOP` record, unless it holds a context's highest id.
     fn decode(bytes: &[u8]) -> Result<Option<Self>, DecodeError> {
         let fields: KeyFields = parse(bytes, "key")?;
         let subject = SubjectName::parse(fields.subject.as_deref().unwrap_or(""), DEFAULT_CONTEXT);

@@ -123,7 +123,8 @@ struct PartValidator<'a> {
     registry: &'a dyn Lookup,
     /// The subject for [`SubjectNameStrategy::Topic`].
     topic_subject: Arc<str>,
-    /// The last schema, and message within it, that passed the subject check. A batch rarely has more than one.
+    /// The schema and Protobuf message indexes that last passed the subject check. One cache entry is enough, because a
+    /// batch rarely uses more than one schema.
     accepted: Option<(SchemaKey, Vec<u32>)>,
     schemas: BTreeMap<SchemaKey, Result<Arc<Schema>, Arc<str>>>,
 }

@@ -55,7 +55,7 @@ impl<'a> Property<'a> {
         Some(Self { key, value: value.trim() }).filter(|property| !property.value.is_empty())
     }
 
-    /// Prefers the key with the mechanism's prefix, such as `plain.sasl.jaas.config`.
+    /// Looks up `key`, preferring its variant with the mechanism's prefix, such as `plain.sasl.jaas.config`.
     pub(crate) fn of_mechanism(properties: &'a Properties, mechanism: Mechanism, key: &str) -> Option<Self> {
         let prefixed = format!("{}.{key}", mechanism.name().to_ascii_lowercase());
         Self::get(properties, &prefixed).or_else(|| Self::get(properties, key))

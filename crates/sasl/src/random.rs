@@ -13,7 +13,8 @@ pub(crate) fn nonce() -> String {
     salt_from(&bytes())
 }
 
-/// Formats random bytes as Kafka's tools format a salt, so that a salt does not reveal whether it is a decoy.
+/// Formats random bytes as Kafka's tools format a salt, so that the decoy salt of an unknown user looks like a real
+/// one.
 pub(crate) fn salt_from(random: &[u8]) -> String {
     random.iter().take(SALT_LENGTH).filter_map(|byte| char::from_digit(u32::from(byte % 36), 36)).collect()
 }

@@ -163,7 +163,8 @@ impl fmt::Display for Quoted<'_> {
 struct Numbers<'a>(&'a str);
 
 impl Numbers<'_> {
-    /// Returns the next number outside a string. The parser has already validated the text up to its end.
+    /// Returns the next number outside a string. The parser has already validated the text up to the end of that
+    /// number.
     fn next(&mut self) -> Json {
         let (mut is_in_string, mut is_escaped) = (false, false);
         let start = self.0.bytes().position(|byte| {

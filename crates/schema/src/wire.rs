@@ -119,7 +119,7 @@ pub fn prefix(id: i32, format: Format, indexes: &[u32]) -> Vec<u8> {
 }
 
 fn read_indexes(bytes: &mut &[u8]) -> Option<Vec<u32>> {
-    // In zigzag encoding, odd values are negative.
+    // Reject odd values, which stand for negative numbers in zigzag encoding.
     let mut next = || u32::try_from(decode_varint(bytes).ok().filter(|value| value % 2 == 0)? >> 1).ok();
     match next()? {
         0 => Some(vec![0]),

@@ -94,7 +94,7 @@ pub async fn find_cluster(connectors: &Connectors, nodes: &[Endpoint], advice: &
     }
 }
 
-/// Queries each of `nodes` once, until one describes its cluster. Each connection may take `node_timeout`.
+/// Queries each of `nodes` once, until one describes its cluster. `node_timeout` applies to each connection.
 ///
 /// # Errors
 /// Every node failed. If some failures are permanent and others are retriable, the error describes a permanent one,

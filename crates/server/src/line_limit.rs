@@ -1,4 +1,4 @@
-//! A rate limit for log lines that clients can cause.
+//! A rate limit for log lines that clients can trigger.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, Hash, RandomState};
@@ -15,14 +15,14 @@ pub(crate) struct LineLimit {
     lines_per_second: f64,
     burst_seconds: f64,
     bucket: TokenBucket,
-    /// When each recent line was logged, by its hash. The bucket bounds the number of entries.
+    /// When each recent line was logged, keyed by the line's hash. The rate limit bounds the number of entries.
     logged_at_micros: HashMap<u64, u64>,
     hash: RandomState,
     suppressed: u64,
 }
 
 impl LineLimit {
-    /// Allows `lines_per_second` on average, and `burst_seconds` of that rate at once.
+    /// Allows `lines_per_second` on average, and bursts of up to `lines_per_second * burst_seconds` lines.
     pub(crate) fn new(lines_per_second: f64, burst_seconds: f64) -> Self {
         let (bucket, logged_at_micros, hash) = Default::default();
         Self { lines_per_second, burst_seconds, bucket, logged_at_micros, hash, suppressed: 0 }

@@ -106,7 +106,8 @@ fn try_bind_all(addresses: &[SocketAddr], mut port: u16, backlog: u32) -> io::Re
                 bound.addresses.push(address);
                 bound.sockets.push(socket);
             }
-            // The system has no IPv6, or the name also resolves to other machines.
+            // Skip an address that is not available here. Either the system has no IPv6, or the name also resolves to
+            // other machines.
             Err(error) if is_address_unavailable(&error) => unavailable = error,
             Err(error) => return Err(error),
         }

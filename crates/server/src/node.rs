@@ -327,8 +327,8 @@ impl RunningNode {
     }
 }
 
-/// Binds the schema registry's port, if any, and stores the actual port in `config`. The default port is optional,
-/// because other registries and Apache Flink also use it.
+/// Binds the schema registry's port, if any, and stores the actual port in `config`. Failing to bind the default port
+/// is not fatal, because other registries and Apache Flink also use that port.
 async fn bind_registry(config: &mut RegistryConfig) -> Result<Option<listen::Bound>, ListenError> {
     let Some((host, port)) = &mut config.listener else { return Ok(None) };
     match listen::bind("the schema registry", host, *port, HTTP_BACKLOG).await {

@@ -44,7 +44,7 @@ pub(crate) async fn own_address(peers: &[Endpoint]) -> io::Result<Option<IpAddr>
     for peer in peers {
         match tokio::net::lookup_host((peer.host.as_str(), peer.port)).await {
             Ok(mut addresses) => {
-                // The peers may include this node, whose name often resolves to a loopback address.
+                // `route_to` ignores loopback routes. They are common, because the peers may include this node itself.
                 if let Some(own) = addresses.find_map(route_to) {
                     return Ok(Some(own));
                 }

@@ -89,7 +89,7 @@ mod portable {
 
     use memmap2::MmapMut;
 
-    /// POSIX has no call for the current memory use.
+    /// Returns `None`, because POSIX has no call for the current memory use.
     #[cfg(any(not(target_os = "linux"), ottla_portable))]
     pub(crate) const fn memory() -> Option<super::Memory> {
         None

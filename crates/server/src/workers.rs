@@ -13,8 +13,9 @@ use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle, Runtime};
 
-/// The maximum number of threads for blocking work is this plus `BLOCKING_THREADS_PER_WORKER` per worker. They are
-/// created on demand. The maximum exceeds the sum of the limits of the driver's pools, so no pool waits for another.
+/// The maximum number of blocking threads is this constant plus `BLOCKING_THREADS_PER_WORKER` for each worker. Blocking
+/// threads are created on demand. The maximum exceeds the sum of the limits of the driver's pools, so no pool waits for
+/// another.
 const BASE_BLOCKING_THREADS: usize = 64;
 const BLOCKING_THREADS_PER_WORKER: usize = 4;
 /// How long an idle blocking thread is kept alive.

@@ -210,8 +210,8 @@ pub enum OpKind {
         /// The returned offset; -1 if nothing is committed.
         offset: Option<i64>,
     },
-    /// Continue reading at another offset. Only copiers record this operation. For other group members, an `Own`
-    /// operation marks where the position may jump, but copiers do not record `Own`.
+    /// Continue reading at another offset. Only copiers (consume-transform-produce clients) record this operation,
+    /// because they do not record `Own`. For other group members, `Own` marks where the position may jump.
     Seek {
         /// The partition.
         tp: Tp,
@@ -440,9 +440,9 @@ impl History {
         polled.chain(self.final_logs.iter().flat_map(|(tp, final_log)| final_log.records.iter().map(move |r| (tp, r))))
     }
 
-    /// Returns whether the responding machine was isolated, catching up afterwards, or deposed during the operation.
-    /// Always false without replication. A leader or coordinator that was replaced without noticing commits nothing,
-    /// but can serve stale state: as in Apache Kafka, reads are served without a lease.
+    /// Returns whether the responding machine was isolated, catching up after isolation, or deposed during the
+    /// operation. Always false without replication. A leader or coordinator that was replaced without noticing commits
+    /// nothing, but can serve stale state: as in Apache Kafka, reads are served without a lease.
     #[must_use]
     pub fn may_be_stale(&self, op: &Operation) -> bool {
         self.server_had_fault(MachineFault::Isolated, op) || self.server_had_fault(MachineFault::Deposed, op)

@@ -25,8 +25,8 @@ pub(crate) fn is_disk_full(error: &io::Error) -> bool {
 
 /// Turns a disk-full error into a generic I/O error, which takes the log directory offline.
 ///
-/// Use it for a failed fsync or a failed rollback of a short write. Pages written earlier may have been dropped, and a
-/// retried fsync would not report that.
+/// Use it for a failed fsync or a failed rollback of a short write. Retrying is unsafe in those cases: pages written
+/// earlier may have been dropped, and a second fsync would not report the loss.
 pub(crate) fn into_fatal(error: io::Error) -> io::Error {
     if is_disk_full(&error) { io::Error::other(error) } else { error }
 }

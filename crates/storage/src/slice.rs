@@ -31,8 +31,8 @@ impl FileSlice {
         Ok(Bytes::from(buffer))
     }
 
-    /// Converts the slice into records: a file range if the file supports `sendfile` and may stay open, otherwise a
-    /// copy in memory.
+    /// Converts the slice into records: a file range if the file supports `sendfile` and the open file limit allows
+    /// keeping it open, otherwise a copy in memory.
     pub(crate) fn into_records(self, open_files: &OpenFiles) -> io::Result<Records> {
         if self.len_bytes == 0 {
             Ok(Records::EMPTY)

@@ -12,7 +12,7 @@ pub(crate) fn parse(der: &[u8]) -> Result<X509Certificate<'_>, String> {
     }
 }
 
-/// Rejects X.509 versions other than v3, because `rustls` accepts them only as trust anchors.
+/// Rejects X.509 versions other than v3, because `rustls` accepts older versions only as trust anchors.
 pub(crate) fn check_version(certificate: &X509Certificate<'_>) -> Result<(), String> {
     if certificate.version() == X509Version::V3 {
         return Ok(());

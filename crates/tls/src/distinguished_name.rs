@@ -44,8 +44,8 @@ fn format_attribute(attribute: &AttributeTypeAndValue<'_>) -> Option<String> {
     Some(format!("{}=#{hex}", keyword.unwrap_or(&oid)))
 }
 
-/// Returns `None` unless `value` is a well-formed string. A lossy conversion could map different subjects to the same
-/// name.
+/// Decodes `value` as a string, or returns `None` if it is not a well-formed string. Decoding is strict, because a
+/// lossy conversion could map different subjects to the same name.
 fn decode(value: &Any<'_>) -> Option<String> {
     let utf8 = || str::from_utf8(value.data).ok().map(str::to_owned);
     match value.tag() {

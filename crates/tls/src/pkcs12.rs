@@ -22,7 +22,8 @@ impl Archive {
 
     /// Returns the first private key with its certificate chain, leaf first.
     pub(crate) fn identity(mut self) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), String> {
-        // The key's own chain takes precedence over a trusted certificate with the same subject.
+        // Sort trusted certificates last, so that a certificate from the key's own chain is chosen over a trusted one
+        // with the same subject.
         self.0.certs.sort_by_key(|bag| bag.trusted);
         let Pkcs12Archive { keys, certs, .. } = &self.0;
         let key = keys.first().ok_or("the PKCS#12 file contains no private key")?;
@@ -43,7 +44,7 @@ impl Archive {
     /// Returns the trusted certificates. Fails if there are none.
     ///
     /// As in Java, a key entry's own certificate is trusted, but its issuers are not. In a file without keys, all
-    /// certificates are trusted, because OpenSSL does not mark them as such.
+    /// certificates are trusted, because OpenSSL does not set the attribute that marks a certificate as trusted.
     pub(crate) fn trusted(&self) -> Result<Vec<CertificateDer<'static>>, String> {
         let is_trusted = |bag: &&CertificateBag| bag.trusted || bag.local_key_id.is_some() || self.0.keys.is_empty();
         let trusted: Vec<_> = self.0.certs.iter().filter(is_trusted).map(|bag| der(&bag.cert)).collect();
@@ -60,8 +61,8 @@ fn der(certificate: &Certificate) -> CertificateDer<'static> {
 
 /// Decrypts a PKCS#8 key that is encrypted with a PKCS#12 cipher, such as `PBE-SHA1-3DES`.
 ///
-/// Such keys are common, because Kafka cannot read the newer PBES2. Only the PKCS#12 library implements these ciphers,
-/// so the key is wrapped in a minimal archive.
+/// Such keys are common, because Kafka cannot read the newer PBES2. Of this crate's dependencies, only `p12_keystore`
+/// implements these ciphers, so this function wraps the key in a minimal PKCS#12 archive for that library to decrypt.
 pub(crate) fn decrypt_key(encrypted: &[u8], password: &str) -> Option<Vec<u8>> {
     const VERSION_3: &[u8] = b"\x02\x01\x03";
     const DATA_OID: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07\x01";

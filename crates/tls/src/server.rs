@@ -109,8 +109,8 @@ fn client_verifier(
         "required" => true,
         other => return Err(TlsError::new(CLIENT_AUTH, format!("expected required, requested or none, not {other}"))),
     };
-    // Require a trust store. Java falls back to the public CAs, which admits any client with a publicly issued
-    // certificate.
+    // Require a trust store. Falling back to the public CAs, as Java does, would admit any client with a publicly
+    // issued certificate.
     let trust = trust.ok_or_else(|| {
         let message = format!("verifying clients needs {TRUSTSTORE_LOCATION} or {TRUSTSTORE_CERTIFICATES}");
         TlsError::new(CLIENT_AUTH, message)

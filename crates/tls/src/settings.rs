@@ -23,7 +23,7 @@ pub(crate) const TRUSTSTORE_CERTIFICATES: &str = "ssl.truststore.certificates";
 pub(crate) const TRUSTSTORE_LOCATION: &str = "ssl.truststore.location";
 pub(crate) const TRUSTSTORE_PASSWORD: &str = "ssl.truststore.password";
 pub(crate) const TRUSTSTORE_TYPE: &str = "ssl.truststore.type";
-// librdkafka's names.
+// The property names that librdkafka uses.
 pub(crate) const CA_LOCATION: &str = "ssl.ca.location";
 pub(crate) const CA_PEM: &str = "ssl.ca.pem";
 pub(crate) const CERTIFICATE_LOCATION: &str = "ssl.certificate.location";

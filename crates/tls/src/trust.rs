@@ -23,8 +23,8 @@ pub(crate) struct Trust {
     /// Directly trusted certificates. If a peer presents one of these, its chain is not verified.
     certificates: Vec<CertificateDer<'static>>,
     subjects: Vec<DistinguishedName>,
-    /// The CA certificates. Trusted leaf certificates are excluded, or a peer could use its own to sign a certificate
-    /// for another name.
+    /// The CA certificates. Trusted leaf certificates are excluded. Otherwise a peer with a trusted leaf certificate
+    /// could act as a CA and sign a certificate for another name.
     authorities: Arc<RootCertStore>,
     algorithms: WebPkiSupportedAlgorithms,
     /// Whether these are the operating system's roots.
@@ -60,9 +60,9 @@ impl Trust {
         })
     }
 
-    /// Returns whether hostname verification may fall back to the common name. It may not if a CA has name constraints,
-    /// because those are enforced only on subject alternative names (SANs) and the fallback would bypass them. Public
-    /// CAs always issue SANs, so they get no fallback either.
+    /// Returns whether hostname verification may fall back to the common name. Name constraints are enforced only on
+    /// subject alternative names (SANs), so the fallback is disabled if a CA has such constraints. It is also disabled
+    /// for public CAs, whose certificates always have SANs.
     fn accepts_common_name(&self, intermediates: &[CertificateDer<'_>]) -> bool {
         let is_unconstrained = |der: &CertificateDer<'_>| {
             certificate::parse(der).is_ok_and(|it| matches!(it.name_constraints(), Ok(None)))
@@ -72,7 +72,7 @@ impl Trust {
             && intermediates.iter().all(is_unconstrained)
     }
 
-    /// Accepts a `leaf` that is itself trusted and valid at `now`, or for which `verify_chain` succeeds.
+    /// Accepts `leaf` if it is directly trusted and valid at `now`, or if `verify_chain` succeeds.
     fn verify<'a>(
         &self,
         leaf: &'a CertificateDer<'_>,

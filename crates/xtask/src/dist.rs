@@ -11,11 +11,11 @@ use crate::web;
 use crate::workspace::Workspace;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
-/// What the archive takes from the repository.
+/// The repository files and directories that are copied into the archive.
 const FILES: [&str; 4] = ["CHANGELOG.md", "LICENSE", "README.md", "deploy"];
 /// Each shell, and the file name under which it looks for completions.
 const COMPLETIONS: [(&str, &str); 3] = [("bash", "ottla.bash"), ("fish", "ottla.fish"), ("zsh", "_ottla")];
-/// The start of the name of the web bundle's entry script. A binary contains it only if it embeds the bundle.
+/// The file name prefix of the web bundle's entry script. Only a binary that embeds the bundle contains this string.
 const BUNDLE_MARKER: &[u8] = b"assets/index-";
 
 /// Writes the archive and its checksum to `dist` in the target directory. Builds a release binary unless `binary` names
@@ -68,7 +68,7 @@ fn stage(workspace: &Workspace, binary: &Path, dir: &Path) -> Result<()> {
 
 /// Packs the directory `name` in `dist`, writes the checksum file, and returns the archive's path.
 fn pack(dist: &Path, name: &str) -> Result<PathBuf> {
-    // The owner is root, because tar restores it when root unpacks the archive.
+    // Record root as the files' owner, because tar restores the recorded owner when root unpacks the archive.
     let (owner, checksum, checksum_args): (&[&str], &str, &[&str]) = if cfg!(target_os = "macos") {
         (&["--uid=0", "--gid=0", "--no-mac-metadata"], "shasum", &["-a", "256"])
     } else {

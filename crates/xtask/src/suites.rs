@@ -100,7 +100,8 @@ pub(crate) fn update_reference(workspace: &Workspace) -> Result<()> {
 fn tests(workspace: &Workspace) -> Result<()> {
     let mut command = workspace.command("cargo", &["test", "--workspace", "--no-fail-fast", "--", "--quiet"]);
     if std::env::var_os("RUST_TEST_THREADS").is_none() {
-        // The process tests spend much of their time waiting, so two threads would not keep two cores busy.
+        // Use at least four test threads. Tests that start processes spend much of their time waiting, so one thread
+        // per core would leave a small machine partly idle.
         command.env("RUST_TEST_THREADS", std::thread::available_parallelism()?.get().max(4).to_string());
     }
     command.args(SIMULATOR_TESTS.iter().flat_map(|filter| ["--skip", filter])).run()
@@ -119,7 +120,7 @@ fn sweep(workspace: &Workspace) -> Result<()> {
     sweep_seeds(workspace, &workspace.test_binary()?, 50, [200, 400])
 }
 
-/// Derives the first seed from the clock, so that every soak run covers new seeds.
+/// Runs many simulations. The first seed is derived from the clock, so that every soak run covers new seeds.
 fn soak_simulation(workspace: &Workspace) -> Result<()> {
     let first_seed = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() * 10_000;
     println!("first seed: {first_seed}");
@@ -152,7 +153,8 @@ fn macos(workspace: &Workspace) -> Result<()> {
     command.run()
 }
 
-/// Uses a separate target directory, because different compiler flags would invalidate the normal build.
+/// Runs tests with the portable fallbacks for Linux-only system calls. Uses a separate target directory, because
+/// different compiler flags would invalidate the normal build.
 fn portable(workspace: &Workspace) -> Result<()> {
     let mut command = workspace.command("cargo", &["test", "-p", "ottla-storage", "-p", "ottla-server", "-p", "ottla"]);
     command.env("RUSTFLAGS", "--cfg ottla_portable").env("CARGO_TARGET_DIR", workspace.target.join("portable")).run()

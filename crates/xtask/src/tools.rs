@@ -41,7 +41,7 @@ pub(crate) const OPENSSL: Tool =
     Tool::new("OpenSSL 3 or later", ("sh", &["-c", "openssl version | grep -q '^OpenSSL [3-9]'"]), "openssl");
 pub(crate) const PROMETHEUS: Tool =
     Tool::new("Prometheus, with promtool", ("sh", &["-c", "prometheus --version && promtool --version"]), "prometheus");
-/// Debian keeps PostgreSQL's server programs outside `PATH`.
+/// The probe also looks in `/usr/lib/postgresql`, because Debian keeps PostgreSQL's server programs outside `PATH`.
 pub(crate) const POSTGRES: Tool =
     Tool::new("PostgreSQL", ("sh", &["-c", "command -v initdb || ls /usr/lib/postgresql/*/bin/initdb"]), "postgresql");
 pub(crate) const CHROMIUM: Tool = Tool {

@@ -13,7 +13,8 @@ use crate::workspace::Workspace;
 
 const MIN_NODE_VERSION: u32 = 20;
 const WASM_TARGET: &str = "wasm32-unknown-unknown";
-/// The bundle's inputs, relative to `web/`. The menus take their titles from the scenario files.
+/// The bundle's inputs, relative to `web/`. The scenario files are included, because the menus show the scenarios'
+/// titles.
 const SOURCES: [&str; 7] = [
     "src",
     "../crates/explorer/scenarios",

@@ -22,7 +22,7 @@ impl Workspace {
         Ok(Self { root: root.to_owned(), target })
     }
 
-    /// Returns a command that runs in the root. It gets the absolute target directory, which stays valid if the
+    /// Returns a command that runs in the root. `CARGO_TARGET_DIR` is set to an absolute path, which stays valid if the
     /// command changes its working directory.
     pub(crate) fn command(&self, program: impl AsRef<OsStr>, args: &[&str]) -> Command {
         let mut command = Command::new(program);
@@ -36,7 +36,8 @@ impl Workspace {
 
     /// Builds the `ottla` binary that the integration tests use, and returns its path.
     ///
-    /// `cargo build` would resolve features without the dev-dependencies and so compile everything a second time.
+    /// This uses `cargo test --no-run`, because `cargo build` would resolve features without the dev-dependencies and
+    /// so compile everything a second time.
     pub(crate) fn test_binary(&self) -> Result<PathBuf> {
         self.cargo(&["test", "--quiet", "--workspace", "--no-run", "--test", "node"])?;
         Ok(self.target.join("debug/ottla"))

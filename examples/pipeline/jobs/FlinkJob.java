@@ -24,13 +24,14 @@ public final class FlinkJob {
             .setBootstrapServers(args[0])
             .setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
             .setTransactionalIdPrefix("customer-totals")
-            // The sink's default of one hour exceeds the broker's transaction.max.timeout.ms.
+            // Lower the timeout, because the sink's default of one hour exceeds the broker's
+            // `transaction.max.timeout.ms`.
             .setProperty("transaction.timeout.ms", "900000")
             .setRecordSerializer((total, context, timestamp) -> new ProducerRecord<>(
                 "customer_totals", total.customer().getBytes(StandardCharsets.UTF_8), total.serialize()))
             .build();
 
-        // The sink commits its transactions when a checkpoint completes.
+        // Enable checkpoints, because the sink commits its transactions only when a checkpoint completes.
         Configuration config = Configuration.fromMap(Map.of(
             "execution.checkpointing.interval", "1 s",
             "execution.checkpointing.dir", Path.of(args[1]).toUri().toString()));

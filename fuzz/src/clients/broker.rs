@@ -102,7 +102,7 @@ impl Broker {
         }
         let mut batch = builder.build().to_vec();
         patch.into_iter().for_each(|patch| patch.apply(&mut batch));
-        // Setting the producer recomputes the checksum.
+        // Call `with_producer` because it recomputes the checksum of the patched batch.
         with_producer(&batch, producer).unwrap_or_else(|_| batch.into())
     }
 }

@@ -20,8 +20,8 @@ const MAX_OLDER = 8;
 const TOPIC_NAME_WIDTH = 176;
 
 /**
- * Draws a group's `__consumer_offsets` records for one partition. They share a key, so compaction may remove all but
- * the newest. An offset commit in an open transaction is drawn last, marked as pending.
+ * Draws a group's `__consumer_offsets` records for one partition. These records have the same key, so compaction may
+ * remove all but the newest. An offset commit in an open transaction is drawn last, marked as pending.
  */
 export function Commits({ group, partition, passed, availableWidth, x, y, senderY }: CommitsProps) {
   const commits = group.commits.filter((commit) => commit.partition === partition);

@@ -182,7 +182,7 @@ function cleanupOf(topic: Topic): string[] {
   ];
 }
 
-/** The offsets of a partition that no group reads. */
+/** Returns a placeholder `GroupOffset` for a partition that no group reads. */
 const unread = ({ id, start, leo }: Partition): GroupOffset => ({
   id,
   owner: null,

@@ -21,7 +21,7 @@ const silence = ({ last_heartbeat_us }: Member, t_us: number) => t_us - (last_he
 
 export function memberRing(group: Group, member: Member, t_us: number): number {
   const isOut = member.state === "out" || (member.state === "dead" && member.assigned.length === 0);
-  // A session does not expire while the member waits for its JoinGroup response.
+  // Show a full ring while the member waits for its JoinGroup response, because its session cannot expire then.
   const isWaiting =
     ["paused", "joining"].includes(member.state) || (group.state === "PreparingRebalance" && member.state === "active");
   if (isWaiting && member.faults.length === 0) return 1;

@@ -24,7 +24,7 @@ type SizedProps = MembersProps & { width: number };
 
 /** The distance between rows. The close-up of a partition is dropped if it would squeeze the rows below `compact`. */
 const PITCH = { min: 18, compact: 26, comfortable: 36, max: 52 };
-/** The height of the rows if the page scrolls. */
+/** The target height of all rows together when the page scrolls, and the stage therefore has no height limit. */
 const UNLIMITED_ROWS_HEIGHT = 300;
 /** Redelivered records stay marked until this many newer records follow them. */
 const RECENT_RECORDS = 30;

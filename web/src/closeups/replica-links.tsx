@@ -61,7 +61,8 @@ export function TrackedRecordPath(layout: Layout & { tracked: Cell; leader: Row 
       {followers.map((row) => {
         const down = Math.sign(row.y - leader.y);
         const neighbor = rows[rows.indexOf(row) - down];
-        // Continue the line through a neighbor that is on the path, and curve around one that is not.
+        // If another follower's row lies between the leader and this row, continue from that follower's line. If that
+        // follower has no line, start at the leader and curve around the row in between.
         const from = neighbor && followers.includes(neighbor) ? neighbor : leader;
         const [start, end, bow] = [edge(from, down), edge(row, -down), from === neighbor ? 0 : axis.pitch * 0.85];
         const cell = cellBox({ axis, y: row.y, height: FOLLOWER_HEIGHT }, tracked.offset);

@@ -26,7 +26,7 @@ export const pendingReplicas = ({ replicas, isr, leader, hw, leo }: Partition) =
     (replica) => replica.id !== leader && isr.includes(replica.id) && hw < leo && (replica.leo ?? leo) <= hw,
   );
 
-/** Returns how long an in-sync follower has been behind, or `null` if that is within the normal fetch interval. */
+/** Returns how long an in-sync follower has been behind, or `null` if that time is within the normal fetch interval. */
 export function behindFor(partition: Partition, replica: Replica, t_us: number): number | null {
   const behind_us = t_us - (replica.caught_up_us ?? t_us);
   return partition.isr.includes(replica.id) && replicaLag(partition, replica) > 0 && behind_us > 1.5 * SECOND

@@ -25,7 +25,10 @@ function reachableRow(layout: ClusterLayout, broker: number | null) {
   return row?.broker.is_running && !isCutOff(row.broker.faults, "clients") ? row : undefined;
 }
 
-/** Returns the point where a running consumer's lines end. A live group is drawn once per `topic`. */
+/**
+ * Returns the point where a running consumer's lines end. A group of the live cluster is drawn once for each topic that
+ * it consumes, and `topic` selects among these drawings.
+ */
 export function consumerPort({ groups }: ClusterLayout, id: Id, topic?: string) {
   for (const { group, members, x } of groups) {
     const place = members.find(({ member }) => memberId(group, member) === id);

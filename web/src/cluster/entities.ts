@@ -109,7 +109,8 @@ export const canReplicate = (a?: Broker, b?: Broker) =>
   a !== undefined && b !== undefined && isResponsive(a) && isResponsive(b) && !areSeparated(a, b);
 
 export function lagCaption({ lag, commit, offsets }: Group): string {
-  // In a real cluster the commit mode is unknown (`null`), and committed offsets are the only evidence of progress.
+  // In a real cluster (where `commit` is `null`), committed offsets are the only evidence of progress. If the group has
+  // none, say so instead of showing a lag of 0 or an unknown lag.
   if (!lag && commit === null && offsets.every(({ committed }) => committed === null)) return "no commits";
   return lag === null ? "lag unknown" : `lag ${number(lag)}`;
 }

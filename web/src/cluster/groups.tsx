@@ -11,7 +11,7 @@ import { columnOf } from "./layout";
 
 /** The distance from a group's left edge to the center of its session rings. */
 export const RING_INSET = 8;
-/** A lag of one record is normal between a poll and its commit. */
+/** The smallest consumer lag that is worth showing. A lag of one record is normal between a poll and its commit. */
 const NOTABLE_MEMBER_LAG = 2;
 
 export function Groups(layer: Layer) {

@@ -32,7 +32,9 @@ const KINDS: (keyof Details)[] = [
   "part.offline",
   "loss.detected",
 ];
-/** The event kinds that result directly from user actions. They and their first consequence are always narrated. */
+/**
+ * The event kinds that result directly from user actions. Such an event and its first consequence are always narrated.
+ */
 const CAUSES: (keyof Details)[] = ["fault.injected", "fault.cleared", "command.rejected"];
 /** The errors that recur whenever a client retries. Only the first of a series is an incident. */
 const RECURRING: (keyof Details)[] = ["schema.unavailable", "schema.rejected", "consumer.poisoned"];
@@ -219,7 +221,8 @@ function narrateGroup(event: Event, state: State): Narration | null {
   const id = `group:${group.id}`;
   const isRebalancing = group.rebalance?.ended_us === null;
   const isDeserted = group.members.every(({ state }) => state === "dead");
-  // A consumer that keeps crashing on a poison pill causes repeated rebalances. Narrate its error instead of them.
+  // A consumer that keeps crashing on a poison pill causes repeated rebalances. Narrate the consumer's error instead of
+  // the rebalances.
   const error = narrateConsumerError(group, state);
   switch (event.kind) {
     case "consumer.poisoned": {

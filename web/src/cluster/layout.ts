@@ -76,7 +76,7 @@ const HEADINGS_HEIGHT = 44;
 /** The width at the left and right edges for the lines from the Schema Registry. */
 const REGISTRY_MARGIN = 14;
 const FOOTER_HEIGHT = { roles: 62, withRegistry: 78 };
-/** The minimum gap between rows in which the tracked record's name fits. */
+/** The tracked record's name fits between two rows only if their gap is at least this high. */
 export const NAMED_GAP = 18;
 
 export function layoutCluster(state: State, availableWidth: number, height: number, hide: HiddenPart[]): ClusterLayout {
@@ -170,7 +170,8 @@ function factsOf(logs: TopicPartition[], columnWidth: number, room: number, brok
     ({ partition: { top_key, records } }) => top_key && top_key.records >= Math.max(4, records / 2),
   );
   const fits = (lines: number, rowHeight: number) => room - lines * LINE_HEIGHT >= rowHeight * brokers;
-  // The dominant key's line replaces an existing line if possible, so that the rows do not move when it appears.
+  // If one key dominates a partition, a line names that key. This line replaces another one if possible, so that the
+  // brokers' rows do not move when it appears.
   const lines = columnWidth < WIDE_COLUMN && fits(3, 68) ? 3 : fits(2, 50) ? 2 : Number(hasDominantKey);
   const facts: Fact[] = hasDominantKey ? ["key", "isr", "hw"] : ["isr", "hw", "leo"];
   return facts.slice(0, lines);

@@ -88,10 +88,14 @@ export function Replicas(layer: Layer) {
   );
 }
 
-/** Returns the leader's captions, longest first. Whatever holds back producers or consumers takes precedence. */
+/**
+ * Returns the leader's captions, longest first. A stalled follower or an open transaction is shown in preference to the
+ * leader epoch.
+ */
 function leaderCaptions(layout: ClusterLayout, { partition: { leader, isr, epoch, lso, hw, leo } }: Column): string[] {
   const host = rowOf(layout, leader)?.broker;
-  // If the leader itself is down or isolated, it appears in this list. The caption then names no follower.
+  // Find the ISR members that cannot replicate from the leader. If the leader is down or isolated, it is among them,
+  // and the caption then does not blame a follower.
   const [stalled, ...others] = layout.rows.filter(
     ({ broker }) => isr.includes(broker.id) && !canReplicate(host, broker),
   );

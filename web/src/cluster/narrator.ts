@@ -54,7 +54,7 @@ function followed({ pastEvents, t_us }: View): Event | undefined {
   );
 }
 
-/** Returns the leading incident, unless it is old, no longer true, or followed by a record that the user sent. */
+/** Returns the incident to narrate, unless it is old or no longer true, or the user has since sent a record. */
 function currentIncident({ pastEvents, t_us, state }: View): Event | undefined {
   const incident = leadingIncident(pastEvents);
   if (!incident || t_us - incident.t_us >= DISPLAY_US[incident.kind === "fault.injected" ? "fault" : "incident"])

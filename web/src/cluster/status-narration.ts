@@ -14,7 +14,7 @@ export interface Narration {
 
 export const makeNarration = (highlight: Id | null, ...text: NarrationText): Narration => ({ text, highlight });
 
-/** Lag below this value is normal between commits. */
+/** The smallest lag that is narrated as a problem. A lower lag is normal between commits. */
 const NOTABLE_LAG = 30;
 /** A transaction that outlasts its commit interval by this much is reported as blocking. */
 const OVERDUE_US = 2 * SECOND;

@@ -162,7 +162,8 @@ export function flightOf(event: Event, layer: Layer, footer: FooterLayout): Flig
       return isTracked && event.d.base_offset !== null
         ? along(pathOfWrite(layout, event, event.d.from), "response")
         : null;
-    // Consumers fetch within milliseconds. Delay the animation so that the record visibly arrives first.
+    // Consumers fetch within milliseconds. Delay the read animation so that the record visibly reaches the broker
+    // first.
     case "consumer.polled":
       return along(pathOfRead(layout, event), "highlight", FLIGHT_MS);
     case "commit.requested":

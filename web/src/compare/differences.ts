@@ -20,7 +20,7 @@ export interface Difference {
   other: string;
 }
 
-/** Counters may differ by this many records purely because of message timing. */
+/** Counters that differ by at most this many records count as equal, because message timing alone can cause that. */
 const JITTER = 3;
 
 /** Returns the differences, most severe first. */

@@ -68,7 +68,7 @@ function encode(name: string): string {
   return /^\.+$/.test(name) ? `..${name}` : encodeURIComponent(name);
 }
 
-/** A hand-typed segment such as `100%` is not valid percent-encoding, and is taken literally. */
+/** Decodes a path segment. Invalid percent-encoding, such as a hand-typed `100%`, is taken literally. */
 function decode(segment: string): string {
   if (/^\.{3,}$/.test(segment)) return segment.slice(2);
   try {

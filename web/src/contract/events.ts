@@ -209,7 +209,7 @@ export interface Details {
   "txn.timed_out": { id: string; timeout_us: number };
   /** The coordinator fenced a producer, because a newer one has the same transactional id. */
   "txn.fenced": { id: string };
-  /** The application's transaction failed. The application aborts and rewinds, or restarts if `is_fatal`. */
+  /** The application's transaction failed. The application restarts if `is_fatal`, and otherwise aborts and rewinds. */
   "txn.failed": OfMember & { code: string; is_fatal: boolean };
 
   "registry.started": object;

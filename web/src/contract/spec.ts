@@ -70,7 +70,9 @@ export interface ProducerSpec {
    * the stored offset.
    */
   source?: string;
-  /** Serializes values with this schema, which it first registers under `<topic>-value`. Requires a registry. */
+  /**
+   * Serializes values with this schema, which the producer first registers under `<topic>-value`. Requires a registry.
+   */
   schema?: OrderSchema;
   /**
    * Supports `acks`, `enable.idempotence` (default: on with acks=all), `linger.ms`, `batch.size`, `retries`,
@@ -106,7 +108,7 @@ export type GroupRole = "sink" | "processor";
 /**
  * What a consumer does with a record that it cannot deserialize.
  *
- * - crash: commits the records before it and exits; a supervisor restarts it after 2 s
+ * - crash: commits the preceding records and exits; a supervisor restarts the consumer after 2 s
  * - skip: continues with the next record
  * - dead_letter: copies the record to the topic `dead_letters`, and continues
  */
@@ -164,7 +166,7 @@ export interface Step {
   /**
    * Two sentences of narration. A placeholder such as `{groups.billing.lag}` shows the value in the current frame.
    * `{groups.billing.lag|record}` appends a noun, in the plural unless the value is 1. `{then.groups.billing.lag}` is
-   * the value when the step began, and `{event.to}` is a field of the event that triggered it.
+   * the value when the step began, and `{event.to}` is a field of the event that triggered the step.
    */
   text?: [string, string];
   /**

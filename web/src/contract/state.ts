@@ -149,8 +149,8 @@ export interface Cell {
   /** The id of the value's schema. Absent if the value was not written by a schema registry serializer. */
   schema_id?: number;
   /**
-   * The record repeats an earlier one that was not aborted: it is a second output for one input, or a source row that
-   * was sent again.
+   * The record repeats an earlier record that was not aborted. A duplicate is either a second output for the same
+   * input, or a row that a source connector sent again.
    */
   is_duplicate?: true;
 }
@@ -275,7 +275,7 @@ export interface Group {
   duplicates: number;
   /**
    * Records that took effect twice in the external system, because they were reprocessed or repeat an earlier record.
-   * `absorbed` counts those that an idempotent system ignored.
+   * `absorbed` counts the repeats that an idempotent system ignored instead.
    */
   applied_twice: number;
   absorbed: number;

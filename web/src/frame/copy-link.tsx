@@ -2,7 +2,7 @@ import { useKeys } from "../controls/keys";
 import { linkTo } from "../simulation/address";
 import type { Player } from "../simulation/player";
 
-/** Email and chat clients may truncate longer links. */
+/** A link longer than this gets a warning, because email and chat clients may truncate it. */
 const LONG_LINK = 2000;
 
 export function CopyLink({ player }: { player: Player }) {
@@ -17,7 +17,7 @@ export function CopyLink({ player }: { player: Player }) {
 async function copyLink(player: Player) {
   await player.pauseAndDrain();
   const link = await linkTo(player);
-  // The clipboard API is unavailable without HTTPS, and the browser may deny access.
+  // Copying can fail: the clipboard API is unavailable without HTTPS, and the browser may deny access.
   const isCopied = await navigator.clipboard?.writeText(link).then(
     () => true,
     () => false,

@@ -94,7 +94,7 @@ function ProducerLabel({
   highlight,
 }: {
   producer: Producer;
-  /** The records in the logs. They are no longer drawn in flight, even if their ack is pending. */
+  /** The records that have been appended. They are no longer drawn as in flight, even if their ack is pending. */
   appended: Cell["rec"][];
   places: Place[];
   isNarrow: boolean;

@@ -7,7 +7,7 @@ import type { RecordedStep } from "./recording";
 export const isPlaying = signal(!isMotionReduced.value);
 export const togglePlaying = () => (isPlaying.value = !isPlaying.value);
 
-/** The entity of the term that is hovered or focused in the text. The figure highlights that entity and pauses. */
+/** The entity that the hovered or focused `Term` refers to. The figure highlights that entity and pauses. */
 export const hovered = signal<string | null>(null);
 
 const BASE_HOLD_MS = 1200;

@@ -45,13 +45,13 @@ export interface StripProps extends Point {
   start?: number;
   end: number;
   isLeader: boolean;
-  /** The high watermark. The leader's and highlighted cells at or above it are hatched. */
+  /** The high watermark. A cell at or above it is hatched if the cell is on the leader or is highlighted. */
   hw?: number;
   /** The offsets to highlight. */
   highlight?: number[];
   /** Returns whether an offset has no record, as after compaction. Its cell is drawn as a dotted gap. */
   isGap?: (offset: number) => boolean;
-  /** The replica's tail, from which markers and the records of open and aborted transactions are drawn. */
+  /** The replica's latest cells. Used to draw markers, and the records of open and aborted transactions. */
   cells?: Cell[];
 }
 

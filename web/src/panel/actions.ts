@@ -77,7 +77,7 @@ export function faultMenu(state: State, player: Player): Action[] {
   return bind(player, options);
 }
 
-/** If `id` is a follower replica, returns an action that produces to it, which shows that followers reject writes. */
+/** If `id` is a follower replica, returns an action that produces to it, to show that followers reject writes. */
 function sendsTo(id: Id, state: State): CommandOption[] {
   const { log, broker } = lookUp(state, id);
   const producer = state.producers.find(({ topic }) => topic === log?.topic.id);

@@ -180,7 +180,7 @@ function describeProducer(producer: Producer): Description {
 }
 
 function describeGroup(group: Group, state: State): Description {
-  // A live group has one entry per topic that it consumes.
+  // Collect all entries of the group. In the live cluster, a group has one entry per topic that it consumes.
   const entries = state.groups.filter(({ id }) => id === group.id);
   const lags = entries.flatMap(({ topic, offsets }) =>
     offsets.map(({ id, owner, lag }) => ({

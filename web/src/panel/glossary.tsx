@@ -58,7 +58,7 @@ export function Glossary({ player, view }: { player: Player; view: View }) {
   );
   const select = async (word: GlossaryTerm) => {
     player.pause();
-    // Wait for the last playback tick to render. It changes the position, which would deselect the term.
+    // Wait for the last playback tick to render. That tick changes the position, which would deselect the term.
     await player.query(() => new Promise(requestAnimationFrame));
     player.selected.value = termId(word);
     revealNarration();

@@ -4,7 +4,7 @@ import { Facts, Section } from "./facts";
 
 const RECENT_US = 30 * SECOND;
 const MAX_SHOWN = 5;
-/** A name that is too long for one line wraps between its words. */
+/** Matches the start of each word in a metric name, which is where a long name may wrap. */
 const WORD_START = /(?=[A-Z_])/;
 
 /** Lists the metrics that changed recently, as monitoring would show them in a real cluster. */

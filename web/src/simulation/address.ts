@@ -1,12 +1,14 @@
 // Keeps a scene's run in the address bar, so that reload and Back restore it. While the run is paused, the address is
-// its permalink. While it plays, the time is kept in `history.state` instead, because browsers add every new address to
-// their list of visited pages.
+// its permalink. While the run plays, the time is kept in `history.state` instead, because browsers add every new
+// address to their list of visited pages.
 
 import { computed, effect } from "@preact/signals";
 import { writeLink } from "./permalink";
 import type { Pace, Player } from "./player";
 
-/** Safari throws if a page calls `replaceState` more than 100 times in 30 seconds. */
+/**
+ * The interval between address updates. Safari throws if a page calls `replaceState` more than 100 times in 30 seconds.
+ */
 const WRITE_EVERY_MS = 400;
 
 interface HistoryState {

@@ -24,7 +24,7 @@ function usePlayer(playback?: PlaybackConfig): Player {
 
 /**
  * Creates a scene's player and opens `run` (at `run.t_us`, if set) with the URL's overrides applied. If the URL
- * specifies no time, it then calls `begin`. By default, `begin` starts playback. If the URL has no overrides,
+ * specifies no time, the hook then calls `begin`, which by default starts playback. If the URL has no overrides,
  * `snapshot` is shown instead of `run`. From then on, the URL follows the run.
  */
 export function useScenePlayer(
@@ -52,7 +52,8 @@ export function useScenePlayer(
       if (link.otherVariant) await player.compare(link.otherVariant);
       if (pace) player.pace.value = pace;
       const isPaused = link.run.t_us !== undefined;
-      // Skip `begin` if the link has commands. `begin` may execute a command, which would discard the later ones.
+      // Skip `begin` if the link has commands. `begin` may execute a command, which would discard the link's later
+      // commands.
       if (playing_us !== undefined || (!isPaused && link.run.commands)) player.play();
       else if (!isPaused) begin(player);
       keepInAddress(player);

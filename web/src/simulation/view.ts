@@ -2,8 +2,8 @@ import type { Details, Event, Filter, Frame, Level, Rec } from "../contract";
 import type { Comparison } from "./variants";
 
 /**
- * Everything that a scene needs to render one position. Narration and drawings are pure functions of it, so a position
- * looks the same however it was reached.
+ * Everything that a scene needs to render one position. Narration and drawings are pure functions of a `View`, so a
+ * position looks the same no matter how it was reached.
  */
 export interface View extends Frame {
   /** The results of `historyQueries`, oldest first. */

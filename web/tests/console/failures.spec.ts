@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { clientOf, expect, expectAccessibleInBothThemes, follow, rowOf, test } from "../harness/console";
 
-// These flags also give the test a cluster of its own.
+// Shorten the broker session. Tests share a cluster only if their flags match, so this test also gets its own cluster.
 test.use({ clusterFlags: "--set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500" });
 
 test("the pages show what a killed broker affects and what is unknown, until it restarts", async ({

@@ -53,7 +53,7 @@ export const findViewportProblems = (page: Page) =>
     for (const control of document.querySelectorAll(":is(.bar, main) :is(a, button, input, select, [role=slider])")) {
       if (!control.checkVisibility()) continue;
       if (!isWide) control.scrollIntoView({ block: "nearest" });
-      // A link that wraps has one box per line.
+      // Use the first box instead of the bounding box, because a link that wraps has one box per line.
       const { x, y, width, height } = control.getClientRects()[0]!;
       const points = [y + 2, y + height - 2].map((y) => document.elementFromPoint(x + width / 2, y));
       if (!points.every((top) => control.contains(top)))

@@ -109,7 +109,8 @@ where
     Ok(delivered)
 }
 
-/// Removes the completed deliveries at the front without waiting, so that only the library's buffer limits the sender.
+/// Removes the completed deliveries from the front of `pending`. It never waits, so the sender blocks only when the
+/// library's buffer is full.
 fn remove_completed<D, T, E>(pending: &mut VecDeque<D>) -> Result<u64, E>
 where
     D: Future<Output = Result<T, E>> + Unpin,

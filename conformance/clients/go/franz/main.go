@@ -70,7 +70,7 @@ func produce(r *conformance.Request) (any, error) {
 		}
 		records = append(records, record)
 	}
-	// RecordDeliveryTimeout is unsuitable here, because it is measured from the record's timestamp.
+	// Use a context timeout, because `RecordDeliveryTimeout` is measured from the record's timestamp.
 	ctx, stop := context.WithTimeout(context.Background(), 40*time.Second)
 	defer stop()
 	results := client.ProduceSync(ctx, records...)

@@ -33,8 +33,9 @@ func produce(r *conformance.Request) (any, error) {
 		})
 	}
 	err := writer.WriteMessages(context.Background(), messages...)
-	// Retry until the metadata cache is refreshed. The cache may predate the topic. It may also hold a timeout, because
-	// kafka-go uses MetadataTTL as the timeout of its Metadata requests. In both cases, no record has been sent.
+	// Retry until the metadata cache is refreshed. The cache may predate the topic. It may also hold a timeout error,
+	// because kafka-go uses MetadataTTL as the timeout of its Metadata requests. In both cases, no record has been
+	// sent.
 	isStale := func() bool {
 		return errors.Is(err, kafka.UnknownTopicOrPartition) || errors.Is(err, context.DeadlineExceeded)
 	}

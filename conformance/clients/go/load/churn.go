@@ -123,7 +123,7 @@ func useTopic(p *plan, admin *kadm.Client, name string, isClassic bool) error {
 	return client.CommitUncommittedOffsets(ctx)
 }
 
-// deleteTemporaryTopics also deletes the topics that a fault has left behind.
+// deleteTemporaryTopics deletes all temporary topics, including any that an earlier fault left behind.
 func deleteTemporaryTopics(admin *kadm.Client) error {
 	ctx, stop := context.WithTimeout(context.Background(), churnTimeout)
 	defer stop()

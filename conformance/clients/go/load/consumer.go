@@ -44,7 +44,7 @@ func (m *member) run(p *plan, protocol string, deadline time.Time) {
 	if protocol == "consumer" {
 		options = append(options, kgo.ServerSideBalancer())
 	} else {
-		// Range is the only assignor that all the other clients enable by default.
+		// Use the range assignor, the only one that all the other clients enable by default.
 		options = append(
 			options,
 			kgo.Balancers(kgo.RangeBalancer()),

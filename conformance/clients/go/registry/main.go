@@ -116,7 +116,7 @@ func (s *session) read(r *conformance.Request) (any, error) {
 }
 
 func (s *session) decode(record *kgo.Record) (json.RawMessage, error) {
-	// The header holds what would otherwise be the value's prefix.
+	// The schema may be identified in a record header instead of in a prefix of the value.
 	var framed []byte
 	for _, h := range record.Headers {
 		if h.Key == "__value_schema_id" {

@@ -43,7 +43,7 @@ function configuration(clients) {
 }
 
 async function main() {
-  // The library prints notices to stdout, which is reserved for responses.
+  // Redirect the library's notices to stderr, because stdout is reserved for responses.
   console.info = console.log = console.error;
   const { Provider } = await import('oidc-provider');
   let handle;

@@ -10,7 +10,7 @@ const serdes = require('@confluentinc/schemaregistry');
 const { Kafka, logLevel } = require('kafkajs');
 
 const [bootstrap, registryUrl] = process.argv.slice(2);
-// KafkaJS logs to stdout, which carries the responses.
+// Disable logging, because KafkaJS logs to stdout, which is reserved for responses.
 const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING });
 const { VALUE } = serdes.SerdeType;
 const DESERIALIZERS = {
@@ -56,7 +56,8 @@ async function serializer(topic, schema) {
     const protobuf = new serdes.ProtobufSerializer(client, VALUE, config);
     return (record) => protobuf.serialize(topic, create(files.getMessage('shop.Order'), record));
   }
-  // With automatic registration, these serializers would infer a schema from the record.
+  // Register the schema explicitly. With automatic registration, these serializers would infer a schema from the
+  // record.
   const useSchemaId = await client.register(`${topic}-value`, { schemaType: schema.format, schema: schema.text });
   const Serializer = schema.format === 'AVRO' ? serdes.AvroSerializer : serdes.JsonSerializer;
   const instance = new Serializer(client, VALUE, { useSchemaId, validate: true });
@@ -64,7 +65,7 @@ async function serializer(topic, schema) {
 }
 
 async function consume(topic, count) {
-  // Disconnecting waits for the pending fetch.
+  // Keep the fetch wait short, because disconnecting waits for the pending fetch.
   const consumer = kafka.consumer({ groupId: randomUUID(), maxWaitTimeInMs: 100 });
   await consumer.connect();
   try {
@@ -91,7 +92,7 @@ async function main() {
       console.error(error);
       response = { error: error instanceof serdes.RestError ? `status ${error.status}` : String(error) };
     }
-    // A Protobuf message carries the name of its type, which is not a field.
+    // Omit `$typeName`: a decoded Protobuf message has this property, but it is not one of the record's fields.
     process.stdout.write(JSON.stringify(response, (key, value) => (key === '$typeName' ? undefined : value)) + '\n');
   }
   process.exit(0);

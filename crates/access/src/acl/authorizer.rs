@@ -106,7 +106,8 @@ impl Authorizer {
     /// action's resource name is ignored.
     #[must_use]
     pub fn decide_for_any_resource<'a>(&self, acls: &'a Acls, action: &Action<'_>) -> Decision<'a> {
-        // No ACL has an empty name, so only wildcard ACLs and the settings decide for this name.
+        // First check the rules that apply to all resources. No ACL has an empty name, so the decision for the empty
+        // name depends only on wildcard ACLs and the settings.
         let for_all = self.decide(acls, &Action { resource_name: "", ..*action });
         if for_all != Decision::NotAllowed {
             return for_all;

@@ -18,7 +18,7 @@ coded_enum! {
     }
 }
 
-/// Selects ACLs. A field that is `None` matches anything, and the other fields must be equal.
+/// Selects ACLs. A field that is `None` matches anything. A field that is set must match the same field of the ACL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AclFilter {
     /// The resource type.

@@ -17,12 +17,13 @@ const MAX_NAME_BYTES: usize = 256;
 
 /// Remembers allowed actions, because producers and consumers repeat the same few in every request.
 ///
-/// Each action maps to one slot, and replaces the action in it. A collision therefore costs only another evaluation of
-/// the ACLs. The cache empties itself when the ACLs change. It must always be used with the same [`Authorizer`].
+/// Each action maps to one slot, and evicts any action that was cached there. A collision therefore costs only another
+/// evaluation of the ACLs. The cache empties itself when the ACLs change. It must always be used with the same
+/// [`Authorizer`].
 #[derive(Debug, Default)]
 pub struct GrantCache {
-    /// The ACLs that allowed the cached actions. While this reference exists, changing them with [`Arc::make_mut`]
-    /// moves them to a new address, and their old address cannot be reused.
+    /// The ACLs that allowed the cached actions. Comparing addresses is enough to detect a change: while this weak
+    /// reference exists, [`Arc::make_mut`] moves the ACLs to a new address, and the old address cannot be reused.
     acls: Weak<Acls>,
     slots: Vec<Option<Grant>>,
 }

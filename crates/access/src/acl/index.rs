@@ -37,7 +37,8 @@ impl Acls {
         let acl = Arc::new(acl);
         let entry = Entry { id, acl: acl.clone(), host: HostPattern::parse(&acl.host) };
         let own = Arc::make_mut(self.by_principal.entry(acl.principal.as_str().into()).or_default());
-        // Keep the id order, so that the deciding ACL does not depend on whether a node loaded a snapshot.
+        // Keep the entries sorted by id. If several ACLs match, a node then reports the same one whether it replayed
+        // the log or loaded a snapshot.
         own.update(&acl, |entries| entries.insert(entries.partition_point(|other| other.id < id), entry));
         self.counts.update(&acl, |count| *count += 1);
         self.by_id.insert(id, acl);
@@ -103,7 +104,7 @@ impl Acls {
     }
 }
 
-/// Numbers the ACLs in order, for callers that do not know their ids.
+/// Assigns sequential ids to the ACLs, for callers that do not know the real ids.
 impl FromIterator<Acl> for Acls {
     fn from_iter<I: IntoIterator<Item = Acl>>(acls: I) -> Self {
         let mut all = Self::default();

@@ -61,8 +61,8 @@ impl<T> Patterns<T> {
                     upper = Bound::Excluded(&name[..candidate.len()]);
                     return Some(value);
                 }
-                // If a prefix of `name` sorts before the candidate, it is no longer than the common prefix of `name`
-                // and the candidate.
+                // Continue the search at the common prefix of `name` and `candidate`. This skips no match, because
+                // every longer prefix of `name` sorts after `candidate`.
                 let common = candidate.chars().zip(name.chars()).take_while(|(one, other)| one == other);
                 upper = Bound::Included(&name[..common.map(|(it, _)| it.len_utf8()).sum()]);
             }

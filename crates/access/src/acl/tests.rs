@@ -60,7 +60,8 @@ proptest! {
         let scan = |name: &str| is_allowed_by_scan(kept, allows_if_no_acl_found, name, operation);
         prop_assert_eq!(authorizer.decide(&acls, &action).is_allowed(), scan(&name));
 
-        // Each pattern is represented by its own name, and by a longer name that no other ACL mentions.
+        // The scan cannot try every possible resource name. For each ACL, it tries the ACL's own name, and a longer
+        // name that no ACL mentions.
         let names = kept.iter().map(|acl| &acl.resource_name);
         let mut candidates = names.flat_map(|name| [name.clone(), alloc::format!("{name}z")]).chain(["z".into()]);
         let for_any = authorizer.decide_for_any_resource(&acls, &action);

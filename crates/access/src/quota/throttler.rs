@@ -7,15 +7,15 @@ use alloc::collections::BTreeMap;
 
 use super::{Limit, QuotaEntity, QuotaKey};
 
-/// Unused buckets are not removed while there are fewer than this many.
+/// Unused buckets are removed only once the total number of buckets reaches this value.
 const MIN_BUCKETS_TO_SWEEP: usize = 1024;
 
 /// A token bucket that can go into debt. It starts full.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct TokenBucket {
-    /// The usage that has not drained yet.
+    /// The number of tokens that have been taken and not yet refilled.
     used: f64,
-    /// The rate at which it drains, per second.
+    /// The refill rate, in tokens per second.
     rate: f64,
     updated_at_micros: u64,
 }

@@ -27,7 +27,7 @@ pub(crate) fn log(addresses: &Addresses, config: &NodeConfig, secure: Option<&Se
 /// a broker reports all node ids that are in use.
 fn address_to_join(addresses: &Addresses, config: &NodeConfig) -> Option<String> {
     addresses.for_controllers().next()?;
-    // A joining node connects with its inter-broker settings.
+    // Pick a listener with the inter-broker security protocol, because a joining node connects with that protocol.
     let protocol = config.inter_broker_client_properties().remove("security.protocol")?;
     let mut listeners = addresses.for_clients().filter(|listener| listener.protocol.name() == protocol);
     let (host, port) = listeners.find_map(|listener| listener.advertised.as_ref())?;

@@ -64,7 +64,7 @@ pub(crate) fn init(format: LogFormat, filter: &str) -> io::Result<()> {
         .with_env_filter(EnvFilter::new(filter))
         .with_writer(|| &QUEUE)
         .with_ansi(is_terminal)
-        // `tracing-subscriber` would write its internal errors directly to standard error.
+        // Otherwise, `tracing-subscriber` would bypass the queue and write its own errors directly to standard error.
         .log_internal_errors(false);
     match format {
         LogFormat::Text => lines.init(),

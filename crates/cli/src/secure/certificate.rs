@@ -23,7 +23,7 @@ const BACKDATING: Duration = Duration::from_secs(60 * 60);
 
 /// Issues a certificate for `names` if the one in `dir` is missing, is unusable, expires soon or lacks a name.
 pub(super) fn renew(dir: &Path, authority: &Authority, mut names: BTreeSet<String>) -> anyhow::Result<()> {
-    // A machine's host name may not be a valid DNS name, in which case no client could verify it.
+    // Drop names that no client could verify. For example, a machine's host name is not always a valid DNS name.
     names.retain(|name| server_name(name).is_ok());
     let (path, now) = (dir.join(KEY_STORE), SystemTime::now());
     if has_names(&path, &names) && expiry(dir).is_some_and(|expiry| expiry > now + RENEWAL_PERIOD) {
@@ -42,7 +42,7 @@ fn has_names(path: &Path, names: &BTreeSet<String>) -> bool {
     names.iter().all(|name| server_name(name).is_ok_and(|name| verify_server_name(&certificate, &name).is_ok()))
 }
 
-/// Returns `None` if a listener could not use the key store.
+/// Returns when the node's certificate expires, or `None` if the key store is unusable.
 fn expiry(dir: &Path) -> Option<SystemTime> {
     let properties = properties::key_store(dir).map(|(key, value)| (key.to_owned(), value));
     let seconds = ServerTls::from_properties(&properties.into()).ok()?.expires_at_seconds();

@@ -93,7 +93,7 @@ fn java_properties(dir: &Path, password: &str, bootstrap: &str, registry: Option
     found
 }
 
-/// Values are written verbatim, because librdkafka's file format has no escape sequences.
+/// Formats the settings file. Values are written verbatim, because librdkafka's file format has no escape sequences.
 fn librdkafka_settings(dir: &Path, password: &str, bootstrap: &str) -> String {
     format!(
         "{HEADER}bootstrap.servers={bootstrap}\nsecurity.protocol=SASL_SSL\nsasl.mechanisms={MECHANISM}\n\

@@ -59,7 +59,7 @@ impl Credentials {
         Ok(credentials)
     }
 
-    /// Also writes the admin's password, unless the operator has provided one.
+    /// Generates new credentials. Also writes the admin's password to `dir`, unless the operator has provided one.
     fn generate(dir: &Path) -> anyhow::Result<Self> {
         if read_admin_password(dir)?.is_none() {
             files::write(dir, ADMIN_PASSWORD, &format!("{:032x}\n", random()?))?;
@@ -75,7 +75,7 @@ impl Credentials {
         parsed.with_context(|| format!("{} is damaged, or was not written by --secure", path.display()))
     }
 
-    /// Omits the admin's password.
+    /// Serializes the credentials as a join bundle, which omits the admin's password.
     fn to_bundle(&self) -> String {
         let bundle = json!({
             "ca_certificate": self.authority.certificate_pem(),

@@ -26,7 +26,7 @@ pub(super) const LIBRDKAFKA_SETTINGS: &str = "librdkafka.conf";
 pub(super) fn create_and_lock(dir: &Path) -> anyhow::Result<File> {
     let create = || -> io::Result<File> {
         let parent = dir.parent().unwrap_or(dir);
-        // The parent is usually the data directory, which keeps the default permissions.
+        // Create the parent separately, with the default permissions, because it is usually the data directory.
         fs::create_dir_all(parent)?;
         if !dir.is_dir() {
             DirBuilder::new().recursive(true).mode(0o700).create(dir)?;

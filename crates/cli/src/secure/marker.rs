@@ -32,7 +32,7 @@ pub(super) fn find(node: &NodeConfig) -> Option<PathBuf> {
     dirs.map(|dir| dir.join(NAME)).find(|path| path.exists())
 }
 
-/// Marks the metadata directory, which is the only one that a node cannot start without.
+/// Writes the marker to the metadata directory, because a node can start even if its other directories are missing.
 pub(super) fn write(node: &NodeConfig) -> anyhow::Result<()> {
     let dir = Path::new(&node.metadata_log_dir);
     std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;

@@ -129,7 +129,8 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
         );
         return Ok(());
     }
-    // A node without peers registers its listeners again at every start, so their names and protocols can change.
+    // Existing data can be secured only if the node has no peers. Such a node can safely change the names and protocols
+    // of its listeners, because it registers them again at every start.
     let may_have_peers = node.quorum.endpoints().next().is_some() || node.listeners.iter().any(|it| it.is_controller);
     ensure!(
         !may_have_peers || log_dir_owner(node)?.is_none(),

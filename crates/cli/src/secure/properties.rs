@@ -67,7 +67,8 @@ fn conflict(key: &str, value: &str) -> Option<String> {
         let other = names.find(|name| !LISTENER_NAMES.iter().any(|known| known.eq_ignore_ascii_case(name)))?;
         return Some(format!("--secure allows only listeners named {}, not {other}", LISTENER_NAMES.join(" and ")));
     }
-    // Other prefixes remain available, for example for a public certificate on the HTTP port.
+    // Strip only the prefixes of the listeners that `--secure` manages. The operator may still configure other
+    // listeners, for example to use a public certificate on the HTTP port.
     let name = LISTENER_PREFIXES.iter().find_map(|prefix| key.strip_prefix(prefix)).unwrap_or(key);
     let name = name.strip_prefix("plain.").unwrap_or(name);
     let is_managed = ["ssl.keystore.", "ssl.truststore."].iter().any(|prefix| name.starts_with(prefix))
@@ -100,8 +101,8 @@ pub(super) fn add_credentials(sources: &mut Sources, dir: &Path, credentials: &C
     for prefix in LISTENER_PREFIXES {
         sources.put(&format!("{prefix}plain.sasl.jaas.config"), &jaas, FLAG);
     }
-    // A node without the admin's password still sets the property, to an empty value. A controller rejects the deletion
-    // of the last SCRAM user only while the property is set.
+    // Always set `BOOTSTRAP_CREDENTIALS`, because a controller protects the last SCRAM user from deletion only while
+    // this property is set. The value is empty if the node does not have the admin's password.
     let entries = credentials.admin_password.iter().flat_map(|password| {
         [512, 256].map(|bits| format!("SCRAM-SHA-{bits}=[name={ADMIN_USER},password={password}]"))
     });

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result};
 use ottla_sim::simulation::PlannedTransactions;
 use ottla_sim::{Plan, Report, Simulation};
 
-/// The flags that change the plan of a seed.
+/// The flags that modify the simulation plan generated from a seed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PlanOptions {
     pub(super) replicas: Option<i16>,

@@ -22,7 +22,8 @@ fn benchmarks_count_their_records_and_order_their_percentiles() {
 #[test]
 fn temporary_topic_is_deleted_after_a_failure_or_ctrl_c() {
     let cluster = Cluster::start();
-    // No other test creates a temporary topic, but an external cluster may have some from earlier runs.
+    // Ignore temporary topics that earlier runs left on an external cluster. Any new one belongs to this test, because
+    // no other test creates them.
     let list = || cluster.ottla(&["topic", "list", "-o", "name"]).success();
     let before = list();
     let new_topic =

@@ -30,7 +30,7 @@ fn topic_is_created_changed_and_deleted() {
     let retention = |value: Value| json!({ "kind": "topic", "name": name, "changes": { "retention.ms": value } });
     let preview = console.post("configs/alter?dry_run=true", &retention("2h".into()));
     assert_eq!(preview["result"], json!([{ "name": "retention.ms", "before": "3600000", "after": "7200000" }]));
-    // The equivalent command has the same effect.
+    // Run the CLI command that the preview shows, and check that it makes the previewed change.
     cluster.ottla(&Vec::from_iter(preview["command"].as_str().unwrap().split(' ').skip(1))).success();
     let configs = format!("configs?kind=topic&name={name}");
     console.until(&configs, |it| item(&it["items"], "name", "retention.ms")["value"] == "7200000");
@@ -52,7 +52,8 @@ fn cluster_is_described() {
     assert!(console.get("brokers")["items"][0]["free_bytes"].is_u64());
     assert!(item(&console.get("quorum")["replicas"], "role", "leader").is_object());
     assert!(console.get("reassignments")["moves"].is_array());
-    // Apache Kafka ignores the request's tagged field.
+    // Allow only "not supported" warnings. They occur with Apache Kafka, which ignores the tagged field that requests
+    // the denials.
     for warning in console.get("denials")["warnings"].as_array().unwrap() {
         assert!(warning.to_string().contains("not supported"), "{warning}");
     }

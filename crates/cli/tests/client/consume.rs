@@ -162,7 +162,7 @@ fn timeout_limits_stopping_after_the_cluster_is_lost() {
 fn signal_ends_a_blocked_write_without_a_commit() {
     let cluster = Cluster::start();
     let (topic, group) = (cluster.create_topic(1), unique("group"));
-    // The record is larger than a pipe's buffer.
+    // The record is larger than a pipe's buffer, so `consume` blocks while printing it.
     cluster.ottla_with_input(&["produce", &topic], "x".repeat(900_000)).success();
     let mut consume = command(&["consume", &topic, "-g", &group, "--timeout", "8s", "-b", cluster.bootstrap()]);
     let mut consume = KillOnDrop(consume.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());

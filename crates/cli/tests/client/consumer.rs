@@ -201,7 +201,8 @@ async fn stalled_member_loses_its_partitions_and_rejoins() {
         let member = builder(&cluster).group_id(&group).group_protocol(protocol).auto_commit(false);
         let mut consumer = subscribed(member.max_poll_interval(Duration::from_millis(500)), &topic);
         assert_eq!(read(&mut consumer, 1).await, [0]);
-        // Stop receiving until the member has left. The coordinator may delete an empty group that has no offsets.
+        // Stop receiving until the member has left. Also accept exit code 3 (not found), because the coordinator may
+        // delete an empty group that has no offsets.
         eventually(|| {
             let described = cluster.ottla(&["group", "describe", &group, "-o", "json"]);
             (described.code == 3 || described.json()["items"][0]["members"] == serde_json::json!([])).then_some(())

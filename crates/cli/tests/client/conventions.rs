@@ -95,7 +95,7 @@ fn not_confirmed_is_reported_only_if_confirmation_would_help() {
     };
     assert_eq!(error_code(&format!("topic delete {topic}")), "NOT_CONFIRMED");
 
-    // The first group creates the internal topic.
+    // Consume in a group, so that the broker creates `__consumer_offsets`.
     run(&cluster, &format!("produce {topic} a")).success();
     run(&cluster, &format!("consume {topic} --group readers --from @earliest --limit 1")).success();
     eventually(|| run(&cluster, "topic list --internal -o name").success().contains("__consumer").then_some(()));

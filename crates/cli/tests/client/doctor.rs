@@ -24,7 +24,7 @@ fn each_bootstrap_address_fails_at_its_own_step() {
     let (cluster, other) = (Cluster::start(), Cluster::own(1));
     let first = cluster.bootstrap().split(',').next().unwrap();
     let http = other_server("HTTP/1.1 400 Bad Request\r\n\r\n");
-    // The resolver rejects an empty label without asking a name server.
+    // `no..host` has an empty label, so the resolver rejects it without querying a name server.
     let addresses = ["no..host:9092", &closed_port(), &http, first, other.bootstrap()].join(",");
     let outcome = run(&["doctor", "-b", &addresses, "-o", "json"]);
     let steps = [Some("dns"), Some("tcp"), Some("kafka"), None, Some("identity")].map(|step| json!([null, step]));
@@ -44,12 +44,12 @@ fn unreachable_advertised_address_is_blamed_on_its_broker() {
 
 #[test]
 fn advertised_address_of_another_broker_fails_the_identity_step() {
-    // The nodes advertise consecutive ports, which all lead to broker 1.
+    // The nodes advertise three consecutive ports, and proxies forward all three to broker 1.
     let port = free_port();
     let cluster = Cluster::own_with(3, &["--set", &format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port}")]);
     let first = cluster.bootstrap().split(',').next().unwrap();
     (port..port + 3).for_each(|port| proxy::start(&format!("127.0.0.1:{port}"), first, |_, _| {}));
-    // Broker 1 learns of the other brokers shortly after they are ready.
+    // Retry, because broker 1 may learn of the other brokers only after they are ready.
     let doctor = || run(&["doctor", "-b", first, "-o", "json"]);
     let outcome = eventually(|| Some(doctor()).filter(|it| failed_steps(it).get(3).is_some()));
     let expected = json!([[null, null], [1, null], [2, "identity"], [3, "identity"]]);

@@ -94,7 +94,8 @@ async fn records_that_exceed_the_memory_bounds_are_all_returned() {
     let cluster = Cluster::start();
     let (topic, producer) = (cluster.create_topic(22), Producer::builder(cluster.bootstrap()).build().unwrap());
     let start_ms = ottla_operations::now_ms();
-    // The partitions' first matches overflow the merge buffer, and the last partition overflows a backward read.
+    // Use records so large that the scan's merge buffer cannot hold one match from every partition. The last partition
+    // also gets more data than one backward read can hold.
     for number in 0..35 {
         let value = format!("{number}{}", " ".repeat(900_000));
         let record =
@@ -134,7 +135,7 @@ async fn gaps_from_compaction_are_crossed() {
     let topic = NewTopic::new("t").partitions(1).config("cleanup.policy", "compact").config("segment.ms", "1000");
     admin(&cluster).create_topic(topic.config("min.cleanable.dirty.ratio", "0")).await.unwrap();
     let (producer, start_ms) = (Producer::builder(cluster.bootstrap()).build().unwrap(), ottla_operations::now_ms());
-    // The timestamp of the last record rolls the segment.
+    // The last record's timestamp is late enough to roll the segment, so that the earlier records can be compacted.
     for (key, numbers, timestamp) in
         [("a", 0..10, start_ms), ("b", 10..5000, start_ms), ("c", 5000..5001, start_ms + 5000)]
     {

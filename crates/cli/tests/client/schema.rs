@@ -25,7 +25,7 @@ impl Fixture {
             it.write(name, &AVRO.replace("int", total_type));
         }
         it.run("topic create t -p 1").success();
-        // A broker may apply a change shortly after it has responded.
+        // Wait for the topic, because the broker may respond before it has applied the change.
         eventually(|| (it.run("config get --topic t").code == 0).then_some(()));
         it
     }

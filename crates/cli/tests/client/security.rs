@@ -26,7 +26,7 @@ impl Secured {
         self.run("PLAIN", "admin", "admin-secret", line)
     }
 
-    /// The command's input is the line `alice-secret`.
+    /// Runs a command as `user`, with the line `alice-secret` on its standard input.
     fn run(&self, mechanism: &str, user: &str, password: &str, line: &str) -> Outcome {
         let module = if mechanism == "PLAIN" { "plain.PlainLoginModule" } else { "scram.ScramLoginModule" };
         let login = format!("required username=\"{user}\" password=\"{password}\";");

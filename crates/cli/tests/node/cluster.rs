@@ -206,7 +206,7 @@ fn in_process_cluster_kills_and_starts_nodes_on_stdin_commands() {
         }
         // Failover needs another replica in the ISR.
         wait_for_isr(&mut clients[0], "orders", 3);
-        // An open simulation must not keep the node's log directories locked.
+        // Open an explorer simulation on node 2. It must not keep the log directories locked after the node is killed.
         let _simulation =
             Socket::open(ready_info["http"].as_str().unwrap().split(',').nth(1).unwrap().parse().unwrap());
         writeln!(commands, "kill 2").unwrap();

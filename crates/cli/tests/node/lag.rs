@@ -15,8 +15,8 @@ use super::process::{Node, TEST_TIMEOUT, TempDir};
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// Appends a batch of two records that are `hours` old. A node sends fetches to measure lag, and this batch is larger
-/// than their per-partition size limit.
+/// Appends a batch of two records that are `hours` old. The batch deliberately exceeds the per-partition size limit of
+/// the fetches that a node sends to measure lag.
 fn produce(node: &Node, topic: &str, hours: i64) {
     let now = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();
     let (mut builder, timestamp) = (BatchBuilder::new(), Timestamp::new(now - hours * HOUR_MS));

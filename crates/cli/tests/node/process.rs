@@ -124,7 +124,7 @@ pub(crate) fn read_log(child: &mut Child) -> Arc<LogLines> {
 
 /// Builds an `ottla start` command whose log goes to a pipe.
 pub(crate) fn command(args: &[&str]) -> Command {
-    // Some tests open thousands of sockets, and macOS starts with a limit of 256.
+    // Raise the open file limit: some tests open thousands of sockets, and macOS starts with a limit of 256.
     rlimit::increase_nofile_limit(u64::MAX).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
     command.args(["start", "--log-format", "json"]).args(super::ports::assign(args));

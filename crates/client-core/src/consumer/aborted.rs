@@ -12,7 +12,7 @@ use ottla_protocol::records::{BatchHeader, ControlType};
 /// The aborted transactions in one partition of a fetch response. There are none with `read_uncommitted`.
 #[derive(Debug, Clone)]
 pub(super) struct AbortedTransactions {
-    /// The first offset and the producer of each transaction that the batches have not reached yet.
+    /// The first offset and producer id of each aborted transaction that starts after the batches processed so far.
     ahead: BTreeSet<(Offset, ProducerId)>,
     /// The producers whose current transaction is aborted.
     current: BTreeSet<ProducerId>,

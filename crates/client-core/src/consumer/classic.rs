@@ -199,8 +199,8 @@ impl Consumer {
         });
         self.member.phase = Phase::Syncing(encoded.collect::<Result<_, ErrorCode>>()?);
         self.member.partition_counts = counts;
-        // The previous group leader may have had newer metadata with more partitions. If so, the refresh triggers
-        // another rebalance.
+        // The previous group leader may have had newer metadata with more partitions. Refresh the metadata, which
+        // triggers another rebalance in that case.
         self.network.metadata.request_update();
         Ok(())
     }

@@ -23,7 +23,7 @@ use crate::group::PartitionOffset;
 use crate::network::{Call, Peer, Response};
 use crate::topic::{TopicPartition, by_topic};
 
-/// The generation in a commit from a consumer that is not a member. Only a group without members accepts it.
+/// The generation in a commit from a consumer that is not a member. Only an empty group accepts such a commit.
 const NO_GENERATION: i32 = -1;
 
 impl Consumer {

@@ -86,7 +86,8 @@ fn encode<M: Message>(message: &M) -> Result<Bytes, EncodeError> {
     message.encode(&mut w, version).map(|()| w.into_bytes())
 }
 
-/// Newer versions only append fields, so they are decoded as the highest known version.
+/// Decodes a version number and a message. An unknown newer version is decoded as the highest known version, which
+/// works because new versions only append fields.
 fn decode<M: Message>(bytes: Bytes) -> Result<M, DecodeError> {
     let mut r = Reader::new(bytes);
     let version = r.i16()?.min(*M::VERSIONS.end());

@@ -87,7 +87,8 @@ pub enum ConsumerEvent {
     CommitRequested {
         /// The id of the commit.
         commit: CommitId,
-        /// The offsets passed to `commit_offsets`, or else the positions not known to be committed. May be empty.
+        /// The offsets passed to `commit_offsets`. For any other commit, the current positions, except those known to
+        /// be committed already. May be empty.
         offsets: Vec<(TopicPartition, Offset)>,
     },
     /// The coordinator stored a commit.

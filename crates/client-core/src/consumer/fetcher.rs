@@ -110,8 +110,8 @@ impl Consumer {
             let Some(peer) = peer else { continue };
             if partition.has_records() {
                 demand.buffered.entry(peer).or_default().extend(partition.buffered_fetches());
-                // A validation checks the position and can move it, so it waits until the buffered records are
-                // consumed.
+                // Validating the position with OffsetForLeaderEpoch can move it, so delay that request until the
+                // buffered records are consumed.
                 if api != ApiKey::Fetch || partition.must_drain {
                     demand.held_back.insert(peer);
                     demand.awaits_drain = true;

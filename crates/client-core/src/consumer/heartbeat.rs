@@ -26,7 +26,8 @@ const LEAVING_EPOCH: i32 = -1;
 const STATIC_LEAVING_EPOCH: i32 = -2;
 
 impl Consumer {
-    /// Every heartbeat carries all fields, so a lost request or response needs no special handling.
+    /// Sends a ConsumerGroupHeartbeat. Every heartbeat carries all fields, so a lost request or response needs no
+    /// special handling.
     pub(super) fn send_consumer_heartbeat(&mut self, coordinator: Peer) {
         let config = &self.config;
         if self.member.id.is_empty() {

@@ -92,7 +92,7 @@ pub struct Consumer {
     commit_count: u64,
     closing_since_us: Option<u64>,
     /// Whether the consumer stays in the group when it closes or exceeds `max.poll.interval.ms`. Only a static member
-    /// does.
+    /// can stay.
     remains_in_group: bool,
     events: VecDeque<ConsumerEvent>,
 }
@@ -262,8 +262,8 @@ impl Consumer {
             self.maintain_membership(coordinator);
         }
         if self.closing_since_us.is_none() && !self.member.is_lost {
-            // A member sends OffsetFetch only while it is stable. An OffsetFetch that waits behind a JoinGroup could
-            // time out, which closes the connection.
+            // Send OffsetFetch only while the member is in the `Stable` phase. Otherwise the request could time out
+            // behind a JoinGroup, and the timeout would close the connection.
             self.query_partitions(coordinator.filter(|_| self.member.is_stable() || !self.joins_group()));
             self.report_partition_ends();
             self.partitions.find_ready();

@@ -157,7 +157,7 @@ impl Partition {
     }
 
     /// Passes up to `max_records` records of one batch to `sink`, and advances the position past them. Returns the
-    /// number of records. A corrupt batch discards the buffer.
+    /// number of records. If the batch is corrupt, the whole buffer is discarded.
     pub(super) fn drain_oldest_fetch(
         &mut self,
         name: &TopicPartition,

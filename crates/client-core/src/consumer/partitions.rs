@@ -70,7 +70,7 @@ impl Partitions {
     /// Adds the partitions that are not assigned yet. The others keep their state.
     pub(super) fn add(&mut self, partitions: impl IntoIterator<Item = (TopicPartition, Partition)>) {
         self.entries.extend(partitions);
-        // The sort is stable, so the existing entry comes first and survives.
+        // The sort is stable, so an existing entry precedes its new duplicate, and `dedup_by` keeps the existing entry.
         self.entries.sort_by(|(a, _), (b, _)| a.cmp(b));
         self.entries.dedup_by(|(a, _), (b, _)| a == b);
         self.find_ready();

@@ -85,8 +85,8 @@ pub(super) struct CompletedFetch {
 }
 
 impl CompletedFetch {
-    /// Verifies the fetched batches, and keeps those before the first corrupt one. The corrupt batch is reported as an
-    /// error only if the batches before it do not advance the position past `from`.
+    /// Verifies the fetched batches, and keeps those before the first corrupt one. If the kept batches advance the
+    /// position past `from`, the corrupt batch is ignored for now. Otherwise it is an error.
     pub(super) fn new(
         bytes: &Bytes,
         mut aborted: AbortedTransactions,

@@ -86,7 +86,7 @@ impl FetchSession {
         self.epoch = OPENING_EPOCH;
     }
 
-    /// Handles a successful response. A broker whose cache is full responds without a session.
+    /// Handles a successful response. `session_id` is `NO_SESSION` if the broker's session cache is full.
     pub(super) const fn advance(&mut self, session_id: i32) {
         self.id = session_id;
         self.epoch = match self.epoch {

@@ -63,7 +63,8 @@ impl Consumer {
     }
 
     /// Replaces the assignment immediately, without joining a group and without events. With a `group.id`, the consumer
-    /// still starts at the group's offsets and commits to it. Partitions that remain assigned keep their positions.
+    /// still starts at the group's committed offsets and commits offsets for the group. Partitions that remain assigned
+    /// keep their positions.
     ///
     /// Returns false if the consumer has subscribed.
     pub fn assign(&mut self, now: Now, partitions: impl IntoIterator<Item = TopicPartition>) -> bool {
@@ -127,7 +128,7 @@ impl Consumer {
     /// Stops requesting metadata for topics that are no longer needed. Otherwise the Metadata requests would keep
     /// growing, and could re-create a deleted topic on a cluster that creates topics automatically.
     pub(super) fn untrack_unused_topics(&mut self) {
-        // The group leader's assignor is waiting for the metadata of the other members' topics.
+        // Keep all topics while the group leader's assignor waits for the metadata of the other members' topics.
         if matches!(self.member.phase, Phase::Assigning { .. }) {
             return;
         }

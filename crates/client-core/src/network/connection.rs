@@ -10,8 +10,8 @@ use ottla_protocol::messages::api_versions_response::{ApiVersion, FinalizedFeatu
 use crate::clock::{Clock, add_ms};
 use crate::driver::ConnectionId;
 
-/// A broker counts as unresponsive once it has not responded to an in-flight request for this long. Requests that can
-/// go to any broker then go to another one. The value is twice the default `fetch.max.wait.ms`.
+/// A broker counts as unresponsive once it has not responded to an in-flight request for this long. Requests that need
+/// no specific broker then avoid it. The value is twice the default `fetch.max.wait.ms`.
 pub(super) const UNRESPONSIVE_MS: u32 = 1_000;
 
 /// The component that handles a request's response.

@@ -38,8 +38,8 @@ impl<T> Network<T> {
                 self.peers.entry(peer).or_default().chosen_us = Some(self.clock.now_us());
                 return Some(peer);
             }
-            // Wait for a connecting or throttled peer only if its last connection did not fail. Endless reconnects to a
-            // dead leader must not keep the client from trying other brokers.
+            // Wait for a connecting or throttled peer, unless its last connection failed. Without that exception,
+            // endless reconnects to a dead leader would keep the client from trying other brokers.
             Some((true, .., peer)) if !self.is_failing(peer) => {}
             _ => self.connect_one(peers),
         }
@@ -85,7 +85,7 @@ impl<T> Network<T> {
         self.refresh.not_before_us = self.retry_at(1);
     }
 
-    /// Connects to one of the peers whose reconnect backoff expires first, preferring brokers to bootstrap addresses.
+    /// Connects to the peer whose reconnect backoff expires first. Brokers are preferred to bootstrap addresses.
     fn connect_one(&mut self, mut peers: Vec<Peer>) {
         peers.retain(|peer| !self.is_connected(*peer));
         let rank = |peer: &Peer| (self.state(*peer).reconnect_us, matches!(peer, Peer::Bootstrap(_)));

@@ -157,7 +157,7 @@ impl<T> Network<T> {
     pub(crate) fn end_step(&mut self) {
         self.refresh_metadata();
         self.clock.end_step();
-        // A request that could not be sent fails in the next step.
+        // Schedule another step at once, so that the client handles the requests that could not be sent.
         if !self.completions.is_empty() {
             self.clock.schedule_after(0);
         }

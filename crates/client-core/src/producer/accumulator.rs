@@ -70,9 +70,9 @@ impl Producer {
         if is_exhausted && !self.is_exhausted {
             self.network.clock.request_step(0);
         }
-        // Only an accepted record clears the flag. Otherwise two blocked callers could make the producer spin: after
-        // every step, a caller that waits for metadata would clear the flag, and a caller that waits for memory would
-        // set it again and request another step.
+        // Only an accepted record clears `is_exhausted`. Otherwise two blocked callers could make the producer spin:
+        // after every step, a caller that waits for metadata would clear the flag, and a caller that waits for memory
+        // would set it again and request another step.
         self.is_exhausted = is_exhausted || (self.is_exhausted && result.is_err());
         if let Err(AppendError::Failed(error)) = result {
             self.give_up(error);
@@ -161,7 +161,7 @@ impl Producer {
     }
 
     pub(super) fn fail_transaction(&mut self, error: ProduceError) {
-        // These two errors do not fail the transaction, because the record never became part of one.
+        // These two errors do not fail the transaction, because the record never became part of a transaction.
         if !matches!(error, ProduceError::NoTransaction | ProduceError::Closed)
             && let Some(transactions) = &mut self.transactions
         {

@@ -12,12 +12,12 @@ use super::event::{BatchId, BatchInfo, SendReason};
 use super::record::Record;
 use crate::topic::TopicPartition;
 
-/// What the producer assigns to a record when it accepts it.
+/// The values that the producer assigns to a newly accepted record.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Admission {
     /// The record's position in send order, starting at 1.
     pub(super) number: u64,
-    /// `None` for a record that gets no events of its own.
+    /// Identifies the record in events. `None` for a record passed to `append`, which gets no events of its own.
     pub(super) token: Option<u64>,
     pub(super) timestamp: Timestamp,
     /// The bytes charged against `buffer.memory`.

@@ -81,7 +81,7 @@ impl ProducerConfig {
     ///
     /// # Errors
     /// Fails if a value is out of range, or if another setting conflicts with `enable.idempotence=true` or with
-    /// `transactional.id`, which implies it.
+    /// `transactional.id`, which implies idempotence.
     pub fn validate(&self) -> Result<(), ConfigError> {
         self.check_ranges()?;
         require(self.transactional_id.as_deref() != Some(""), "transactional.id must not be empty.")?;

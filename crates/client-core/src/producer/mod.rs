@@ -52,9 +52,9 @@ enum Request {
 
 /// Produces records to topics. The application must drain [`Producer::poll_event`] after every call.
 ///
-/// There are two ways to pass it a record, and mixing them can reorder records. [`Producer::append`] takes constant
-/// time and reports only on whole batches. [`Producer::send`] steps the producer and reports every stage of the record,
-/// for a driver that displays or checks those stages.
+/// There are two ways to submit a record, and mixing them can reorder records. [`Producer::append`] takes constant time
+/// and reports only on whole batches. [`Producer::send`] steps the producer and reports every stage of the record, for
+/// a driver that displays or checks those stages.
 ///
 /// Differences from the Java producer:
 ///
@@ -86,8 +86,8 @@ pub struct Producer {
     /// The brokers' reasons for rejecting records, for the failed batches whose events have not been drained.
     record_errors: BTreeMap<BatchId, Vec<BatchIndexAndErrorMessage>>,
     memory_bytes: u64,
-    /// Whether `append` has found the buffer full since it last succeeded. While it is set, batches are sent without
-    /// lingering, because the application is waiting for their memory.
+    /// Set when `append` finds the buffer full, and cleared when `append` succeeds. While the flag is set, batches are
+    /// sent without lingering, because the application is waiting for their memory.
     is_exhausted: bool,
     combines_batches: bool,
     /// `None` keeps the metadata of every topic.
@@ -136,8 +136,8 @@ impl Producer {
         self.combines_batches = true;
     }
 
-    /// Stops refreshing the metadata of a topic that has had no record for `max_idle_ms` (KIP-526). On a cluster that
-    /// creates topics automatically, a refresh would re-create a deleted topic.
+    /// Stops refreshing the metadata of a topic that has had no record for `max_idle_ms` (KIP-526). Without this limit,
+    /// refreshes would keep re-creating a deleted topic on a cluster that creates topics automatically.
     pub const fn forget_idle_topics(&mut self, max_idle_ms: u32) {
         self.max_idle_ms = Some(max_idle_ms);
     }

@@ -78,7 +78,7 @@ pub(super) struct Queue {
     pub(super) batches: VecDeque<Batch>,
     /// The number of batches ever created for this partition.
     pub(super) batch_count: u64,
-    /// The size of the newest batch, even if it has completed. The next batch is likely to be similar.
+    /// The size of the newest batch, even if it has completed. Used to estimate the size of the next batch.
     pub(super) last_size_bytes: usize,
     pub(super) sequences: Sequences,
     /// The last error since the last acknowledgement.

@@ -153,8 +153,8 @@ fn possibly_stored_batch_is_not_resequenced() {
     (0..3).for_each(|token| send(&mut it, token));
     respond(&mut it, Ok(0));
     it.disconnect(it.requests[0].0);
-    // Both batches fail. Even the second cannot get new sequence numbers, because its first attempt may still reach the
-    // broker after its retry was rejected.
+    // Both batches fail. The producer cannot resend even the second batch with new sequence numbers: although the retry
+    // was rejected, the first attempt may still reach the broker.
     for token in [1, 2] {
         it.advance(1_000);
         respond(&mut it, Err(ErrorCode::OutOfOrderSequenceNumber));

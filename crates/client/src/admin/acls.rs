@@ -128,7 +128,8 @@ fn deleted(acl: DeleteAclsMatchingAcl) -> Option<Acl> {
     })
 }
 
-/// Fails if an ACL has an unknown code, because a list that omits it would misstate who has access.
+/// Sorts the ACLs. Fails if any is `None` (it had an unknown code), because omitting an ACL would misstate who has
+/// access.
 fn sorted(acls: impl Iterator<Item = Option<Acl>>) -> Result<Vec<Acl>> {
     let mut acls: Vec<_> = acls.collect::<Option<_>>().ok_or_else(|| Error::Broker {
         code: ErrorCode::UnsupportedVersion,

@@ -45,7 +45,7 @@ impl Calls {
 
     fn complete(&mut self, token: u64, result: Result<ResponseBody>) {
         if let Some(call) = self.calls.remove(&token) {
-            // The caller may have stopped waiting.
+            // Ignore a send error, because the caller may have stopped waiting.
             let _ = call.reply.send(result);
         }
     }

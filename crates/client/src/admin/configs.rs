@@ -95,8 +95,8 @@ impl Admin {
         self.describe_named_configs(resources, &[]).await
     }
 
-    /// Like [`Self::describe_configs`], but returns only the configs in `names`, or all configs if `names` is empty. A
-    /// named config is returned even if the broker omits it from the full list while it is unset.
+    /// Like [`Self::describe_configs`], but returns only the configs in `names`, or all configs if `names` is empty.
+    /// The broker omits some unset configs from the full list, but returns them if they are requested by name.
     pub async fn describe_named_configs(
         &self,
         resources: impl IntoIterator<Item = ConfigResource>,

@@ -62,7 +62,7 @@ impl Admin {
     ///
     /// # Errors
     /// UNSUPPORTED_VERSION if the broker lacks the extension, as Apache Kafka does. NOT_COORDINATOR if it does not
-    /// have the group.
+    /// coordinate the group.
     pub async fn diagnostic(&self, broker: NodeId, report: Diagnostic<'_>) -> Result<Bytes> {
         let response = self.operation("reading a report").call(Target::Broker(broker), report.request()).await?;
         let field = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == report.tag());

@@ -167,7 +167,7 @@ fn finish(mut group: GroupDescription, coordinator: Target) -> Result<GroupDescr
     }
     group.members.sort_unstable_by(|a, b| a.id.cmp(&b.id));
     for member in &mut group.members {
-        // Coordinators return a host as Java prints it: `/127.0.0.1`.
+        // Strip the leading slash. Coordinators return a host as Java prints it: `/127.0.0.1`.
         member.host = member.host.trim_start_matches('/').to_owned();
         member.assignment.iter_mut().for_each(|partitions| partitions.sort_unstable());
     }

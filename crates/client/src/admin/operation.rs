@@ -18,7 +18,8 @@ pub type Results<K, V> = BTreeMap<K, Result<V>>;
 pub(super) const ITEMS_PER_REQUEST: usize = 1_000;
 /// Maximum number of in-flight requests per call.
 pub(super) const CONCURRENT_REQUESTS: usize = 32;
-/// The first backoff is short, because most transient errors end as soon as a broker has applied a metadata change.
+/// The backoff before the first retry. It is short, because most transient errors end as soon as a broker has applied a
+/// metadata change.
 const FIRST_BACKOFF: Duration = Duration::from_millis(10);
 
 /// A typed call in progress.
@@ -65,8 +66,8 @@ impl Operation<'_> {
         self.within_deadline(self.admin.call_with(target, max_version, build)).await
     }
 
-    /// Repeats `attempt` until it ends without a transient error, or the deadline passes. `attempt` receives the number
-    /// of failed attempts so far.
+    /// Repeats `attempt` while it fails with a transient error, until the deadline passes. `attempt` receives the
+    /// number of failed attempts so far.
     pub(super) async fn retry<T, F: Future<Output = Result<T>>>(self, attempt: impl Fn(u32) -> F) -> Result<T> {
         let (mut result, mut failures) = (attempt(0).await, 0);
         while result.as_ref().is_err_and(is_transient) && self.back_off(&mut failures).await {

@@ -14,7 +14,8 @@ use super::operation::{ITEMS_PER_REQUEST, Results, flatten, nest, omitted};
 use super::routing::Coordinator;
 use crate::{Error, Result};
 
-/// The transaction timeout of a fencing request. No transaction uses it, but it must be within the broker's limit.
+/// The transaction timeout in the InitProducerId request that fences a producer. No transaction uses this timeout, but
+/// it must be within the broker's limit.
 const FENCING_TIMEOUT_MS: i32 = 1_000;
 
 /// A transactional id, as its coordinator lists it.

@@ -97,7 +97,7 @@ async fn alter(operation: Operation<'_>, target: Target, request: AlterUserScram
     Error::check(result.error_code, result.error_message.as_deref())
 }
 
-/// Omits the credentials of mechanisms that this client does not know.
+/// Converts one user's result, omitting the credentials of mechanisms that this client does not know.
 fn scram_user(result: DescribeUserScramCredentialsResult) -> Result<ScramUser> {
     Error::check(result.error_code, result.error_message.as_deref())?;
     let infos = result.credential_infos.iter();

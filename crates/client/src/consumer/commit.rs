@@ -9,8 +9,8 @@ use tokio::sync::oneshot;
 use super::Consumer;
 use crate::error::{Error, Result};
 
-/// The outcome of a commit. The commit proceeds whether or not this future is polled. If it is dropped, a failure is
-/// only logged.
+/// The outcome of a commit. The commit proceeds whether or not this future is polled. If the future is dropped, a
+/// failed commit is only logged.
 ///
 /// # Errors
 /// - [`Error::TimedOut`] after `default.api.timeout.ms`. The coordinator may still have stored the offsets.

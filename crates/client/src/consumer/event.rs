@@ -81,15 +81,15 @@ pub enum ConsumeError {
         /// The error code.
         code: ErrorCode,
     },
-    /// The partition has no committed offset or its position is out of range, and `auto.offset.reset` is `none`. It is
-    /// not read until the application seeks.
+    /// The partition has no committed offset or its position is out of range, and `auto.offset.reset` is `none`. The
+    /// partition is not read until the application seeks.
     #[error("partition {partition} has no valid position, and auto.offset.reset is none; seek to continue")]
     NoPosition {
         /// The partition.
         partition: TopicPartition,
     },
     /// After an unclean election, the partition no longer has some records that the application received, and
-    /// `auto.offset.reset` is `none` (KIP-320). It is not read until the application seeks.
+    /// `auto.offset.reset` is `none` (KIP-320). The partition is not read until the application seeks.
     #[error("partition {partition} was truncated below the position {position}; seek to continue")]
     LogTruncated {
         /// The partition.

@@ -52,9 +52,9 @@ type RebalanceCallback = Box<dyn FnMut(&mut Consumer, &Rebalance) + Send>;
 /// # Commits
 ///
 /// By default, a consumer with a group commits automatically: periodically, before it gives up a partition, and in
-/// [`close`](Self::close). Receiving a record does not yet make it part of these commits. They cover it only once the
-/// application *makes its next receive call or closes the consumer*. A loop that finishes each record before it
-/// receives the next one therefore processes every record at least once.
+/// [`close`](Self::close). Receiving a record does not yet make it part of these commits. A commit covers the record
+/// only once the application *makes its next receive call or closes the consumer*. A loop that finishes each record
+/// before it receives the next one therefore processes every record at least once.
 ///
 /// If records are handed to other tasks, turn [`auto_commit`](ConsumerBuilder::auto_commit) off and call
 /// [`commit_offsets`](Self::commit_offsets) for the finished ones.
@@ -100,8 +100,9 @@ impl Consumer {
     }
 
     /// Reads exactly these partitions, without joining a group. It takes effect at once, so a seek can follow. With a
-    /// `group.id`, the consumer still starts at the group's offsets and commits to it, which works only while the group
-    /// has no members. Like receiving, this call marks the received records as processed.
+    /// `group.id`, the consumer still starts at the group's committed offsets and commits offsets for the group. Such
+    /// commits succeed only while the group has no members. Like a receive call, this call marks all records received
+    /// so far as processed.
     ///
     /// ```no_run
     /// # async fn example(mut consumer: ottla_client::Consumer) -> ottla_client::Result<()> {

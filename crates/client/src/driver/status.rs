@@ -14,7 +14,8 @@ pub(crate) struct Status {
     /// How often Produce requests were dropped, because their connection ended before they were written.
     pub(crate) dropped_count: u64,
     bootstrap_servers: Vec<Address>,
-    /// Whether a broker has responded. A broker does not count if it requires SASL and the client does not use it.
+    /// Whether any broker has accepted the client. A broker counts once it has responded, unless it requires SASL and
+    /// the client is not configured for SASL.
     pub(super) is_admitted: bool,
     failure_count: u64,
     /// The last failure of each address that has not responded since, oldest first. Each is paired with the number of
@@ -39,8 +40,8 @@ impl Status {
         self.failure_count
     }
 
-    /// Returns the latest failure of an address that has not responded since. A rejection takes precedence, because it
-    /// needs the user's attention.
+    /// Returns the latest failure of an address that has not responded since. A rejection (a failed login or
+    /// certificate check) takes precedence, because it needs the user's attention.
     pub(crate) fn connection_error(&self) -> Option<ConnectionError> {
         self.connection_error_since(0)
     }
@@ -52,7 +53,7 @@ impl Status {
         recent.max_by_key(|(number, error)| (error.is_rejection(), *number)).map(|(_, error)| error.clone())
     }
 
-    /// Returns the address's last failure, unless it is old. For `since`, see [`Self::connection_error_since`].
+    /// Returns the address's last failure, ignoring the first `since` failures as in [`Self::connection_error_since`].
     pub(crate) fn failure_of(&self, address: &Address, since: u64) -> Option<&ConnectionError> {
         self.failures.iter().find(|(number, error)| *number >= since && error.address == *address).map(|it| &it.1)
     }

@@ -116,7 +116,7 @@ impl<M: Machine> Task<M> {
                 let opened = Connection::open(self.connector.clone(), Address { host, port }, self.write_timeout);
                 self.connections.insert(connection, opened);
             }
-            // The connection is missing if it has failed and the client does not know that yet.
+            // Drop the frame if its connection has failed. The client learns of the failure in a later step.
             Effect::Send { connection, frame } => {
                 if let Some(connection) = self.connections.get_mut(&connection) {
                     connection.send(frame);
@@ -143,8 +143,9 @@ impl<M: Machine> Task<M> {
             if connection.has_responded() && !had_responded {
                 reports.push(Report::Responded(connection.address.clone()));
             }
-            // A SASL listener responds to ApiVersions even without authentication, so wait for the outcome of the next
-            // request. The client sends that request, if any, in the round after the response.
+            // The first response does not prove that the broker accepts the client, because a SASL listener responds to
+            // ApiVersions even without authentication. Wait for the outcome of the client's next request, if there is
+            // one. That request is sent in the round after the ApiVersions response.
             let is_admitted = match &poll {
                 Poll::Pending => had_responded && !connection.may_need_sasl(),
                 Poll::Ready(end) => connection.has_responded() && !end.as_ref().is_err_and(|it| it.is_rejection()),

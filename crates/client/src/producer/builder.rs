@@ -79,7 +79,7 @@ impl ProducerBuilder {
     /// Fails if the configuration is invalid, or outside a tokio runtime.
     pub fn build(self) -> Result<Producer> {
         let (config, connector) = self.finish()?;
-        // Reject such a long linger, because a batch that never fills would expire before it is sent.
+        // Without this check, a batch that never fills would expire while it is still lingering.
         if config.linger_ms >= config.delivery_timeout_ms {
             return Err(ConfigError::Inconsistent("linger.ms must be less than delivery.timeout.ms.").into());
         }

@@ -58,8 +58,8 @@ impl Delivery {
         self.batch.get().is_some()
     }
 
-    /// Returns the broker's reason, if it rejected the batch because of this record (KIP-467). The other records of the
-    /// batch fail with the same error, but have no reason.
+    /// If the broker rejected the batch because of this record, returns the broker's explanation (KIP-467). The other
+    /// records of the batch fail with the same error, but this method returns `None` for them.
     #[must_use]
     pub fn rejection(&self) -> Option<String> {
         let outcome = self.batch.get()?;

@@ -161,7 +161,8 @@ impl Producer {
             Err(AppendError::Failed(cause)) => Break(Err(state.explain(cause, None))),
             Err(AppendError::WouldBlock(cause)) => Continue(cause),
         };
-        // The first attempt nearly always succeeds, and is much cheaper without a timer.
+        // Make the first attempt without starting a timer. That is much cheaper, and the attempt nearly always
+        // succeeds.
         let mut blocked_by = match blocked_by.map_or_else(|| self.driver.with(&mut attempt), Continue) {
             Break(result) => return result,
             Continue(cause) => cause,

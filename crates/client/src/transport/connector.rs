@@ -155,8 +155,8 @@ impl Connector {
         }
     }
 
-    /// Adds a hint to a failure that occurred before the first response. A TLS listener reacts to plaintext by sending
-    /// an alert or by closing the connection.
+    /// Adds a hint to enable TLS if a plaintext connection failed before its first response. A TLS listener reacts to
+    /// plaintext by sending an alert or by closing the connection.
     pub(crate) fn explain_first_failure(&self, error: ConnectionError) -> ConnectionError {
         if self.tls.is_none() && matches!(error.failure, ConnectionFailure::Lost | ConnectionFailure::NotKafka) {
             error.with_hint(Some("if the listener uses TLS, set security.protocol to SSL or SASL_SSL"))
@@ -165,9 +165,9 @@ impl Connector {
         }
     }
 
-    /// Finds out whether a broker has closed a connection after ApiVersions because it requires SASL. The protocol has
-    /// no error for that, so this sends a handshake for an unknown mechanism. A SASL listener responds with the
-    /// mechanisms that it supports.
+    /// Checks whether missing SASL authentication is the reason why a broker closed a connection after ApiVersions. The
+    /// protocol has no error for that case, so this method probes the broker with a SaslHandshake for an unknown
+    /// mechanism. A SASL listener responds with the mechanisms that it supports.
     pub(crate) async fn explain_early_close(&self, error: ConnectionError) -> ConnectionError {
         let address = &error.address;
         let probe = async {

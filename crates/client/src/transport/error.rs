@@ -50,8 +50,8 @@ impl ConnectionError {
         Self { cause: Some(Arc::new(cause)), ..Self::new(address, failure) }
     }
 
-    /// Classifies the failure of a read or write. With TLS 1.3, the rejection of a client certificate arrives only
-    /// after the client has finished its handshake.
+    /// Classifies a failed read or write as a lost connection or a TLS failure. A TLS failure is still possible at this
+    /// point, because TLS 1.3 reports a rejected client certificate only after the client has finished its handshake.
     pub(crate) fn broken(address: Address, cause: io::Error) -> Self {
         if tls_error(&cause).and_then(certificate_hint).is_some() {
             Self::tls(address, cause)

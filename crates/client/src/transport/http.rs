@@ -100,7 +100,7 @@ pub(super) async fn read_file(path: PathBuf) -> Result<Bytes, String> {
     .await
 }
 
-/// Errors name the address instead of the URL, which may contain a secret.
+/// Sends an HTTP request. Errors name only the address, because the full URL may contain a secret.
 async fn send(url: &str, tls: Option<&ClientTls>, request: Builder, body: Bytes) -> Result<Bytes, Failure> {
     let uri: Uri = url.parse().map_err(|error| Failure::permanent(format!("the URL is invalid: {error}")))?;
     let (Some(scheme @ ("http" | "https")), Some(host)) = (uri.scheme_str(), uri.host()) else {

@@ -76,7 +76,7 @@ mod tests {
 
     #[tokio::test]
     async fn address_that_drops_packets_does_not_hide_the_next() {
-        // A listener with a full backlog ignores further attempts.
+        // Simulate an unresponsive address: a listener whose backlog is full ignores further connection attempts.
         let socket = TcpSocket::new_v4().unwrap();
         socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let full = socket.listen(1).unwrap();

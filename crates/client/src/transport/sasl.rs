@@ -32,7 +32,8 @@ type Result<T> = std::result::Result<T, ConnectionError>;
 pub(crate) struct Session {
     pub(super) address: Address,
     login: Arc<Login>,
-    /// When the latest SaslAuthenticate request was built. The broker starts the session's lifetime later than that.
+    /// When the latest SaslAuthenticate request was built. The broker starts the session later, so an expiry computed
+    /// from this time is never too late.
     started: Option<Instant>,
     /// `None` if the session does not expire.
     renew_at: Option<Instant>,

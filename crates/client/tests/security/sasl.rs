@@ -94,7 +94,7 @@ async fn reauthentication_follows_a_request_in_flight_and_holds_back_the_next() 
     assert!(peer.log_in(EXPIRED_MS).await.ends_with(b"\0alice\0hunter2"));
     peer.offer(&[ApiKey::ListGroups]).await;
     let rest = async {
-        // The session has expired while the connection was idle.
+        // Expect a second login, because the first session expired while the connection was idle.
         peer.log_in(EXPIRED_MS).await;
         let long_poll = peer.expect(ApiKey::ListGroups).await;
         let script = async {

@@ -39,7 +39,8 @@ fn acceptor(authority: &Authority, host: &str, client_auth: &str) -> TlsAcceptor
     ServerTls::from_properties(&settings).unwrap().config().into()
 }
 
-/// Returns the socket after a failed handshake too, because closing it could reset the connection and lose the alert.
+/// Accepts a TLS connection. If the handshake fails, returns the socket so that it stays open. Closing it could reset
+/// the connection before the client has read the TLS alert.
 async fn accept(broker: &Broker, acceptor: TlsAcceptor) -> Result<Peer<TlsStream<TcpStream>>, TcpStream> {
     acceptor.accept(broker.accept().await.0).into_fallible().await.map(Peer).map_err(|(_, socket)| socket)
 }

@@ -99,8 +99,8 @@ async fn describe_settings(cx: &Context) -> Result<Vec<ConfigEntry>> {
     Ok(described.ok_or(ErrorCode::BrokerNotAvailable)??)
 }
 
-/// Returns the broker's authorizer settings, and notes on the values that had to be assumed. Apache Kafka lists these
-/// settings only if they are set, and hides their values.
+/// Returns the broker's authorizer settings, together with a note for each value that had to be assumed. Assumptions
+/// are needed because Apache Kafka hides the values of these settings. It omits a setting that is not set.
 fn authorizer(entries: &[ConfigEntry]) -> (Authorizer, Vec<String>) {
     let (mut authorizer, mut assumptions) = (Authorizer::default(), Vec::new());
     let mut assume = |name, what| assumptions.push(format!("the broker does not reveal {name}; assuming that {what}"));
@@ -118,14 +118,14 @@ fn authorizer(entries: &[ConfigEntry]) -> (Authorizer, Vec<String>) {
     (authorizer, assumptions)
 }
 
-/// Makes the ACLs that name a host match no client. They are kept, because they still count as ACLs of their resource
-/// for `allow.everyone.if.no.acl.found`.
+/// Rewrites the host-specific ACLs so that they match no client. They cannot simply be removed, because they still
+/// count as ACLs of their resource for `allow.everyone.if.no.acl.found`.
 fn for_other_hosts(acls: &[Acl]) -> Acls {
     let host = |acl: &Acl| if acl.host == WILDCARD { WILDCARD.to_owned() } else { String::new() };
     acls.iter().map(|acl| Acl { host: host(acl), ..acl.clone() }).collect()
 }
 
-/// Returns the ACLs that reverse `decision` for the hosts that they name.
+/// Returns the host-specific ACLs that would lead to the opposite of `decision` for a client on a matching host.
 fn host_exceptions<'a>(acls: &'a [Acl], action: &Action<'_>, decision: Decision<'_>) -> impl Iterator<Item = &'a Acl> {
     let reversing = match decision {
         Decision::NotAllowed => Some(Permission::Allow),
@@ -155,7 +155,8 @@ fn verdict(authorizer: &Authorizer, acls: &Acls, action: &Action<'_>) -> Verdict
     }
 }
 
-/// Returns a command to remove each ACL that denies the action, and one to allow it if that is still needed.
+/// Returns the commands that would allow the action: one to remove each matching DENY ACL and, if still needed, one to
+/// add an ALLOW ACL.
 fn fixes(authorizer: &Authorizer, mut acls: Acls, action: &Action<'_>) -> Vec<String> {
     let mut commands = Vec::new();
     while let Decision::ByAcl(acl) = authorizer.decide(&acls, action)

@@ -94,7 +94,7 @@ pub(super) async fn measure(
             measurement.records += 1;
             measurement.bytes += load.size as u64;
             if let Some(since) = since {
-                // The loop's condition handles a closed channel.
+                // Ignore a send error, because the loop's condition already checks for a closed channel.
                 let _ = samples.send((delivery, since));
                 progress.update(|| measurement.progress(started_at.elapsed()));
             }
@@ -109,8 +109,8 @@ pub(super) async fn measure(
     Ok(measurement)
 }
 
-/// Measures the latency of each delivery. Partitions complete independently, so awaiting the deliveries in order would
-/// overstate their latency.
+/// Awaits the deliveries concurrently, and measures the latency of each. Partitions complete independently, so awaiting
+/// the deliveries in order would overstate their latency.
 async fn time_deliveries(mut samples: mpsc::UnboundedReceiver<(Delivery, Instant)>) -> ottla_client::Result<Latencies> {
     let (mut pending, mut latencies) = (FuturesUnordered::new(), Latencies::new());
     loop {

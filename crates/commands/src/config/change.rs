@@ -75,7 +75,8 @@ async fn apply(
 ) -> Result<()> {
     let keys: Vec<_> = values.keys().cloned().collect();
     let (admin, entries, values) = (cx.admin().await?, describe(cx, resource, &keys).await?, Vec::from_iter(values));
-    // Apache Kafka accepts any name as a broker config, so a misspelled one would silently have no effect.
+    // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would silently have
+    // no effect.
     for (key, _) in values.iter().filter(|_| !options.force) {
         find(&entries, key, resource)?;
     }

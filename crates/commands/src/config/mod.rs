@@ -192,7 +192,7 @@ async fn describe(cx: &Context, resource: &ConfigResource, keys: &[String]) -> R
             entries.push(built_in_default(entry));
         }
     }
-    // Ottla lists the topic configs that Apache Kafka lacks only if they are set or requested by name.
+    // Request the missing keys by name, because the full list omits Ottla-specific topic configs that are not set.
     let missing: Vec<_> = keys.iter().filter(|key| !entries.iter().any(|it| it.name == **key)).cloned().collect();
     if matches!(resource, ConfigResource::Topic(_)) && !missing.is_empty() {
         let named = admin.describe_named_configs([resource.clone()], &missing).await;

@@ -18,7 +18,7 @@ pub(crate) fn parse_setting(text: &str) -> Result<(String, String), String> {
 
 /// Shows a value, followed by its equivalent in a larger unit if it is a time or a size.
 pub(crate) fn readable(key: &str, value: Option<&str>) -> Cell {
-    // The largest integer means "never" or "unlimited".
+    // Do not convert `i64::MAX`, which means "never" or "unlimited".
     let number = value.and_then(|value| value.parse().ok()).filter(|it| (1000..i64::MAX.unsigned_abs()).contains(it));
     match (key.rsplit('.').next(), number) {
         (Some("ms"), Some(ms)) => Cell::from(value).annotated(&format_duration(Duration::from_millis(ms))),

@@ -26,7 +26,7 @@ pub(super) struct Decoder<'a> {
     mode: DecodeMode,
     /// The fields to decode.
     fields: Vec<Field>,
-    /// Created on first use, so that its settings do not affect a topic without schemas.
+    /// Created on first use, so that invalid registry settings do not affect reading a topic without schemas.
     schemas: Option<registry::Decoder>,
     has_warned: bool,
 }

@@ -110,8 +110,8 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
     let mut from = args.from.filter(|_| args.group.is_none());
     if let Some(pattern) = pattern {
         if !check_pattern(cx, &pattern, bounds).await? {
-            // No topic matches yet, so every record in a topic that matches later is new. Starting at the end of that
-            // topic would skip some of its records.
+            // Ignore a `--from` that is relative to the end of the log. No topic matches yet, so all records of any
+            // future matching topic are new, and starting at that topic's end would skip some of them.
             from = from.filter(|from| !matches!(from, Position::Latest | Position::Shift(..0)));
         }
         consumer.subscribe_pattern(pattern)?;

@@ -59,7 +59,8 @@ impl Printer {
         self.failure.clone().map_or(Ok(()), Err)
     }
 
-    /// Fails if the reader of a pipe has exited. On an idle topic, there is no write that would detect the closed pipe.
+    /// Fails if the reader of a pipe has exited. This check is needed on an idle topic, where no write would detect the
+    /// closed pipe.
     pub(super) fn check_reader(&mut self) -> Result<()> {
         let stdout = io::stdout();
         let mut fds = [PollFd::new(&stdout, PollFlags::OUT)];

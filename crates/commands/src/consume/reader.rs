@@ -33,7 +33,8 @@ pub(super) struct Reader<'a> {
     unprinted: Option<(TopicPartition, Offset)>,
     printer: Printer,
     ends: Ends,
-    /// Applies to the first assignment. Partitions that are created later are read from their start.
+    /// The position in `--from`. It applies only to the first assignment. Partitions that are created later are read
+    /// from their start.
     from: Option<Position>,
     limit: u64,
     count: u64,
@@ -93,14 +94,14 @@ impl<'a> Reader<'a> {
             Ok(Some(commit)) => commit.await.map_err(|error| Error::from(error).context("cannot commit the offsets")),
             other => other.map(drop),
         };
-        // If the member cannot leave in time, the group removes it when its session expires.
+        // Ignore a timeout. If the member cannot leave in time, the group removes it when its session expires.
         let remaining = self.cx.timeout().saturating_sub(stopping_since.elapsed());
         timeout(remaining, self.consumer.close()).await.unwrap_or(Ok(()))?;
         if let (Err(error), Some(signal)) = (&committed, interrupt.received())
             && error.exit() == Exit::TimedOut
         {
-            // The shutdown timeout that the signal started expires at the same moment as this one. Return the signal's
-            // exit code, so that the result is the same whichever timeout fires first.
+            // The signal started a shutdown timeout, which expires at the same moment as the commit's timeout. Return
+            // the signal's exit code, so that the result is the same whichever timeout fires first.
             self.cx.warn(error.to_string());
             return Err(signal.into());
         }

@@ -81,7 +81,7 @@ pub(super) struct Reached {
 pub(super) struct Probe {
     builder: AdminBuilder,
     /// One connector per protocol layer that the client uses. Each connector includes the lower layers. The layers are
-    /// tried one by one, because the admin client reports the same timeout for all of them.
+    /// tried one by one, because a timeout from the admin client does not show which layer failed.
     layers: Vec<(Step, Connector)>,
     /// The limit for each step.
     timeout: Duration,

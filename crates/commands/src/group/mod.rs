@@ -106,8 +106,8 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     {
         return Ok(());
     }
-    // The groups existed a moment ago. If one is missing now, the client has probably retried a deletion that succeeded
-    // but whose response was lost.
+    // Treat a missing group as deleted. It existed a moment ago, so the client has probably retried a deletion that
+    // succeeded but whose response was lost.
     let results = accepting(ErrorCode::GroupIdNotFound, admin.delete_groups(ids).await);
     results.iter().filter(|(_, result)| result.is_ok()).for_each(|(id, _)| cx.note(format!("Deleted group {id}.")));
     all_succeeded("delete", "group", results)

@@ -102,7 +102,8 @@ impl<T: Into<Self>> From<Option<T>> for Cell {
     }
 }
 
-/// Ids and offsets have no separators, so that they can be copied into the next command.
+/// Converts integers to cells. Ids and offsets get no thousands separators, so that they can be copied into the next
+/// command.
 macro_rules! from_integer {
     ($($type:ty),*) => {$(
         impl From<$type> for Cell {

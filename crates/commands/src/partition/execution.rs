@@ -15,7 +15,7 @@ use crate::outcome::{abbreviate, accepting, all_succeeded};
 use crate::output::{Cell, Report, Table};
 use crate::units::{format_bytes, format_duration, plural};
 
-/// Small moves end at once, so polling starts at a short interval, which then doubles.
+/// The initial polling interval, which doubles after each poll. It is short because small moves finish quickly.
 const FIRST_INTERVAL: Duration = Duration::from_millis(25);
 const MAX_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the brokers may take to show the new replicas after the controller has completed a move.

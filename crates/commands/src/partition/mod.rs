@@ -128,7 +128,8 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
     }
 }
 
-/// Returns the command that reverses the moves of one topic. There is none if the partitions had different replicas.
+/// Returns the command that reverses the moves of one topic. Returns `None` unless all partitions had the same replicas
+/// before the move.
 fn undo_command(moves: &[Move]) -> Option<String> {
     let first = moves.first().filter(|first| moves.iter().all(|it| it.from == first.from))?;
     let partitions = moves.iter().map(|it| it.partition.to_string()).collect::<Vec<_>>().join(",");

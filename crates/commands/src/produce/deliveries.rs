@@ -11,8 +11,8 @@ use crate::error::{Error, Result};
 use crate::producer_args::delivery_error;
 use crate::units::{format_bytes, plural};
 
-/// The maximum length of `Deliveries::pending`. Acknowledged records stay in that queue while an earlier one is still
-/// in flight, and `buffer.memory` does not count them.
+/// The maximum length of `Deliveries::pending`. The queue needs its own limit, because acknowledged records stay in it
+/// while an earlier one is still in flight, and `buffer.memory` does not count them.
 const PENDING_MAX: usize = 1 << 20;
 
 /// What has been delivered.
@@ -123,7 +123,8 @@ impl Deliveries {
         let outcome = if error.is_retriable() { "was not acknowledged" } else { "was not delivered" };
         let is_invalid = error.code() == Some(ErrorCode::InvalidRecord);
         let mut error = delivery_error(error, bytes < self.batch_size_bytes);
-        // Find the record that caused the rejection. A broker rejects a whole batch, so it may be a later record.
+        // Find the record that caused the rejection. A broker rejects a whole batch, so the invalid record may come
+        // after the first failed one.
         let mut rejections = self.pending.iter().filter_map(|it| Some((&it.location, it.delivery.rejection()?)));
         if is_invalid && let Some((invalid, reason)) = rejections.next() {
             error = error.context(format!("the broker rejected {invalid}: {}", reason.trim_end_matches('.')));

@@ -62,7 +62,7 @@ impl EncodingArgs {
 }
 
 impl Encoders {
-    /// A null key or value stays null.
+    /// Encodes a record's key and value. A null key or value stays null.
     ///
     /// # Errors
     /// The key or the value does not match its schema. The error names the field.
@@ -95,7 +95,8 @@ impl Encoder {
         Ok(Self { id: entry.id.ok_or_else(unexpected_response)?, schema: registry::Encoder::new(schema, message)? })
     }
 
-    /// Registration is the last step, so that a mistyped message name changes nothing.
+    /// Builds an encoder and registers its schema. Registration comes last, so that a mistyped Protobuf message name
+    /// leaves the registry unchanged.
     async fn register(
         definition: &Definition,
         message: Option<&str>,

@@ -56,7 +56,7 @@ impl Chunk {
 #[derive(Debug)]
 pub(super) struct Input {
     chunks: mpsc::Receiver<Result<Chunk>>,
-    /// Known if all sources are regular files.
+    /// The total size of the input. `None` unless all sources are regular files.
     pub(super) size_bytes: Option<u64>,
 }
 

@@ -105,7 +105,7 @@ pub(crate) fn run(args: ProfileArgs, cx: &Context) -> Result<()> {
 }
 
 /// Saves client properties as the profile `name`, and replaces any profile of that name. Only the user can read the
-/// file. Returns whether the profile became the current one, which happens only if there was none.
+/// file. Returns whether the profile became the current one, which happens only if no profile was current before.
 ///
 /// # Errors
 /// The name is invalid, or the profile's directory cannot be read or written.
@@ -170,7 +170,7 @@ fn set(profiles: &Profiles, name: &str, changes: Properties, unset: &[String]) -
     profiles.write(name, &properties.into_iter().collect())
 }
 
-/// Resolves the path of an existing key or certificate file, because the profile is used from any directory.
+/// Makes the path of an existing key or certificate file absolute, so that the profile works from any directory.
 fn with_absolute_path((key, value): (String, String)) -> (String, String) {
     let path = key.ends_with(".location").then(|| std::path::absolute(&value).ok()).flatten();
     let absolute = path.filter(|path| path.exists()).and_then(|path| path.into_os_string().into_string().ok());

@@ -70,7 +70,7 @@ pub(super) async fn run(args: ConfigArgs, registry: &mut Registry, cx: &Context)
 }
 
 async fn change_mode(args: &ConfigArgs, scope: &str, registry: &mut Registry) -> Result<()> {
-    // Not every registry can delete the global mode, so resetting it sets the default.
+    // Reset the global mode by setting it to its default, because not every registry can delete it.
     let default = (args.reset && scope.is_empty()).then_some("readwrite");
     if let Some(mode) = args.mode.as_deref().or(default) {
         let path = format!("/mode{scope}?force={}", args.force);

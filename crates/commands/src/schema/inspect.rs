@@ -68,7 +68,8 @@ pub(super) async fn list(args: ListArgs, registry: &mut Registry, cx: &Context) 
         return cx.print(&Report::new("Schema", None::<Item<'_>>).table(Table::new(["SUBJECT"], rows)));
     }
     let (mut entries, progress) = (Vec::new(), cx.progress("Reading schemas", None));
-    // `GET /schemas` would need only one request, but Confluent's registry silently truncates its result.
+    // Fetch the versions one by one. `GET /schemas` would need only one request, but Confluent's registry silently
+    // truncates its result.
     for name in &names {
         // Skip a version that has been deleted since it was listed.
         entries.extend(if_found(registry.version(name).await)?);

@@ -120,7 +120,7 @@ pub(crate) async fn register_or_explain(
     }
 }
 
-/// Adds a section for each incompatibility or, for the formats that print only a table, one table.
+/// Adds a section for each incompatibility. For the output formats that print only a table, adds one table instead.
 pub(super) fn explain(report: Report, incompatibilities: &[Incompatibility], cx: &Context) -> Report {
     const HEADER: [&str; 8] = ["PATH", "RULE", "DIRECTION", "VERSION", "PROBLEM", "OLD", "NEW", "FIX"];
     const LABELS: [&str; 8] = ["Path", "Rule", "Direction", "Old version", "Problem", "Old", "New", "Fix"];

@@ -1,4 +1,4 @@
-//! Obtains a new password. No option takes one as its value, because other users can read a process's arguments.
+//! Obtains a new password. No option takes a password as its value, because other users can read a process's arguments.
 
 use std::fmt::Display;
 use std::io::{self, IsTerminal as _, stderr, stdin};
@@ -55,7 +55,7 @@ async fn prompt(cx: &Context, label: &str) -> Result<String> {
     }
 }
 
-/// Turns off the terminal's echo until it is dropped.
+/// A guard that keeps the terminal's echo turned off while it exists.
 struct HiddenInput(Termios);
 
 impl HiddenInput {
@@ -71,7 +71,7 @@ impl HiddenInput {
 
 impl Drop for HiddenInput {
     fn drop(&mut self) {
-        // This fails only if the terminal is gone.
+        // Ignore an error, which can only mean that the terminal is gone.
         let _ = tcsetattr(stdin(), OptionalActions::Now, &self.0);
     }
 }

@@ -15,8 +15,8 @@ pub(super) trait Change: DeserializeOwned + JsonSchema + Send + 'static {
     /// What was changed or, in a dry run, what would be.
     type Output: Serialize + JsonSchema + Send;
 
-    /// Returns request bodies for the OpenAPI description. A test parses their commands with the real command line, so
-    /// together they should use every option.
+    /// Returns request bodies for the OpenAPI description. A test passes each example's equivalent command to the real
+    /// CLI parser, so together the examples should use every option.
     fn examples() -> Vec<serde_json::Value>;
 
     /// Returns the equivalent command.
@@ -91,7 +91,8 @@ pub(super) async fn execute<C: Change>(user: User, options: Options, change: C) 
     Ok(Outcome { command, confirm, applied: true, result: result? })
 }
 
-/// Logs only the class of an error, because its message may quote a record or a secret.
+/// Writes a change to the audit log. For a failed change, logs only the error's class, because the error message may
+/// quote a record or a secret.
 fn audit(user: &User, command: &Command, error: Option<Code>) {
     let principal = user.principal().cloned().unwrap_or_else(Principal::anonymous);
     let command: String = command.render("").chars().take(MAX_AUDITED_CHARS).collect();

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, Result, Routes, User};
 
-/// Parts of the names of configs whose change can delete records.
+/// Changing a config can delete records if its name contains one of these strings.
 const DESTRUCTIVE: [&str; 3] = ["retention.", "cleanup.policy", "unclean.leader.election"];
 
 pub(super) fn routes(routes: &mut Routes) {
@@ -100,7 +100,8 @@ fn inherited_value(entry: &ConfigEntry, resource: &ConfigResource) -> Option<Str
         return entry.value.clone();
     }
     let synonym = entry.synonyms.iter().find(|it| it.source != resource.source() && it.value.is_some())?;
-    // A synonym may have another unit, as `log.retention.hours` has for `retention.ms`.
+    // Convert the synonym's value to milliseconds if necessary. For example, `retention.ms` can inherit its value from
+    // `log.retention.hours`.
     let unit_ms = match synonym.name.rsplit('.').next().filter(|_| entry.name.ends_with(".ms")) {
         Some("hours") => 3_600_000,
         Some("minutes") => 60_000,
@@ -181,7 +182,8 @@ impl Change for AlterConfigs {
             user.admin().describe_named_configs([resource.clone()], &names).await.remove(&resource).transpose()?;
         let (mut values, mut diff) = (Vec::new(), Vec::new());
         for (name, value) in self.changes {
-            // Apache Kafka accepts any name as a broker config, so a misspelled one would silently have no effect.
+            // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would
+            // silently have no effect.
             let entry = entries.iter().flatten().find(|it| it.name == name);
             let entry = entry.ok_or_else(|| ApiError::invalid(format!("{resource} has no config {name}")))?;
             let value = value.map(|value| parse_value(&name, &value)).transpose()?;

@@ -1,7 +1,7 @@
 //! The connectors of the configured Kafka Connect worker.
 //!
-//! A worker knows neither the cluster's users nor its ACLs, so the console requires permissions on the cluster. It
-//! never reads a connector's config, which often contains passwords.
+//! A worker knows neither the cluster's users nor its ACLs, so the console requires permissions on the cluster. The
+//! console never reads a connector's config, which often contains passwords.
 
 use ottla_access::acl::Operation;
 use ottla_operations::connect::{Action, Connector, Worker};

@@ -69,9 +69,9 @@ pub(super) fn clients(node: &NodeView, sender: &Client, login: Option<&Login>) -
     })
 }
 
-/// Prefers a listener that accepts the login, then the listener whose security settings the HTTP port uses, and then
-/// the inter-broker listener, which is certain to be reachable. This order keeps users from bypassing a secured
-/// listener through an open internal one.
+/// Chooses the listener to connect to. Prefers a SASL listener if the sender has a login, then the listener whose
+/// security settings the HTTP port uses, and then the inter-broker listener, which is certain to be reachable. This
+/// order keeps users from bypassing a secured listener through an open internal one.
 fn listener(node: &NodeView, has_login: bool) -> Result<&Listener> {
     let config = &node.config;
     let preference = |it: &&Listener| {
@@ -106,7 +106,8 @@ fn mechanism(node: &NodeView, listener: &Listener, login: &Login) -> Result<Mech
         }
         _ => false,
     };
-    // PLAIN accepts every password that HTTP Basic does, but without TLS it would reveal the password.
+    // With TLS, prefer PLAIN, which accepts every password that HTTP Basic accepts. Without TLS, prefer any other
+    // mechanism, because PLAIN would send the password in clear text.
     let is_preferred = |mechanism: &Mechanism| (*mechanism == Mechanism::Plain) == listener.protocol.uses_tls();
     let best = node.sasl_mechanisms(listener).into_iter().filter(fits).max_by_key(is_preferred);
     best.ok_or_else(|| unusable(listener, "has no SASL mechanism for your credentials"))

@@ -119,7 +119,8 @@ impl From<Failure> for Code {
             Failure::NotAuthorized => Self::Forbidden,
             Failure::Conflict => Self::Conflict,
             Failure::Unsupported => Self::Unsupported,
-            // Not 401, because the browser would ask for a password that the node has just accepted.
+            // Do not map an authentication failure to HTTP 401, because the browser would then prompt again for a
+            // password that the node has just accepted.
             Failure::Authentication | Failure::Other => Self::Failed,
         }
     }
@@ -135,7 +136,7 @@ impl From<ClientError> for ApiError {
             | ClientError::Produce { cause: ProduceError::Expired { .. } | ProduceError::MetadataTimeout, .. } => {
                 Code::TimedOut
             }
-            // No ACL would help, so this must not be explained as a missing permission.
+            // Do not report a policy violation as a missing permission, because no ACL would resolve it.
             other if other.code() == Some(ErrorCode::PolicyViolation) => Code::Invalid,
             other => other.code().map_or(Failure::Other, Failure::from).into(),
         };

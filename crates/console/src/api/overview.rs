@@ -93,7 +93,8 @@ async fn check(user: &User, metadata: Metadata) -> (Vec<BrokerSummary>, Listing<
 }
 
 fn affected(metadata: &Metadata, checks: &[Check]) -> Vec<AffectedPartition> {
-    // Unlike the metadata, the check knows which replicas a reassignment is still adding.
+    // Take the under-replicated partitions from the health check. The metadata alone cannot distinguish a lagging
+    // replica from one that a reassignment is still adding.
     let lagging: BTreeSet<_> =
         checks.iter().filter(|it| it.check == "replication").flat_map(|it| &it.subjects).collect();
     let ids = |nodes: &[NodeId]| nodes.iter().map(|node| node.get()).collect();

@@ -8,7 +8,8 @@ use axum::http::HeaderMap;
 use super::{ApiError, Code, Result};
 use crate::security::is_same_origin;
 
-/// A page of another origin can send this header only after a CORS preflight request, which the console never grants.
+/// The header that protects against CSRF. A page of another origin can send this header only after a CORS preflight
+/// request, which the console never grants.
 pub(super) const CSRF_HEADER: &str = "x-ottla-console";
 const PROXY_HEADERS: [&str; 5] = ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-real-ip"];
 

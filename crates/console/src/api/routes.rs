@@ -1,6 +1,7 @@
 //! The table of endpoints, from which both the router and the OpenAPI description are built.
 //!
-//! Names are passed in the query or the body, never in the path: a group id may be `..`, which browsers would resolve.
+//! Names are passed in the query or the body, never in the path: a group id may be `..`, which browsers would treat as
+//! the parent directory.
 
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -25,7 +26,7 @@ use super::change::{self, Options, Outcome};
 use super::openapi::{self, JSON, Operation};
 use super::{Api, ApiError, Change, Code, NoQuery, Result, User, policy};
 
-/// The most POST requests that run at a time, and the most large bodies that are read at a time.
+/// Maximum number of concurrent POST requests. The same limit applies separately to concurrent reads of large bodies.
 pub(super) const MAX_POSTS: usize = 8;
 /// Large enough for a JSON-escaped record of `max.request.size`. The limit is kept low because a body is parsed before
 /// any ACL is checked, and the parsed form can use many times more memory.
@@ -132,7 +133,7 @@ async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<R
     let (runtime, is_safe) = (api.runtime.handle()?, request.method().is_safe());
     let work = handle(api, handler, request).in_current_span();
     let result = if is_safe {
-        // Dropping the set cancels the task.
+        // Spawn into a `JoinSet`, so that dropping this future cancels the task.
         let mut task = JoinSet::new();
         task.spawn_on(work, &runtime);
         task.join_next().await.expect("the set has one task")

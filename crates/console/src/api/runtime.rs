@@ -1,7 +1,8 @@
 //! The thread that runs the handlers and their Kafka clients.
 //!
 //! On a node's runtime, hashing a password, comparing schemas or listing thousands of topics would delay Kafka
-//! requests. The thread has the normal priority, because handlers take the core lock.
+//! requests. The thread's priority is not lowered, because handlers take the node's core lock, which Kafka requests
+//! also need.
 
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Handle, Runtime};

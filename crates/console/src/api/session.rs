@@ -76,8 +76,8 @@ impl Sessions {
             Some(entry) => entry.session,
             None => Arc::new(Session::open(clients()?)?),
         };
-        // Close the user's sessions that use a different password, because it may have been changed outside this
-        // console.
+        // Close the user's sessions that use a different password, because the password may have been changed outside
+        // this console.
         let has_password = |key: &Key| matches!(key.1, Some(Login::Password { .. }));
         entries.retain(|it| !(it.key.0 == key.0 && has_password(&it.key) && has_password(&key)));
         entries.truncate(MAX_SESSIONS - 1);

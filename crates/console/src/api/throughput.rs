@@ -14,7 +14,8 @@ use super::{NoQuery, Routes, Session, User};
 
 const MIN_INTERVAL: Duration = Duration::from_secs(2);
 const MAX_INTERVAL: Duration = Duration::from_secs(30);
-/// The pause after a reading is this many times its duration, which limits the load on a large cluster.
+/// After each sample, the sampler pauses for this multiple of the time that the sample took, clamped between
+/// `MIN_INTERVAL` and `MAX_INTERVAL`. This limits the load on a large cluster.
 const PAUSE_FACTOR: u32 = 10;
 /// How long sampling continues after the last request.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
@@ -65,7 +66,8 @@ pub(super) fn routes(routes: &mut Routes) {
 fn current(user: &User) -> Throughput {
     let mut state = user.session.throughput.0.lock();
     if state.requested_at.replace(Instant::now()).is_none() {
-        // Without this check, every reading would add denials to the audit log.
+        // Request the log sizes only if the user is authorized. Otherwise every sample would add denials to the audit
+        // log.
         let with_sizes = user.may_on_cluster(Operation::Describe);
         tokio::spawn(sample(Arc::downgrade(&user.session), with_sizes));
     }

@@ -125,7 +125,8 @@ async fn reassignments(
     })
 }
 
-/// Like the health check, does not count a replica that is being added as missing.
+/// Summarizes a topic. As in the health check, a replica that a reassignment is still adding does not make its
+/// partition under-replicated.
 fn summarize(topic: &TopicDescription, moves: &BTreeMap<TopicPartition, Reassignment>) -> TopicSummary {
     let under_replicated = topic.topic_partitions().zip(&topic.partitions).filter(|(name, it)| {
         it.leader.is_some() && it.isr.len() + moves.get(name).map_or(0, |it| it.adding.len()) < it.replicas.len()

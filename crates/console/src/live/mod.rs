@@ -69,7 +69,8 @@ impl Live {
             let snapshot = ClusterSnapshot::collect(&self.node, std::mem::take(&mut cache.snapshot)).await;
             let response = StateResponse::new(&self.node, &snapshot, self.started_at.elapsed(), &cache.metrics);
             let json = serde_json::to_vec(&response).expect("the contract's maps have string keys").into();
-            // Requests that waited for a slow snapshot share its result.
+            // Keep the cache valid at least until now, so that the requests that arrived during a slow snapshot reuse
+            // it.
             let valid_until = Some(Instant::now().max(arrived + MAX_AGE));
             *cache = Cache { json, valid_until, metrics: response.state.metrics, snapshot };
         }

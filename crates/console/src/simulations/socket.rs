@@ -95,7 +95,7 @@ async fn next_request(socket: &mut WebSocket) -> Result<String, CloseFrame> {
 /// Sends the close frame and drains the socket. Closing with unread data would reset the connection, and the client
 /// would miss the close code.
 async fn close(mut socket: WebSocket, frame: CloseFrame) {
-    // This fails if the client closed first. In that case, reading completes the handshake.
+    // Sending fails if the client closed first. In that case, the read loop below completes the handshake.
     let _ = socket.send(Message::Close(Some(frame))).await;
     while let Some(Ok(_)) = socket.recv().await {}
 }

@@ -17,7 +17,8 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
 use super::throttle::Throttle;
 
-/// Matches the stack size of a process's main thread, because `ottla sim` runs the same simulations on its main thread.
+/// The stack size of a simulation thread. It matches that of a main thread, because `ottla sim` runs the same
+/// simulations on its main thread.
 const STACK_BYTES: usize = 8 << 20;
 
 /// The panic message of a failed simulation.

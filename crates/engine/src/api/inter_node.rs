@@ -1,4 +1,4 @@
-//! Recognizes the requests that only nodes send, and their denials.
+//! Recognizes inter-node requests, and the responses that report an authorization failure for such a request.
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{RequestBody, ResponseBody};

@@ -60,7 +60,7 @@ impl Broker {
     pub(super) fn open(&mut self, partitions: &[HostedPartition], cx: &mut Context<'_>) {
         let mut configs = TopicConfigs::new(cx.image);
         for of_topic in partitions.chunk_by(|a, b| a.log.topic_id == b.log.topic_id) {
-            // If the topic has already been deleted from the image, the `TopicDeleted` change follows.
+            // Skip a topic that is no longer in the image. Its `TopicDeleted` change will be applied later.
             let Some(config) = configs.get(of_topic[0].log.topic_id, &self.properties) else { continue };
             for hosted in of_topic {
                 self.open_replica(hosted, config, cx);

@@ -15,8 +15,8 @@
 //! Only the storage layer can decide whether a log needs cleaning, so one disk job both checks and cleans it.
 //!
 //! `log.cleaner.io.max.bytes.per.second` is enforced between jobs: each job does a bounded amount of I/O, and no job
-//! starts while the throttle is in debt. A paused log counts against `log.cleaner.threads`, because its round keeps its
-//! share of the dedupe buffer.
+//! starts while the limit is exceeded. A *round* is one compaction of one log, and may take several jobs. A paused log
+//! counts against `log.cleaner.threads`, because its round keeps its share of the dedupe buffer.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -74,8 +74,8 @@ impl Broker {
                 }
                 if let Some(cleaned) = cleaned {
                     self.report_cleaned(log, &cleaned, cx);
-                    // Apply retention now. It skips a log that is being cleaned, and throttled rounds can run back to
-                    // back for hours.
+                    // Apply retention now, because the periodic retention check skips a log that is being cleaned, and
+                    // throttled cleaning rounds can run back to back for hours.
                     self.apply_retention_to(log, cx);
                 }
                 if let Some(at) = again_at {

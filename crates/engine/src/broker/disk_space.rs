@@ -18,8 +18,9 @@ use crate::replica::DiskFull;
 pub(super) struct FullLogDirs(BTreeMap<Uuid, u64>);
 
 impl FullLogDirs {
-    /// Makes the next successful append, of any size, mark its directory as writable again. Retention may have freed
-    /// space, and the large append that failed may never be retried.
+    /// Makes the next successful append, of any size, mark its directory as writable again. Otherwise, a directory
+    /// could stay marked as full after retention has freed space, because the large append that failed may never be
+    /// retried.
     pub(super) fn reset_needed_bytes(&mut self) {
         self.0.values_mut().for_each(|needed_bytes| *needed_bytes = 0);
     }

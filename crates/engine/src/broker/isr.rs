@@ -40,7 +40,8 @@ impl IsrProposals {
         }
     }
 
-    /// Scans all replicas, and describes one that the next ISR check would wrongly skip.
+    /// Verifies that the next ISR check will visit every replica that needs checking. Returns a description of the
+    /// first violation.
     pub(super) fn find_lost_wakeup(&self, replicas: &Replicas) -> Option<String> {
         let skipped = replicas.iter().find(|it| it.needs_isr_check() && !self.unchecked.contains(&it.log))?;
         Some(format!("the ISR check would skip {}", skipped.name))

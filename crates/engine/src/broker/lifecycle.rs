@@ -107,7 +107,7 @@ impl Broker {
                 cx.effects.push(Effect::IdTaken);
             }
             // Both errors can be transient. After a crash, the registration is a duplicate until the previous
-            // incarnation's session expires. A full disk may have free space again later.
+            // incarnation's session expires. A storage error may be due to a full disk, on which space can be freed.
             Some(code @ (ErrorCode::DuplicateBrokerRegistration | ErrorCode::KafkaStorageError)) if may_retry => {
                 let node = self.node;
                 if is_first {
@@ -206,7 +206,8 @@ impl Broker {
         }
     }
 
-    /// Stops waiting for a log that has opened, failed to open or been deleted.
+    /// Unblocks whatever was waiting for `log` to open. Called when the log has opened, has failed to open, or was
+    /// deleted.
     pub(super) fn finish_opening(&mut self, log: LogId, cx: &mut Context<'_>) {
         if self.opening.remove(&log) {
             self.complete_delayed_responses(cx);

@@ -62,7 +62,7 @@ impl Broker {
     ) -> Result<(), ErrorCode> {
         let replica = self.replicas.get_mut(log).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         if &*replica.name.topic == OFFSETS_TOPIC {
-            // The group coordinator must see the marker in log order with its own writes.
+            // Write through the group coordinator, which must apply the marker and its own writes in log order.
             self.groups.write_marker(log, marker, slot, cx);
         } else {
             let mut done = Vec::new();

@@ -254,7 +254,8 @@ impl Broker {
         core::mem::take(&mut self.failed_log_dirs)
     }
 
-    /// Returns whether the node's other roles have to react to the broker's state.
+    /// Returns whether the rest of the node must act, because the broker has queued controller requests, has a newly
+    /// failed log directory, or is stopping.
     pub(crate) fn affects_other_roles(&self) -> bool {
         self.has_controller_requests() || !self.failed_log_dirs.is_empty() || self.is_stopping()
     }

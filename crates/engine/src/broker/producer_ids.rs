@@ -64,7 +64,7 @@ impl Broker {
     }
 }
 
-/// Builds the response for a producer without a transactional id, which always starts at epoch 0.
+/// Builds the response for a producer without a transactional id. Such a producer always starts at epoch 0.
 fn response(result: Result<ProducerId, ErrorCode>) -> ResponseBody {
     init_producer_id_response(result.map(|id| ProducerIdAndEpoch { id, epoch: ProducerEpoch::new(0) })).into()
 }

@@ -195,7 +195,7 @@ impl Broker {
         });
         self.with_replica(log, cx, |replica, done, cx| match result {
             Ok(to) => {
-                // Only `Queries` tracks which request caused the change, so the event is attributed to the node.
+                // Attribute the event to the node, because the request that caused it is known only to `Queries`.
                 let reason = ExpiryReason::DeleteRecords;
                 replica.on_log_start_advanced(to, reason, 0, Cause::Node, done, &mut cx.events);
                 (Advance::default(), None)

@@ -1,7 +1,7 @@
 //! The periodic retention check, which also expires idle producer ids and verifications.
 //!
-//! A round visits the replicas in slices. With many replicas, visiting all of them at once would hold the core lock for
-//! too long, and would delay other disk jobs behind the retention jobs.
+//! Each check is a *round* over all replicas, which visits one slice of them per step. With many replicas, visiting all
+//! of them at once would hold the core lock for too long, and would delay other disk jobs behind the retention jobs.
 
 use alloc::vec::Vec;
 

@@ -177,7 +177,8 @@ fn fetch_response_is_applied_after_log_start_offset_advances() {
     assert!(f.has_job(|job| matches!(job, DiskJob::UpdateHighWatermark(_, to) if *to == committed)));
 }
 
-/// The new leader may already have added this replica to the ISR, so a truncation could remove committed records.
+/// A late response from the previous leader must not truncate the log. The new leader may already have added this
+/// replica to the ISR, so a truncation could remove committed records.
 #[test]
 fn response_from_previous_leader_does_not_truncate() {
     let mut f = Fixture::new(&[2, 3, 1]);

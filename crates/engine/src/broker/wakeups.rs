@@ -19,8 +19,8 @@ impl Broker {
     }
 
     /// Like [`Self::propagate_replica_changes`], but does not wake an idle partition in a fetch session unless the
-    /// change affects that session. When a broker fails, the ISRs of all its partitions change, and most sessions need
-    /// not visit them.
+    /// change affects that session. This saves work when a broker fails: the ISRs of all its partitions change, but
+    /// most sessions are unaffected.
     pub(super) fn propagate_metadata_changes(&mut self, cx: &Context<'_>) {
         self.propagate_with(|fetches, log, replicas| fetches.recheck_idle(log, View::of(replicas, cx)));
     }

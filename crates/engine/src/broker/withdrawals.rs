@@ -109,7 +109,8 @@ impl Broker {
 
     /// Handles a storage error that has taken a replica offline.
     pub(super) fn on_replica_failed(&mut self, log: LogId, error: &StorageError, cx: &mut Context<'_>) {
-        // If the replacement log is corrupt too, further attempts would only fill the disk with stray logs.
+        // Replace a corrupt log only once. If the replacement is corrupt too, further attempts would only fill the disk
+        // with stray logs.
         let is_replacement = self.withdrawals.states.remove(&log) == Some(State::Refetching);
         if error.kind == StorageErrorKind::Corrupt && !is_replacement {
             self.enter(log, State::Corrupt { is_accepted: false }, cx);
@@ -121,7 +122,8 @@ impl Broker {
     pub(super) fn advance_withdrawal(&mut self, log: LogId, cx: &mut Context<'_>) {
         let Some(partition) = partition_of(log, cx) else { return };
         match self.withdrawals.states.get(&log).copied() {
-            // The `LOST` assignment is left over from before a restart, or from a request whose response was lost.
+            // Restore a healthy replica that is still assigned to `LOST`. The assignment is left over from before a
+            // restart, or from a request whose response was lost.
             None if partition.is_lost(self.node) && self.replicas.get(log).is_some_and(Replica::is_online) => {
                 self.restore(log, cx);
             }
@@ -242,7 +244,7 @@ impl Broker {
     /// Restores a replacement replica once it has reached the leader's high watermark.
     ///
     /// The replica stays withdrawn until then, because the leader may still be tracking the corrupt log's end offset.
-    /// The leader could use that offset to add the replica to the ISR.
+    /// Based on that stale offset, the leader could add the replica to the ISR before it has caught up.
     pub(super) fn restore_if_caught_up(&mut self, log: LogId, high_watermark: Offset, cx: &mut Context<'_>) {
         if self.withdrawals.states.get(&log) == Some(&State::Refetching)
             && self.replicas.get(log).is_some_and(|replica| replica.next_offset() >= high_watermark)

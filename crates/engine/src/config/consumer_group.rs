@@ -62,8 +62,8 @@ pub struct Settings {
     /// `heartbeat_interval_ms`. Each heartbeat advances reconciliation by one step, so a shorter interval speeds up
     /// rebalances. Kafka always uses `heartbeat_interval_ms`.
     pub rebalance_heartbeat_interval_ms: i32,
-    /// `consumer.assignment.interval.ms`: the minimum time between two assignments (KIP-1263). `None` means 1 ms plus 1
-    /// ms for every ten members.
+    /// `consumer.assignment.interval.ms`: the minimum time between two assignments (KIP-1263). If `None`, the interval
+    /// is `1 + members / 10` ms.
     pub assignment_interval_ms: Option<i32>,
     /// `group.consumer.max.size`.
     pub max_size: usize,

@@ -195,7 +195,8 @@ pub(super) fn protocol_map(properties: &Properties) -> Vec<(String, String)> {
     pairs.map(|(name, protocol)| (name.trim().to_owned(), protocol.trim().to_owned())).collect()
 }
 
-/// Returns the protocol that the listener `name` is mapped to or named after, if any.
+/// Returns the protocol that `listener.security.protocol.map` gives the listener `name`. Without a mapping, returns the
+/// protocol with the same name as the listener, if there is one.
 ///
 /// # Errors
 ///

@@ -25,7 +25,7 @@ pub(super) struct Outbound {
 }
 
 impl Outbound {
-    /// Returns the listener's properties in the form that a client uses.
+    /// Converts the listener's security properties to the client properties for connecting to that listener.
     pub(super) fn client_properties(&self, properties: &Properties) -> Properties {
         let all = security_keys::for_listener(properties, &[&self.listener], self.protocol);
         let (mut found, of_mechanisms): (Properties, Properties) =

@@ -56,7 +56,7 @@ pub struct SecurityConfig {
 /// How an HTTP listener is secured.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpSecurity {
-    /// The configured protocol, or else that of the mirrored listener, or else PLAINTEXT.
+    /// The security protocol. Defaults to the protocol of `mirrored_listener`, or to PLAINTEXT if that is `None`.
     pub protocol: SecurityProtocol,
     /// The listener whose TLS and SASL properties apply by default: the first broker listener that authenticates its
     /// clients, or else the first with TLS. A controller-only node chooses among its controller listeners.
@@ -64,9 +64,10 @@ pub struct HttpSecurity {
 }
 
 impl NodeConfig {
-    /// Returns `ssl.*`, `sasl.*` and `connections.max.reauth.ms`. For each name in order, the properties with the
-    /// prefix `listener.name.<name>.` override the earlier values. The returned keys omit that prefix. The last name
-    /// identifies the listener: a Kafka listener, `http` or `registry`.
+    /// Returns a listener's `ssl.*`, `sasl.*` and `connections.max.reauth.ms` properties. Starts with the unprefixed
+    /// properties. Then, for each of `names` in order, applies the overrides with the prefix `listener.name.<name>.`.
+    /// The returned keys omit that prefix. The last name identifies the listener: a Kafka listener, `http` or
+    /// `registry`.
     #[must_use]
     pub fn listener_properties(&self, names: &[&str]) -> Properties {
         let name = names.last().copied().unwrap_or_default();

@@ -1,4 +1,5 @@
-//! Security properties by name, including those of one listener: `listener.name.<listener>.[<mechanism>.]<key>`.
+//! Interprets the names of security properties, including per-listener overrides:
+//! `listener.name.<listener>.[<mechanism>.]<key>`.
 
 use alloc::borrow::ToOwned as _;
 use alloc::format;
@@ -32,8 +33,8 @@ pub fn is_security_property(name: &str) -> bool {
         || key.ends_with("principal.builder.class")
 }
 
-/// Returns the name of the broker property that validates `name`. If `name` is a security property that allows listener
-/// and mechanism prefixes, those prefixes are removed. Any other name is returned unchanged.
+/// Returns the name under which to look up the definition of the property `name`. If `name` is a security property that
+/// allows listener and mechanism prefixes, those prefixes are removed. Any other name is returned unchanged.
 pub(super) fn unprefixed(name: &str) -> &str {
     let Some((_, rest)) = split_listener(name).filter(|_| is_security_property(name)) else { return name };
     let key = without_mechanism(rest);
@@ -41,8 +42,8 @@ pub(super) fn unprefixed(name: &str) -> &str {
     if allows_prefixes && is_security_property(key) { key } else { name }
 }
 
-/// Checks that each security property with a listener prefix names a listener. Otherwise a typo would leave the
-/// intended listener without that setting.
+/// Checks that the listener prefix of each security property refers to a known listener. Otherwise a typo would leave
+/// the intended listener without that setting.
 pub(super) fn check_listener_names(properties: &Properties, listeners: &[Listener]) -> Result<(), ConfigError> {
     let own = listeners.iter().map(|listener| listener.name.clone());
     let mapped = listener::protocol_map(properties).into_iter().map(|(name, _)| name);

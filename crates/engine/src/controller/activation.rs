@@ -47,8 +47,8 @@ impl Controller {
         self.register_controller(&Self::registration_request(&self.config, incarnation_id));
         append(self, raft)?;
         self.begin_sessions(now.mono, raft.log_end_offset());
-        // A leaderless partition may now be able to elect a leader. This node's `unclean.leader.election.enable` may
-        // differ from the previous controller's setting, or may have changed while there was no active controller.
+        // Retry elections for leaderless partitions, because this node's `unclean.leader.election.enable` may differ
+        // from the previous controller's setting, or may have changed while there was no active controller.
         self.elect_missing_leaders(None);
         self.scan_for_imbalance();
         self.find_recoveries();

@@ -58,8 +58,8 @@ impl Controller {
     }
 
     /// Rejects deleting a credential of the last user, because the bootstrap passwords become valid again in a cluster
-    /// without users. The deletion is rejected even if the user has another credential, so that the user is never
-    /// partially deleted.
+    /// without users. The deletion is rejected even if the user has a credential for another mechanism. Otherwise, an
+    /// attempt to delete the user would remove one credential and then fail on the other.
     fn check_last_user(&self, record: &MetadataRecord) -> Result<(), ApiError> {
         let is_deletion = matches!(record, MetadataRecord::RemoveUserScramCredentialRecord(_));
         let has_one_user = self.image.security.users().nth(1).is_none();

@@ -62,8 +62,9 @@ impl Controller {
             return Ok(());
         }
         // A broker withdraws a replica by assigning it to the `LOST` directory while its real directory is still
-        // online, for example when the disk is full. The broker may not know yet that its followers have left the ISR.
-        // Reject the withdrawal of the last in-sync replica, so that the partition stays readable.
+        // online, for example when the disk is full. Reject the withdrawal of the last in-sync replica, so that the
+        // partition stays readable. A broker can request such a withdrawal if it does not know yet that its followers
+        // have left the ISR.
         let is_withdrawal = log_dir == LOST_DIRECTORY && self.image.brokers[&node].log_dirs.contains(&previous);
         if is_withdrawal && partition.isr == [node] {
             return Err(ErrorCode::EligibleLeadersNotAvailable);

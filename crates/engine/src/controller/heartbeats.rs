@@ -123,8 +123,8 @@ impl Controller {
         }
     }
 
-    /// Returns whether `node` runs this controller and another broker is in controlled shutdown. That broker cannot
-    /// complete its shutdown without the controller.
+    /// Returns whether `node` runs this controller and another broker is in controlled shutdown. If so, `node` must
+    /// keep running, because the other broker needs the controller to complete its shutdown.
     fn must_wait_for_other_shutdowns(&self, node: NodeId) -> bool {
         let is_shutting_down = |broker: &Broker| !broker.is_fenced && broker.is_in_controlled_shutdown;
         node == self.node()

@@ -14,8 +14,8 @@ pub(super) struct IdSource {
 }
 
 impl IdSource {
-    /// Creates the id stream for one quorum epoch. Without the epoch, a re-elected controller would reuse the ids of
-    /// deleted topics.
+    /// Creates the id stream for one quorum epoch. The epoch is mixed into the seed, because otherwise a re-elected
+    /// controller would reuse the ids of deleted topics.
     pub(super) fn new(seed: u128, epoch: i32) -> Self {
         let stream = |part| Random::stream(seed, &format!("topic ids of epoch {epoch}, {part}"));
         Self { high: stream("high"), low: stream("low") }

@@ -97,8 +97,8 @@ pub(crate) struct Controller {
     has_imbalance: bool,
     /// When the next automatic leader rebalance is due.
     rebalance_at: Option<Mono>,
-    /// Whether elections have modified topics in this image. The image holds its own copy of each modified topic,
-    /// instead of sharing the topic with the committed image.
+    /// Whether elections have modified topics in the controller's image. If so, that image holds its own copy of each
+    /// modified topic, instead of sharing the topic with the committed image.
     has_unshared_topics: bool,
 }
 

@@ -41,8 +41,8 @@ impl Controller {
         Some(MutationQuota { limit, is_strict: request.version >= first_strict_version, now, throttle_time_ms: 0 })
     }
 
-    /// Charges the creation or deletion of a topic's partitions. A client that is not in debt may exceed its quota, so
-    /// that a topic of any size can be created.
+    /// Charges the creation or deletion of a topic's partitions. If the client is still within its quota, the charge
+    /// succeeds however large it is, so that a topic of any size can be created.
     pub(super) fn charge(
         &mut self,
         quota: Option<&mut MutationQuota>,

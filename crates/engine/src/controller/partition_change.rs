@@ -70,8 +70,8 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
     }
     next.last_known_elr.retain(|node| !next.isr.contains(node));
     if let Some(last) = before.leader.filter(|last| next.isr.is_empty() && next.replicas.contains(last)) {
-        // Apache Kafka's controller expects the last leader at the front of the last known ELR, even if that replica is
-        // still in the ELR.
+        // Put the last leader at the front of the last known ELR, even if that replica is still in the ELR. Apache
+        // Kafka's controller expects it there.
         next.last_known_elr.retain(|node| *node != last);
         next.last_known_elr.insert(0, last);
     }

@@ -183,7 +183,7 @@ impl Controller {
             if let Err(error) = raft.append(records.by_ref().take(batch_size).collect(), now.wall, effects) {
                 self.reset(committed, raft);
                 if raft.log_end_offset() > base_offset {
-                    // The earlier batches were appended and may still commit.
+                    // Track the batches that were appended before the failure, because they may still commit.
                     self.wait_for_commit(base_offset, Err(Cause::Node), raft);
                 }
                 return Err(error);
@@ -212,8 +212,8 @@ impl Controller {
         let expired = self.sessions.next_expired(now.mono, |node| self.image.is_unfenced(node));
         let is_rebalance_due = self.rebalance_at.is_some_and(|at| at <= now.mono);
         if raft.check_appends().is_err() {
-            // The log does not accept appends. An expired session will be detected again shortly, and a rebalance that
-            // is due will be rescheduled.
+            // The log does not accept appends, so defer the work. An expired session will be detected again shortly,
+            // and a rebalance that is due will be rescheduled.
             self.rebalance_at = self.rebalance_at.filter(|_| !is_rebalance_due);
             self.has_imbalance |= is_rebalance_due;
             self.recoveries.postpone(now.mono);
@@ -228,8 +228,8 @@ impl Controller {
                 Cause::SessionExpired(expired)
             };
             // A session normally expires after a full session timeout. By then, any other broker that has never sent
-            // this controller a heartbeat is presumably down too. Skip this step if the session ended early because the
-            // process died: live brokers may not have had time to reach a new controller.
+            // this controller a heartbeat is presumably down too. Do not presume this if the session ended early
+            // because the process died: live brokers may not have had time to reach a new controller.
             if !self.sessions.is_dead(expired) {
                 self.remove_from_isrs_with_unconfirmed(expired, false);
             }

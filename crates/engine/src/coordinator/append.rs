@@ -2,8 +2,8 @@
 //!
 //! Writes are appended in rounds. A round starts when nothing is in flight, so the writes that arrive while one round
 //! is being replicated are appended together in the next round. If the log rejects a batch, all queued writes fail as
-//! well, because they may depend on the lost records. The exception is a batch that is rejected because of its
-//! producer's transaction (`is_producer_error`).
+//! well, because they may depend on the lost records. However, if a batch is rejected because of its producer's
+//! transaction (`is_producer_error`), only that batch fails.
 
 use alloc::vec::Vec;
 

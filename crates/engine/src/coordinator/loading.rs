@@ -24,8 +24,8 @@ const LOAD_BUFFER_BYTES: u32 = 1024 * 1024;
 /// The maximum decompressed size of a batch, in bytes.
 const MAX_BATCH_BYTES: u64 = 256 * 1024 * 1024;
 
-/// An in-flight read of a shard's log. A completion identifies only the log, so each log has at most one read in
-/// flight.
+/// An in-flight read of a shard's log. Each log has at most one read in flight, because a read's result identifies only
+/// the log, not the read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum PendingRead {
     /// Issued by the shard's current loader.
@@ -39,8 +39,8 @@ pub(super) enum PendingRead {
 #[derive(Debug)]
 pub(super) struct Loader {
     next: Offset,
-    /// The log end offset at the start of loading. The shard must wait until everything below it is committed, because
-    /// the previous leader may have acknowledged those records.
+    /// The log end offset at the start of loading. The shard becomes active only once all records below this offset are
+    /// committed, because the previous leader may have acknowledged those records.
     end: Offset,
     started_at: Mono,
 }

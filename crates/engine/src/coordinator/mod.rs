@@ -68,8 +68,8 @@ pub(crate) trait Shard: Debug + Default {
         cx: &mut Context<'_>,
     );
 
-    /// Called for each record of a failed write. The record will never be passed to [`Self::on_committed`]. Unless the
-    /// shard is being unloaded, the record is not in the log.
+    /// Called for each record of a failed write. The record will never be passed to [`Self::on_committed`]. Normally
+    /// the record is not in the log. It may be in the log only if the write failed because the shard is being unloaded.
     fn on_discarded(shard: &mut ShardHandle<'_, Self>, record: Self::Record, cx: &mut Context<'_>);
 
     /// Reports the result of a write, exactly once. After a timeout, its records may still be committed.

@@ -174,7 +174,8 @@ impl<S: Shard> Runtime<S> {
     pub(crate) fn on_partition_changed(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
         let is_served = |it: &&Replica| &*it.name.topic == S::TOPIC && it.is_online() && it.is_leader();
         let epoch = replicas.get(log).filter(is_served).map(Replica::leader_epoch);
-        // Reload even if this node remains the leader: another node may have led the partition between the two epochs.
+        // Reload on any leader epoch change, even if this node remains the leader: another node may have led the
+        // partition between the two epochs.
         if epoch != self.slots.get(&log).map(|slot| slot.epoch) {
             self.unload(log, cx);
             if epoch.is_some() {

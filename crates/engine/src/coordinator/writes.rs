@@ -31,7 +31,8 @@ pub(crate) struct Write<S: Shard> {
     pub(crate) kind: WriteKind,
 }
 
-/// How a write relates to transactions. A batch has one producer, so only plain writes can share a batch.
+/// How a write relates to transactions. Only plain (non-transactional) writes can share a batch, because a batch header
+/// holds a single producer id.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum WriteKind {
     Plain,
@@ -249,7 +250,8 @@ impl<S: Shard> WriteQueue<S> {
     }
 }
 
-/// Encodes the longest prefix of `records` that fits in `max_bytes`. Also returns why the next record does not fit.
+/// Encodes the longest prefix of `records` that fits in `max_bytes`. Also returns the error code for the first record
+/// that was left out.
 fn encode_prefix(records: &[impl Record], max_bytes: usize) -> (Vec<(Bytes, Option<Bytes>)>, ErrorCode) {
     let mut taken = Vec::with_capacity(records.len());
     let mut left = max_bytes;

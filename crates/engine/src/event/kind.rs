@@ -167,7 +167,8 @@ pub enum EventKind {
         /// The bytes removed by recovery; 0 for a follower's truncation.
         bytes: u64,
     },
-    /// A log was opened and ends below its flushed offset, so the records in between are lost (`loss.detected`).
+    /// A newly opened log ends below the offset up to which it had been flushed, so the records in between are lost
+    /// (`loss.detected`).
     LossDetected {
         /// The partition.
         part: PartitionName,

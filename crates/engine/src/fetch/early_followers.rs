@@ -1,4 +1,4 @@
-//! Parks fetches from followers that learn of a new leader before the leader itself does.
+//! Parks fetches from early followers. A follower is early if it learns of a leader change before the new leader does.
 //!
 //! An error for a partition in a follower's request is normally returned immediately. In two cases, the partition waits
 //! instead:
@@ -25,7 +25,8 @@ use crate::input::RequestId;
 use crate::replica::Replicas;
 
 /// When a log opens, a waiting request is served again only if it has at most this many partitions. A larger request is
-/// completed instead, because serving it again for every log would take quadratic time.
+/// completed within `SHORT_WAIT_MS` instead, because serving it again each time one of its logs opens would take
+/// quadratic time.
 const MAX_RETRIED_SLOTS: usize = 100;
 
 impl Requester {

@@ -1,8 +1,9 @@
 //! Decides which partitions of a session are idle, and activates them when their replicas change.
 //!
-//! A request does not visit the idle partitions of its session, so its cost depends only on the partitions that have
-//! changed. A partition is idle if a visit would have no effect: the response would omit it, and the leader has already
-//! recorded the follower's position.
+//! To *visit* a partition is to look up its replica and read any new records. A request does not visit the idle
+//! partitions of its session, so the request's cost depends only on the partitions that have changed. A partition is
+//! idle if a visit would have no effect: the response would omit it, and the leader has already recorded the follower's
+//! position.
 //!
 //! Whether a partition is idle depends on the replica, the request's parameters and the ACLs. A change to any of them
 //! activates the partition. Changes to the partition's metadata or to its followers' brokers need no separate handling,
@@ -35,7 +36,8 @@ pub(super) fn idle_log(requester: &Requester, partition: &CachedPartition, view:
 }
 
 impl Fetches {
-    /// Activates a partition in every session in which it is idle. The sessions' parked requests start to wait for it.
+    /// Activates a partition in every session in which it is idle. If such a session has a parked request, that request
+    /// now also waits for records from this partition.
     pub(crate) fn on_replica_changed(&mut self, log: LogId) {
         self.activate_where(log, |_, _| true);
     }
@@ -76,7 +78,7 @@ impl Fetches {
         self.sessions.idle_fetches(log)
     }
 
-    /// Scans all sessions, and describes a partition that is marked as idle but needs a visit.
+    /// Checks that every partition marked as idle really is idle. Returns a description of the first violation.
     pub(crate) fn find_lost_wakeup(&self, view: View<'_>) -> Option<String> {
         let mut idle = self.sessions.idle_partitions();
         let (log, requester, partition) =

@@ -56,8 +56,8 @@ pub(crate) struct Fetches {
     /// Each `Fetch` is boxed, because it is large and a `BTreeMap` moves its values on insertion and removal.
     pending: BTreeMap<RequestId, Box<Fetch>>,
     by_ticket: IdMap<Ticket, RequestId>,
-    /// The requests parked on each log. Each request maps to the unused part of its `max_bytes` for that partition.
-    /// Only that many more bytes from the log count towards the request's `min_bytes`.
+    /// The requests parked on each log, each with the unused part of its `max_bytes` for that partition. New bytes
+    /// beyond that amount do not count towards the request's `min_bytes`.
     waiting: BTreeMap<LogId, BTreeMap<RequestId, u64>>,
     /// The follower requests that wait for this node's metadata to catch up, or for the log to open.
     awaiting: BTreeMap<LogId, BTreeSet<RequestId>>,

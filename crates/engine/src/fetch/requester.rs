@@ -35,7 +35,7 @@ pub(super) struct Requester {
 }
 
 impl PartialEq for Requester {
-    /// Ignores the connection, because a session can continue on a new connection.
+    /// Compares two requesters without regard to their connections, because a session can continue on a new connection.
     fn eq(&self, other: &Self) -> bool {
         let Self { origin, version, isolation, follower, is_impostor, rack } = self;
         (&origin.principal, origin.address) == (&other.origin.principal, other.origin.address)

@@ -129,7 +129,8 @@ impl Session {
         }
     }
 
-    /// Describes the latest request as a fetch of an idle partition. Returns `None` for a consumer.
+    /// Returns the fetch of an idle partition that the latest request implies, even though the request did not visit
+    /// that partition. Returns `None` for a consumer.
     pub(super) fn idle_fetch(&self, log: LogId, key: &PartitionKey) -> Option<IdleFetch> {
         let node = self.requester.follower?.node;
         let log_end_offset = Offset::from_wire(self.partitions.get(key)?.request.fetch_offset)?;
@@ -158,7 +159,8 @@ impl Session {
     /// Records the result for one partition. Returns whether an incremental response must include it.
     pub(super) fn record_result(&mut self, request: &PartitionRequest, data: &PartitionData) -> bool {
         let Some(cached) = self.partitions.get_mut(&request.key()) else { return true };
-        // A client ignores the offsets that come with an error or a diverging epoch.
+        // Offsets that come with an error or a diverging epoch do not count as reported, because the client ignores
+        // them.
         let has_offsets = data.error_code == 0 && data.diverging_epoch.end_offset < 0;
         let reported = has_offsets.then_some((data.high_watermark, data.log_start_offset));
         let has_new_offsets = core::mem::replace(&mut cached.reported, reported) != reported;

@@ -151,8 +151,8 @@ impl SessionCache {
             topic.partitions.iter().for_each(|partition| session.forget(&(key.clone(), *partition), &mut self.idle));
         }
         self.partition_count += session.partitions.len();
-        // Update `last_used` only now. Activating a partition above records a fetch at its old position, and that fetch
-        // must have the time of the previous request.
+        // Update `last_used` only after activating the partitions above. Activation records the follower's last fetch
+        // of a partition, and that record must carry the time of the previous request.
         (session.last_used, session.request) = (now, request);
         session.next_epoch = session.next_epoch.checked_add(1).unwrap_or(1);
         // Only a follower's session may hold more partitions than one request. Such a session is closed if its
@@ -168,8 +168,9 @@ impl SessionCache {
         Ok((SessionUse::Continued(id, request), session.list_active()))
     }
 
-    /// Evicts sessions, least recently used first, until `partitions` more partitions fit into the session `existing`
-    /// or into a new session. Returns `false` if they still do not fit.
+    /// Evicts sessions, least recently used first, until the cache has room for `partitions` more partitions.
+    /// `existing` is the session that will hold them, or `None` for a new session. Returns `false` if the partitions
+    /// still do not fit.
     ///
     /// As in Kafka, a follower's session may evict any consumer's session. Otherwise the follower would have to list
     /// all of its partitions in every request.
@@ -221,8 +222,8 @@ impl SessionCache {
         }
     }
 
-    /// Activates a log in each session where the log is idle and `needs_visit` returns `true`. For each such session,
-    /// returns the latest request and that request's `max_bytes` for the partition.
+    /// Activates the partition of `log` in each session where that partition is idle and `needs_visit` returns `true`.
+    /// For each such session, returns the latest request and that request's `max_bytes` for the partition.
     pub(super) fn activate_where(
         &mut self,
         log: LogId,

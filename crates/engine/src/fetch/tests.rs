@@ -177,7 +177,7 @@ fn partition_is_included_again_after_an_error() {
     assert_eq!(included, [0; 0]);
 }
 
-/// A follower ignores the high watermark in a response with a diverging epoch.
+/// A follower ignores the high watermark in a response with a diverging epoch, so the next response must repeat it.
 #[test]
 fn high_watermark_is_resent_after_diverging_epoch() {
     let mut cache = SessionCache::new(10, 1);

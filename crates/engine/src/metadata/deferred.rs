@@ -1,4 +1,5 @@
-//! Responses that are built outside a step, because their size depends on the cluster and not on the request.
+//! Responses that the driver builds outside the node's step. Their size grows with the cluster, so even a small request
+//! could otherwise stall the node.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;

@@ -14,8 +14,8 @@ pub(crate) enum TopicRef<'a> {
     Id(TopicId),
 }
 
-/// The versions of an API that identify topics by id. Authorization and the API's handler must agree on them, or a
-/// request could be authorized for one topic and served for another.
+/// The versions of an API that identify topics by id. Authorization and the API's handler must agree on these versions.
+/// Otherwise, a request could be authorized for one topic and served for another.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TopicIds {
     pub(crate) first_version: i16,

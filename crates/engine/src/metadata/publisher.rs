@@ -54,8 +54,8 @@ struct BatchDelta {
 #[derive(Debug)]
 pub(crate) struct Publisher {
     node: NodeId,
-    /// Deferred responses and snapshot jobs share the image. If a record is applied while the image is shared, the
-    /// image is copied first. The partitions of unchanged topics stay shared.
+    /// Shared with deferred responses and snapshot jobs. Applying a record to a shared image copies the image first,
+    /// but does not copy the partitions of unchanged topics.
     image: Arc<Image>,
     /// The buffered records of an open metadata transaction (KIP-868).
     transaction: Option<Vec<(Offset, MetadataRecord)>>,
@@ -184,7 +184,7 @@ impl Publisher {
     /// Checks that Ottla supports the cluster's `metadata.version`, and warns of ACLs that are not enforced.
     fn check(&mut self) -> Result<(), Fatal> {
         let level = self.image.feature_level(METADATA_VERSION);
-        // An empty log has no `metadata.version` yet.
+        // Level 0 means that the log is empty and has no `metadata.version` to check yet.
         if level != 0 {
             releases::check(level).map_err(Fatal)?;
         }

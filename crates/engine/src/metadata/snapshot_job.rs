@@ -29,7 +29,8 @@ impl SnapshotJob {
     pub fn encode(self) -> Input {
         let Self { id, image, quorum, last_timestamp, now } = self;
         let records: Vec<_> = image.to_records().into_iter().map(VersionedRecord::of).collect();
-        // Release the image before encoding. While it is shared, the node has to copy it to apply a record.
+        // Release the image before encoding. As long as this job holds the image, the node has to make a copy in order
+        // to apply a record.
         drop(image);
         Input::SnapshotEncoded(id, snapshot_file::write(id, quorum, &records, last_timestamp, now))
     }

@@ -13,7 +13,7 @@
 //! | probing | it sends a heartbeat | connected |
 //! | probing | its session expires | fenced; probing stops |
 //!
-//! A paused or partitioned node does not refuse connections, so the session timeout applies to it.
+//! A paused or partitioned node does not refuse connections, so it is fenced only when its session times out.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -12,9 +12,8 @@ use crate::metadata::MetadataEventKind;
 
 impl Node {
     /// Ends the recovery from a lost metadata log once this incarnation's registration is committed. The registration
-    /// was appended after this process started. So a log that contains the registration also contains everything that
-    /// was committed before the loss. The registration is used because it is the only record that this node knows to be
-    /// newer than the loss.
+    /// is the only record that this node knows was appended after the loss. A log that contains the registration
+    /// therefore also contains everything that was committed before the loss.
     pub(super) fn finish_voter_recovery(&mut self, io: &mut Io<'_>) {
         if !self.raft.is_recovering() {
             return;

@@ -309,8 +309,8 @@ impl Node {
         self.broker.leader_report(log)
     }
 
-    /// Returns a description of a replica change that a fetch session, a fetcher or the ISR check has missed, if any.
-    /// Such a miss is a bug. The simulator calls this function between steps.
+    /// Checks that the fetch sessions, the fetchers and the ISR check have noticed every replica change. If they missed
+    /// a change, which is a bug, returns a description of it. The simulator calls this function between steps.
     #[must_use]
     pub fn find_lost_wakeup(&self) -> Option<String> {
         // Check only a running node. A failed node did not finish its last step, so its state may be inconsistent.
@@ -329,7 +329,7 @@ impl Node {
         self.broker.group(id, self.metadata.image())
     }
 
-    /// Returns whether a member's client has recently received records of a partition from this node.
+    /// Returns whether a group member's client has recently received records of a partition from this node.
     #[must_use]
     pub fn fetch_activity(&self, log: LogId, member: &Member, now: Mono) -> Fetching {
         self.broker.fetch_activity(log, member, now)

@@ -95,7 +95,7 @@ impl RemoteController {
     /// Sends the queued requests to the controller, if one is known. Returns error responses for the requests that have
     /// timed out or are too large.
     ///
-    /// A controller can fail silently. Heartbeats time out after half of `session_timeout_ms`, so that a retry can
+    /// Heartbeats time out after half of `session_timeout_ms`. If the controller fails silently, a retry can then still
     /// reach the new controller before the session expires.
     pub(super) fn send(
         &mut self,
@@ -105,7 +105,8 @@ impl RemoteController {
         effects: &mut Effects,
     ) -> Vec<ControllerResponse> {
         if controller.is_some() && self.controller.as_ref() != controller {
-            // The previous controller may never respond, so resend without waiting for the timeout.
+            // The controller has changed. Resend the in-flight requests now, because the previous controller may never
+            // respond.
             self.controller = controller.cloned();
             self.waiting.extend(core::mem::take(&mut self.sent).into_values());
         }

@@ -10,7 +10,7 @@ impl Node {
     /// per quorum epoch.
     pub(super) fn register_with_leader(&mut self, io: &Io<'_>) {
         let epoch = self.raft.epoch();
-        // A combined node first registers as a broker, which proves that no other node uses its id.
+        // A node that is also a broker waits for its broker registration, which proves that its node id is unique.
         let is_known = !self.properties.is_broker || self.broker.epoch().is_some();
         let can_register =
             self.properties.is_controller && is_known && self.raft.leader().is_some() && self.raft.has_caught_up();

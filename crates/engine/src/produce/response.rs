@@ -96,11 +96,11 @@ impl PendingProduce {
     }
 
     /// Sets the log start offset in the response if `code` reports an invalid record, an invalid timestamp or a
-    /// producer state error. For all other errors, it stays -1.
+    /// producer state error. For all other errors, the offset stays -1.
     pub(super) fn set_log_start(&mut self, slot: usize, code: ErrorCode, replicas: &Replicas) {
         let Some(entry) = self.slots.get(slot) else { return };
-        // For a verified batch, Kafka detects a stale producer epoch before it looks at the log, so its response has no
-        // log start offset.
+        // Omit the log start offset if a verified transactional batch has a stale producer epoch. Kafka omits it too,
+        // because Kafka detects that error before looking at the log.
         let is_verified = matches!(entry.check, TransactionCheck::Verified { .. });
         let includes_log_start = matches!(
             code,

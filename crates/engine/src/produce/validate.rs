@@ -40,7 +40,7 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
         connection: request.origin.connection,
         listener: request.origin.listener.clone(),
         version: request.version,
-        // An invalid `acks` value gets an error response. Only `acks=0` suppresses the response.
+        // Treat an invalid `acks` value as `acks=1`, so that the client receives the error response.
         acks: acks.unwrap_or(Acks::Leader),
         timeout_ms: body.timeout_ms,
         transactional_id: body.transactional_id,

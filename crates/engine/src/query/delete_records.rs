@@ -25,7 +25,7 @@ use crate::metadata::{TopicRef, is_internal, locate};
 use crate::replica::Replicas;
 use crate::time::Mono;
 
-/// The request offset that means the high watermark.
+/// The offset that a client sends to delete all records below the high watermark.
 const HIGH_WATERMARK: i64 = -1;
 
 /// One partition of a DeleteRecords request that has not completed.

@@ -123,7 +123,7 @@ impl Queries {
 struct Requester {
     version: i16,
     isolation: Isolation,
-    /// Followers and debugging tools may see offsets above the high watermark.
+    /// Whether the client may see offsets above the high watermark. True for followers and debugging tools.
     reads_uncommitted: bool,
     is_debugging: bool,
 }

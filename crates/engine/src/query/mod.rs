@@ -78,8 +78,8 @@ impl Queries {
 
     /// Handles the result of advancing a log start offset. `lowest` is the partition's low watermark.
     ///
-    /// The result might not belong to a request: this replica may have started the job as a follower and become the
-    /// leader before the job completed.
+    /// There may be no DeleteRecords request waiting for the result: this replica may have started the job as a
+    /// follower and become the leader before the job completed.
     pub(crate) fn on_log_start_advanced(
         &mut self,
         log: LogId,

@@ -50,8 +50,8 @@ impl Raft {
         true
     }
 
-    /// Adopts a reported leader endpoint in two cases: this member is prospective, or it is a follower that has not yet
-    /// fetched successfully from the endpoint that it currently uses.
+    /// Switches to the leader endpoint that another node has reported. A prospective member always switches. A follower
+    /// switches only if no fetch from its current endpoint has succeeded yet.
     fn update_leader_endpoint(&mut self, endpoint: Option<Endpoint>) {
         let Some(endpoint) = endpoint else { return };
         if let Role::Follower(it) = &mut self.role

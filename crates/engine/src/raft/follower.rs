@@ -251,7 +251,7 @@ impl Raft {
     }
 
     /// Returns whether this member has a non-empty log and knows of other endpoints to try. If so, a cluster id
-    /// mismatch is not fatal, because another cluster may have reused a former leader's address.
+    /// mismatch is not fatal, because a node of another cluster may have taken over a former leader's address.
     fn has_other_endpoints(&self) -> bool {
         let me = self.setup.node;
         let voters = self.voters.current().iter().filter(|voter| voter.key.id != me && voter.endpoint.is_some());
@@ -315,9 +315,9 @@ impl Raft {
         }
     }
 
-    /// Returns whether the log below `up_to` may be reported to the leader. A voter or a recovering member must have
-    /// flushed those records, while an observer only needs to have written them. Returns `false` while a truncation is
-    /// pending.
+    /// Returns whether this member may acknowledge the records below `up_to` to the leader. A voter or a recovering
+    /// member must have flushed those records, while an observer only needs to have written them. Returns `false` while
+    /// a truncation is pending.
     pub(super) fn is_persisted(&self, up_to: Offset) -> bool {
         let persisted = if self.must_flush() { self.log.flushed_offset() } else { self.log.written_offset() };
         up_to <= persisted && self.log.is_stable()
@@ -327,7 +327,7 @@ impl Raft {
     pub(super) fn on_log_written(&mut self, now: Now, effects: &mut Effects) {
         let Role::Follower(Follower { fetch_state: FetchState::Writing(up_to), .. }) = self.role else { return };
         if !self.is_persisted(up_to) {
-            // Request the flush again, because an earlier request was ignored if a truncation was pending.
+            // Request the flush again, in case the earlier flush request was ignored because a truncation was pending.
             if self.must_flush() {
                 self.log.flush(effects);
             }

@@ -37,8 +37,8 @@ impl Raft {
     pub(super) fn maybe_send_keep_alive(&mut self, now: Now) {
         let Role::Follower(it) = &self.role else { return };
         let Some(KeepAlive { log_end, .. }) = it.keep_alive.filter(|it| it.request.is_due(now.mono)) else { return };
-        // Repeat the fetch only if the log is persisted up to its offset. That may not be the case if the fetched
-        // records have just made this member a voter, because it did not flush as an observer.
+        // Repeat the fetch only if the log is persisted up to the fetch offset. Observers do not flush, so the log may
+        // be unflushed if the fetched records have just turned this member into a voter.
         let request = if self.is_persisted(log_end.1) {
             let position = FetchPosition { log_end, max_wait_ms: 0, ..self.fetch_position() };
             let body = messages::build_fetch_request(&self.setup.cluster_id, position);

@@ -102,7 +102,7 @@ impl Leader {
 }
 
 impl Raft {
-    /// Becomes the leader and appends the LeaderChange record, followed by the initial voter set in a new quorum.
+    /// Becomes the leader and appends the LeaderChange record. In a new quorum, also appends the initial voter set.
     pub(super) fn become_leader(&mut self, now: Now, granting: impl Iterator<Item = NodeId>, effects: &mut Effects) {
         let me = self.me();
         let current = self.voters.current().to_vec();
@@ -172,8 +172,8 @@ impl Raft {
         let me = self.me();
         let Role::Leader(leader) = &mut self.role else { return };
         let voters = self.voters.current();
-        // Static voters are tracked without directory ids. After an upgrade to `kraft.version` 1, move their progress
-        // to the keys in the new voter set, which include those ids.
+        // The keys of static voters have no directory ids, but the upgrade to `kraft.version` 1 adds them. Move each
+        // voter's progress from its old key to its new key.
         let named = |key: ReplicaKey| voters.iter().find(|voter| key.matches(voter.key)).map_or(key, |voter| voter.key);
         leader.replicas = core::mem::take(&mut leader.replicas).into_iter().map(|(key, it)| (named(key), it)).collect();
         for (key, replica) in &mut leader.replicas {
@@ -222,8 +222,8 @@ impl Raft {
         }
     }
 
-    /// Records that a replica has sent a request in this epoch. The request counts as contact for check-quorum, however
-    /// far behind the replica is.
+    /// Records that a replica has sent a request in this epoch. The request counts as contact for check-quorum, even if
+    /// the replica is far behind.
     pub(super) fn record_contact(&mut self, now: Now, replica: ReplicaKey) {
         let Role::Leader(leader) = &mut self.role else { return };
         if let Some((_, progress)) = leader.replicas.iter_mut().find(|(known, _)| known.matches(replica)) {
@@ -236,7 +236,7 @@ impl Raft {
     pub(super) fn record_progress(&mut self, now: Now, replica: ReplicaKey, end_offset: Offset, effects: &mut Effects) {
         let leader_end = self.log.end_offset();
         let Role::Leader(leader) = &mut self.role else { return };
-        // A static voter is tracked without its directory id.
+        // Look up the key with `matches`, because a static voter is tracked without its directory id.
         let known = leader.replicas.keys().copied().find(|known| known.matches(replica)).unwrap_or(replica);
         let progress = leader.replicas.entry(known).or_insert(Progress::new(now.mono, None));
         progress.last_contact = now.mono;

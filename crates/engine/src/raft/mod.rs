@@ -453,8 +453,8 @@ impl Raft {
         self.has_caught_up
     }
 
-    /// Returns whether no snapshot is being written and this node's own appends are committed. A follower does not wait
-    /// for the leader's records to commit.
+    /// Returns `true` if this node's own appends are committed and no snapshot is being written. A follower does not
+    /// wait for the leader's records to commit.
     #[must_use]
     pub fn is_idle(&self) -> bool {
         let is_non_leader = !matches!(self.role, Role::Starting | Role::Leader(_));

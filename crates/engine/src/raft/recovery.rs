@@ -5,9 +5,9 @@
 //! no leader counts it toward a majority.
 //!
 //! Recovery ends when the member has a committed record that was appended after this process started. A majority
-//! committed that record without this member. This proves that the leader was not stale, and that the log has
-//! everything committed earlier. By then, any vote that this member cast before the loss is harmless. The candidate
-//! that got the vote lacks the new record, so the majority that has the record rejects that candidate.
+//! committed that record without this member, so the leader was not stale, and this member's log now has everything
+//! that was committed earlier. By then, any vote that this member cast before the loss is harmless: the candidate that
+//! got the vote lacks the new record, so the majority that has the record rejects that candidate.
 
 use alloc::format;
 

@@ -49,7 +49,7 @@ impl Raft {
             self.responses.push((request, response));
             return Ok(());
         }
-        // The API table routes Fetch to the replicas, not to the quorum, so it is matched separately.
+        // Match Fetch separately, because the API table lists it under the partition replicas and not under the quorum.
         if let RequestBody::Fetch(body) = body {
             self.on_fetch_request(now, request, body, effects);
         } else if let Some(body) = QuorumBody::of(body) {

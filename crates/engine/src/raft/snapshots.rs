@@ -113,8 +113,9 @@ impl Raft {
         }
     }
 
-    /// Starts a snapshot of the committed state below `id.end_offset`. Returns the control records that it must
-    /// contain. The caller encodes the snapshot and passes it to [`Self::write_snapshot`], possibly in a later step.
+    /// Starts a snapshot of the committed state below `id.end_offset`. Returns the control records that the snapshot
+    /// must contain. The caller encodes the snapshot and passes it to [`Self::write_snapshot`], possibly in a later
+    /// step.
     pub fn begin_snapshot(&mut self, id: SnapshotId) -> Vec<Control> {
         self.snapshots.covered_bytes = core::mem::take(&mut self.snapshots.appended_bytes);
         self.snapshots.being_written = Some(id);

@@ -68,7 +68,7 @@ impl Raft {
         self.continue_loading(now, self.committed.next(), effects)
     }
 
-    /// Returns whether there is no other member to fetch lost records from.
+    /// Returns whether this member is alone, and so cannot fetch lost records from another member.
     fn is_standalone(&self) -> bool {
         self.voters.current().len() <= 1 && self.setup.bootstrap.is_empty()
     }

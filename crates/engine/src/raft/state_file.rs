@@ -37,7 +37,7 @@ impl QuorumState {
         let text = if self.data_version == 0 {
             let voters: Vec<String> = voters.iter().map(|id| format!(r#"{{"voterId":{id}}}"#)).collect();
             let voters = voters.join(",");
-            // Kafka also leaves `clusterId` and `appliedOffset` unset.
+            // Leave `clusterId` and `appliedOffset` unset, as Kafka does.
             format!(
                 r#"{{"clusterId":"","leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"appliedOffset":0,"currentVoters":[{voters}],"data_version":0{recovering}}}"#
             )

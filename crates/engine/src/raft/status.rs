@@ -15,7 +15,7 @@ pub struct QuorumStatus {
     pub voters: usize,
     /// The end of this member's log, exclusive.
     pub log_end_offset: Offset,
-    /// The end of the committed records in this member's log, exclusive.
+    /// The offset after the last committed record in this member's log.
     pub high_watermark: Offset,
     /// The end of the records that are known to be committed, including those that this member has yet to fetch.
     pub leader_high_watermark: Offset,

@@ -154,8 +154,8 @@ impl Raft {
         match change {
             VoterChange::Add { voter, timeout_ms, ack_when_committed } => {
                 // Reject an auto-join (`ack_when_committed` is false) while a voter is unresponsive. The joining node
-                // may be that voter under a new id. With both ids in the voter set, one more failure could leave the
-                // quorum without a majority.
+                // may be the unresponsive voter, restarted under a new id. With both ids in the voter set, one more
+                // failure could leave the quorum without a majority.
                 let unresponsive = self.unresponsive_voter(now).filter(|_| !ack_when_committed);
                 if let Some(unresponsive) = unresponsive {
                     let message = format!(

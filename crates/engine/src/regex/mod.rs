@@ -41,8 +41,8 @@ pub(crate) struct Regex {
 impl Regex {
     /// # Errors
     ///
-    /// Fails if the pattern is invalid or too large. The message is worded to follow the name of the request field, as
-    /// in "SubscribedTopicRegex is longer than 4096 bytes."
+    /// Fails if the pattern is invalid or too large. The caller prefixes the message with the name of the request
+    /// field, as in "SubscribedTopicRegex is longer than 4096 bytes."
     pub(crate) fn new(pattern: &str) -> Result<Self, String> {
         let dfa = compile(pattern)?;
         Ok(Self { cache: dfa.create_cache(), dfa })

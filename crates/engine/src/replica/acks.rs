@@ -110,7 +110,8 @@ pub(crate) struct AckQueue {
 
 impl AckQueue {
     pub(crate) fn wait(&mut self, end: Offset, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
-        // Only the waiter for a duplicate batch can arrive out of order.
+        // A new waiter usually belongs at the back of the queue. Only the waiter for a duplicate batch arrives out of
+        // order.
         let is_last = self.waiting.back().is_none_or(|(last, ..)| *last <= end);
         let index = if is_last { self.waiting.len() } else { self.count_up_to(end) };
         self.waiting.insert(index, (end, waiter, outcome));

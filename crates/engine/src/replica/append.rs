@@ -75,8 +75,8 @@ impl Replica {
         if self.is_reopening() {
             return Err(ErrorCode::KafkaStorageError);
         }
-        // An in-flight append of fetched batches may already contain the producer's batch. Such a duplicate cannot be
-        // detected until that append is written, so reject the batch for now.
+        // Reject the batch while this new leader is still writing batches that it fetched as a follower. Those may
+        // include the producer's batch, and the duplicate cannot be detected until they are written.
         if self.in_flight.front().is_some_and(|oldest| oldest.is_fetched) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
@@ -98,11 +98,11 @@ impl Replica {
                 self.wait(end, acks, waiter, Ok(acked));
                 self.acknowledge(done);
             }
-            // The batch is a duplicate, but it is so old that its offset is no longer known. A correct client causes
-            // this only after a leader change. While the batch is still in flight to the unresponsive old leader, the
-            // producer sends later batches to the new leader. Then it retries the old batch. If the current leader
-            // epoch starts at offset 0, no earlier leader can have written the batch. The request is then a client bug,
-            // and gets the same error as in Apache Kafka.
+            // The batch is a duplicate, but it is so old that its offset is no longer known. A correct producer sends
+            // such a batch only after a leader change: it sends later batches to the new leader while this batch is
+            // still in flight to the unresponsive old leader, and then retries this batch. If the current leader epoch
+            // starts at offset 0, no earlier leader can have written the batch. The request is then a client bug, and
+            // gets the same error as in Apache Kafka.
             SequenceCheck::OldDuplicate { .. } if self.leader_epoch_start == Offset::ZERO => {
                 return Err(ErrorCode::OutOfOrderSequenceNumber);
             }
@@ -137,7 +137,7 @@ impl Replica {
 
     fn wait(&mut self, end: Offset, acks: Acks, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
         match acks {
-            // Even `acks=0` waits for the write, because an error must close the connection.
+            // Even `acks=0` waits for the write, because the connection must be closed if the write fails.
             Acks::None | Acks::Leader => self.leader_acks.wait(end, waiter, outcome),
             Acks::All => self.all_acks.wait(end, waiter, outcome),
         }

@@ -62,7 +62,7 @@ impl Replica {
     }
 
     fn with_leader_epochs<T>(&self, read: impl FnOnce(&EpochCache) -> T) -> T {
-        // The log start offset may have advanced past the start of the current epoch.
+        // Clamp the start of the current epoch, because the log start offset may have advanced past it.
         let start = self.leader_epoch_start.max(self.log_start_offset);
         self.derived.with_epochs(|epochs| read(&epochs.as_leader(self.leader_epoch, start, self.log_end_offset)))
     }

@@ -1,9 +1,9 @@
 //! The flush policy: `flush.messages` and `flush.ms`.
 //!
 //! With `flush.messages=n`, an append that leaves `n` or more records unflushed must wait for a flush before it is
-//! acknowledged. Records that an in-flight flush covers do not count. With `flush.ms=0`, every append waits for a
-//! flush. A larger `flush.ms` bounds the time until records are durable, without delaying acknowledgements. Each log
-//! has at most one flush in flight. The appends written in the meantime share the next flush.
+//! acknowledged. Records that are already being flushed do not count toward `n`. With `flush.ms=0`, every append waits
+//! for a flush. A larger `flush.ms` bounds the time until records are durable, without delaying acknowledgements. Each
+//! log has at most one flush in flight. The appends written in the meantime share the next flush.
 
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, FlushReport};
@@ -50,7 +50,8 @@ impl Replica {
             return Advance::default();
         }
         self.flush_in_flight = None;
-        // A flush may cover appends that are not reported yet. They need no further flush when their reports arrive.
+        // A flush may cover appends whose completion the storage has not reported yet. Count those appends as flushed
+        // too, so that they need no further flush when their reports arrive.
         let up_to = report.up_to.min(self.next_offset);
         if up_to > self.flushed_offset {
             self.flushed_offset = up_to;

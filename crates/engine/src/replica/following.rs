@@ -62,9 +62,9 @@ impl Replica {
     /// Appends batches fetched from the leader. A partial batch at the end is dropped. The batches must come from a
     /// [`VerifiedResponse`](crate::input::VerifiedResponse), because their checksums are not verified here.
     ///
-    /// Batches from an epoch later than the current leader epoch are dropped too. Such batches appear if the leader was
-    /// deposed and truncated its log after it validated the fetch, but before it read the records. So they might not be
-    /// a continuation of this log.
+    /// Batches from an epoch later than the current leader epoch are dropped too. They might not be a continuation of
+    /// this log: between validating the fetch and reading the records, the leader was deposed and may have truncated
+    /// its log.
     ///
     /// The leader's log start offset can lie within a batch. If the local log is empty and starts at that offset, the
     /// first fetched batch begins below it. The replica then lowers its own log start offset to accept the whole batch,
@@ -92,8 +92,8 @@ impl Replica {
             }
             if base_offset < end {
                 let is_empty = pending.is_empty() && self.log_start_offset == self.log_end_offset;
-                // This log ends inside one of the leader's batches, so it must be damaged. Truncate it, or every fetch
-                // would return the same batch again.
+                // The local log must be damaged, because it ends inside one of the leader's batches. Truncate the log,
+                // or every fetch would return the same batch again.
                 if !is_empty && pending.is_empty() && next > end {
                     self.truncate(base_offset.max(self.log_start_offset), effects);
                 }
@@ -156,10 +156,10 @@ impl Replica {
 
     /// Resets the log if it may have diverged below the leader's log start offset. Returns whether the log was reset.
     ///
-    /// A leader forgets the epochs of the records that it deletes. If it has deleted everything below the fetch offset,
-    /// it cannot detect that this log has diverged there. By adopting the leader's high watermark, this replica could
-    /// then commit records that the leader never had. The reset loses no record, because this whole log is below the
-    /// leader's log start offset. Like any reset, it clears the producer state.
+    /// A leader forgets the epochs of the records that it deletes. If the leader has deleted everything below the fetch
+    /// offset, it cannot detect that this log has diverged in the deleted range. By adopting the leader's high
+    /// watermark, this replica could then commit records that the leader never had. The reset loses no record, because
+    /// this whole log is below the leader's log start offset. Like any reset, it clears the producer state.
     pub(crate) fn reset_if_unverifiable(&mut self, leader_log_start: Offset, effects: &mut Effects) -> bool {
         let end = self.log_end_offset;
         let is_unverifiable =

@@ -35,8 +35,8 @@ pub(crate) struct FollowerPosition {
     pub(crate) is_eligible: bool,
 }
 
-/// The latest fetch request from a follower whose fetch session holds this partition as idle. The leader skips idle
-/// partitions when it serves a fetch, but the request still proves that the follower was caught up.
+/// A follower's latest fetch request, for a partition that is idle in the follower's fetch session. The leader skips
+/// idle partitions when it serves a fetch, but the request still proves that the follower was caught up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct IdleFetch {
     pub(crate) log: LogId,
@@ -161,8 +161,8 @@ impl Leadership {
         }
     }
 
-    /// Returns whether another fetch at this position would change only the follower's timestamps, and would not
-    /// propose adding the follower to the ISR.
+    /// Returns whether the leader has already recorded this position. If so, another fetch at the position would only
+    /// update the follower's timestamps, and would not cause an ISR expansion.
     pub(super) fn has_recorded(&self, position: FollowerPosition) -> bool {
         let FollowerPosition { node, broker_epoch, log_end_offset, log_start_offset, is_eligible } = position;
         let is_same = self.followers.get(&node).is_some_and(|it| {

@@ -52,7 +52,8 @@ impl Replica {
         if has_changed { self.advance_offsets(cause, now, done, effects, events) } else { Advance::default() }
     }
 
-    /// Returns whether a follower's fetch at this position has no effect until the replica changes.
+    /// Returns whether the leader has already recorded this follower position. If so, further fetches at the position
+    /// only update timestamps, as long as this replica does not change.
     pub(crate) fn has_recorded(&self, position: FollowerPosition) -> bool {
         self.leadership.as_ref().is_some_and(|it| it.has_recorded(position))
     }

@@ -1,9 +1,9 @@
 //! A follower adopts its leader's log start offset, so that deleted records stay deleted if it becomes the leader
 //! (KIP-107).
 //!
-//! In a fetch session the leader omits unchanged partitions, so it may never send a log start offset again. The
+//! In a fetch session the leader omits unchanged partitions, so it may send each new log start offset only once. The
 //! follower cannot always apply the offset immediately, because the offset may lie inside a batch that is not written
-//! or committed yet. The follower therefore stores it as a target.
+//! or committed yet. The follower therefore stores the offset as a target, and applies it later.
 
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::DiskJob;

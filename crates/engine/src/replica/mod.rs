@@ -274,17 +274,16 @@ impl Replica {
         let is_new_epoch = hosted.leader_epoch > self.leader_epoch;
         self.leader_epoch = hosted.leader_epoch;
         if is_new_epoch {
-            // Verifications must not outlive their leader epoch. This replica may have been a follower in the meantime
-            // and fetched a producer's marker. A fetched marker does not invalidate that producer's pending
-            // verification.
+            // Drop the pending transaction verifications when the leader epoch changes. As a follower, this replica may
+            // fetch the marker that ends a transaction, and a fetched marker does not invalidate the verification.
             self.verifications.clear();
         }
         match &mut self.leadership {
             _ if self.leader != Some(self.node) => self.leadership = None,
             Some(leadership) if !is_new_epoch => {
                 leadership.set_replicas(self.node, &hosted.replicas);
-                // Confirm the ISR only if this state is new. The AlterPartition response may already have delivered it,
-                // and confirming it again would clear a newer ISR proposal that is in flight.
+                // Confirm the ISR only if this state is new. The AlterPartition response may already have delivered the
+                // same state, and confirming the ISR again would clear a newer ISR proposal that is in flight.
                 if has_changed {
                     leadership.confirm(&hosted.isr);
                 }

@@ -108,9 +108,8 @@ impl Replica {
             }
             self.awaiting_commit.pop_front();
         }
-        // The byte count can be zero in two cases. This advance may commit only the rest of an append that was already
-        // counted. Or it may commit only records that were written before the log was opened. Report at least one byte,
-        // so that waiters are notified of every advance.
+        // Report at least one byte, so that waiters are notified of every advance. The count is zero if the newly
+        // committed records belong to an append that was already counted, or were written before the log was opened.
         let visible_bytes = visible_bytes.max(1);
         let part = self.name.clone();
         let seq = events.report(cause, || EventKind::HighWatermarkAdvanced { part, from, to });

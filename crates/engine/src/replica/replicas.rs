@@ -14,10 +14,10 @@ use super::{IdleFetch, Replica};
 /// All hosted replicas, by log id.
 ///
 /// Fetch sessions, fetchers and the ISR check visit only the replicas that have changed. Every mutable access marks a
-/// replica as changed, so they cannot miss a modification.
+/// replica as changed, so no modification is missed.
 #[derive(Debug, Default)]
 pub(crate) struct Replicas {
-    /// Each `Replica` is boxed, because it is large and the nodes of a `BTreeMap` are only partly filled.
+    /// A `Replica` is large, so it is boxed to avoid wasting memory on the unused slots in the map's nodes.
     map: BTreeMap<LogId, Box<Replica>>,
     changed: Vec<LogId>,
 }

@@ -41,7 +41,7 @@ pub struct ReplicaReport {
     pub log: LogId,
     /// The partition.
     pub name: PartitionName,
-    /// Whether the log is open. Otherwise the offsets are meaningless.
+    /// Whether the log is open. The offsets below are meaningful only if it is.
     pub is_online: bool,
     /// The first offset that a client may read.
     pub log_start_offset: Offset,

@@ -13,8 +13,8 @@ const BURST_SECONDS: f64 = 1.0;
 /// rate window.
 const MAX_EXEMPT_DEBT_SECONDS: f64 = 10.0;
 
-/// The longest wait that [`Throttle::available_at`] returns. A waiter therefore notices a changed configuration without
-/// being notified, however large the debt was.
+/// The longest wait that [`Throttle::available_at`] returns. Even with a large debt, a waiter checks the throttle at
+/// least this often, so it notices a configuration change without being notified.
 const MAX_WAIT_MS: u32 = 100;
 
 /// A limit on bytes per second. The size of a transfer is known only afterwards, so a throttle can go into debt.
@@ -49,8 +49,9 @@ impl Throttle {
         self.bucket.take(bytes as f64, self.bytes_per_second, BURST_SECONDS, now.as_micros());
     }
 
-    /// Counts bytes that the throttle could not have delayed, such as those of an in-sync replica. The resulting debt
-    /// is capped. Otherwise a sustained burst would keep blocking throttled transfers long after the burst has ended.
+    /// Counts bytes that are exempt from throttling, such as those of an in-sync replica, against the rate. The
+    /// resulting debt is capped. Otherwise a sustained burst would keep blocking throttled transfers long after the
+    /// burst has ended.
     pub(crate) fn record_exempt(&mut self, now: Mono, bytes: u64) {
         let allowance = (self.tokens(now) + self.bytes_per_second * MAX_EXEMPT_DEBT_SECONDS).max(0.0);
         self.bucket.take(allowance.min(bytes as f64), self.bytes_per_second, BURST_SECONDS, now.as_micros());

@@ -65,8 +65,8 @@ pub(super) struct Verifications {
 struct Verification {
     guard: Guard,
     /// The lowest base sequence among the batches that have waited for this verification. The first batch of an unknown
-    /// producer must not start above this sequence. Without this rule, an unknown producer could start at any sequence,
-    /// so a later batch could overtake an earlier batch that is being retried because the coordinator was unavailable.
+    /// producer must not start above this sequence. This rule matters when a batch fails because the coordinator is
+    /// unavailable: without the rule, the producer's next batch could be appended before the retry.
     lowest_sequence: Option<Sequence>,
     since: Mono,
 }

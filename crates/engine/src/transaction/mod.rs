@@ -5,10 +5,10 @@
 //! its response. The coordinator then sends a marker to each partition of the transaction ([`markers`]), and finally
 //! writes the *complete* record. A new coordinator resumes from the prepare record.
 //!
-//! In the cases where Kafka responds with CONCURRENT_TRANSACTIONS at once, Ottla first parks the request briefly
-//! ([`operations`]). The next transaction can therefore start as soon as the last marker is acknowledged, without a
-//! client's retry backoff. The cost is that a parked verification also delays the other verifications in the same
-//! AddPartitionsToTxn request.
+//! While an id's state or markers are being written, Kafka rejects requests for that id with CONCURRENT_TRANSACTIONS at
+//! once. Ottla instead parks such a request briefly ([`operations`]). The next transaction can therefore start as soon
+//! as the last marker is acknowledged, without a client's retry backoff. The cost is that a parked verification also
+//! delays the other verifications in the same AddPartitionsToTxn request.
 
 mod admin;
 mod markers;

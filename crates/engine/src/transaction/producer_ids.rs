@@ -30,8 +30,8 @@ impl ProducerIdPool {
         self.needs_block = false;
     }
 
-    /// Returns whether to request the next block, and clears the flag. A failed request is therefore retried only after
-    /// the next call to `take`.
+    /// Returns whether to request the next block, and clears `needs_block`. A failed request is therefore retried only
+    /// after the next call to `take`.
     pub(crate) const fn take_need(&mut self) -> bool {
         core::mem::replace(&mut self.needs_block, false)
     }

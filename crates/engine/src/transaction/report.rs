@@ -8,9 +8,9 @@ use super::TransactionCoordinator;
 /// can be summed across the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct TransactionReport {
-    /// The transactional ids that this broker coordinates.
+    /// The number of transactional ids that this broker coordinates.
     pub ids: usize,
-    /// The ids whose transaction has begun and is not complete.
+    /// The number of ids whose transaction has begun and is not complete.
     pub open: usize,
     /// When the oldest open transaction began, by the clock of the broker that was its coordinator at that time.
     pub oldest_started_at: Option<Timestamp>,

@@ -44,7 +44,8 @@ enum ReplyKind {
 }
 
 impl Reply {
-    /// Returns the code to send. Older versions have INVALID_PRODUCER_EPOCH instead of PRODUCER_FENCED (KIP-588).
+    /// Returns the code to send. Older request versions get INVALID_PRODUCER_EPOCH instead of PRODUCER_FENCED
+    /// (KIP-588).
     fn error_code(self, code: ErrorCode) -> ErrorCode {
         let first_version_with_fenced = if matches!(self.kind, ReplyKind::InitProducerId) { 4 } else { 2 };
         let is_unknown = code == ErrorCode::ProducerFenced && self.version < first_version_with_fenced;
@@ -183,7 +184,7 @@ fn addition(transaction: &AddPartitionsToTxnTransaction, request_version: i16) -
 }
 
 impl Shared {
-    /// Sends the result of an operation: the producer id and epoch that the producer continues with, or an error.
+    /// Sends the result of an operation: either the id and epoch that the producer must use next, or an error.
     pub(super) fn respond(
         &mut self,
         reply: Reply,

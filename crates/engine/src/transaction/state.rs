@@ -107,9 +107,10 @@ impl Transaction {
         timeout_ms: i32,
         env: &mut Environment<'_>,
     ) -> Result<Transition, ErrorCode> {
-        // The producer missed the last bump: it lost the response, or its transaction timed out.
+        // A producer is behind if it missed the last epoch bump, because it lost the response or its transaction timed
+        // out.
         let is_behind = own.is_some() && own == self.last_producer;
-        // Check this first, so that a fenced producer cannot abort its successor's transaction.
+        // Reject a fenced producer first, so that it cannot abort its successor's transaction.
         if own.is_some_and(|own| own != self.next_producer() && !is_behind) {
             return Err(ErrorCode::ProducerFenced);
         }
@@ -178,8 +179,8 @@ impl Transaction {
         self.partitions.get(topic).is_some_and(|ids| ids.contains(&partition))
     }
 
-    /// EndTxn without KIP-890, where consecutive transactions share an epoch. If the last transaction has completed
-    /// with the requested result, the request is therefore treated as a retry.
+    /// Handles EndTxn without KIP-890. Consecutive transactions share an epoch, so the epoch cannot identify a retry.
+    /// Instead, a request counts as a retry if the last transaction has completed with the requested result.
     pub(super) fn end(
         &self,
         producer: ProducerIdAndEpoch,
@@ -197,8 +198,8 @@ impl Transaction {
         }
     }
 
-    /// EndTxn with KIP-890, where the end of a transaction bumps the epoch. A request with the previous epoch is a
-    /// retry, and a request with the current epoch refers to the next transaction.
+    /// Handles EndTxn with KIP-890, where the end of a transaction bumps the epoch. A request with the previous epoch
+    /// is a retry, and a request with the current epoch refers to the next transaction.
     pub(super) fn end_with_bump(
         &self,
         producer: ProducerIdAndEpoch,

@@ -294,7 +294,8 @@ impl Target {
     }
 }
 
-/// Describes a `Set` command. Kafka's properties keep their names, but the spec's own fields are not shown to the user.
+/// Describes a `Set` command. A Kafka property appears under its own name. A spec field is described in words, because
+/// its name means nothing to the user.
 fn describe_setting(target: &str, key: &str, value: &Value) -> String {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let ms = value.as_u64().unwrap_or_default() / 1000;

@@ -127,7 +127,7 @@ details! {
     /// The producer crashed. The event's records were still unacknowledged.
     "producer.stopped" Notice ProducerStopped { prod: Name }
     /// The application sent a record. If a consumer group produced the record, `prod` is the group's name and `input`
-    /// is the consumed record that it was processing. `is_manual` means that the user sent the record.
+    /// is the consumed record that the group was processing. `is_manual` means that the user sent the record.
     "producer.send" Info Send { prod: Name, key: Option<Name>, value: Name, input: Option<Rec>, is_manual: bool }
     "producer.serialized" Info Serialized {
         prod: Name, key_bytes: Option<usize>, value_bytes: usize, schema_id: Option<i32>,
@@ -163,7 +163,7 @@ details! {
     "log.copied" Info Copied {
         part: Part, broker: i32, from: i32, base: i64, leo: i64, epoch: i32, gaps: Box<[i64]>, txn_pid: Option<i64>,
     }
-    /// A replica appended a transaction marker. The event's records are those that it commits or aborts.
+    /// A replica appended a transaction marker. The event lists the records that the marker commits or aborts.
     "log.marked" Info Marked {
         part: Part, broker: i32, offset: i64, epoch: i32, pid: i64, is_commit: bool, is_leader: bool,
     }
@@ -250,7 +250,8 @@ details! {
     /// A client could not reach the registry, or the registry could not reach its topic.
     "schema.unavailable" Alarm SchemaUnavailable {}
 
-    /// `text` is the narration when the step started, or `None` if its preconditions did not hold then.
+    /// A scenario step started. `text` is its narration at that moment, or `None` if the step's `requires` conditions
+    /// did not hold.
     "scenario.step" Notice ScenarioStep {
         id: Name, text: Option<[String; 2]>, highlight: Option<String>, #[serde(skip)] script: Arc<Script>,
     }

@@ -53,11 +53,11 @@ pub struct Group {
     pub processed: usize,
     /// Records that were redelivered to the group.
     pub duplicates: usize,
-    /// Records that took effect twice, because they were reprocessed or repeat an earlier record.
+    /// Records that took effect twice, because they were reprocessed or were duplicates of an earlier record.
     pub applied_twice: usize,
     /// Reprocessed or repeated records that had no effect, because the group's processing is idempotent.
     pub absorbed: usize,
-    /// Records that were committed but never processed because their consumer stopped.
+    /// Records that were never processed, because their consumer committed their offsets early and then stopped.
     pub skipped: usize,
     /// Failed attempts to deserialize a record.
     pub deserialization_errors: usize,
@@ -115,7 +115,7 @@ pub struct Member {
     /// When the coordinator last received a heartbeat from the member.
     pub last_heartbeat_us: Option<u64>,
     pub processed: usize,
-    /// Why the consumer is not progressing. Cleared by the next record that it processes.
+    /// Why the consumer is not progressing. Cleared when the consumer next processes a record.
     pub error: Option<&'static str>,
 }
 

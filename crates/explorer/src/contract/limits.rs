@@ -53,7 +53,7 @@ pub const LIMITS: Limits = Limits {
 /// The maximum cluster-wide network latency, roughly that of a link halfway around the world. A `slow` fault can add
 /// more for individual nodes.
 pub(crate) const LATENCY_MAX_US: u64 = 200_000;
-/// The registry's topic, which a spec cannot use.
+/// The schema registry's topic. A spec may not give this name to one of its own topics.
 pub(crate) const SCHEMAS_TOPIC: &str = "_schemas";
 /// The minimum `segment.ms`. It bounds the number of segments, all of which are listed in every frame.
 const SEGMENT_MS_MIN: i64 = 500;

@@ -162,8 +162,8 @@ impl Spec {
             |reason: String| Code::InvalidSpec.error(format!("The variant {} is invalid: {reason}.", variant.id));
         let mut json = serde_json::to_value(&self).map_err(|error| invalid(error.to_string()))?;
         for (pointer, value) in &variant.set {
-            // Limit the pointer length. Otherwise each value could be nested inside the previous one until the stack
-            // overflows.
+            // Limit the pointer length. Otherwise a malicious variant could nest each value inside the previous one,
+            // until the JSON is deep enough to overflow the stack.
             let field = pointer.rsplit_once('/').filter(|_| pointer.len() < 100);
             let field = field.and_then(|(parent, key)| Some((json.pointer_mut(parent)?.as_object_mut()?, key)));
             let (object, key) = field.ok_or_else(|| invalid(format!("the spec has no field {pointer}")))?;

@@ -71,8 +71,8 @@ impl Logs {
     }
 }
 
-/// Returns whether two cells result from the same append. The transaction status is ignored, because the marker may
-/// have reached only one of the two logs.
+/// Returns whether two cells (log entries) result from the same append on a leader. The transaction status is ignored,
+/// because the marker may have reached only one of the two logs.
 fn is_same(one: &Cell, other: &Cell) -> bool {
     (one.offset, one.epoch, one.rec) == (other.offset, other.epoch, other.rec)
 }

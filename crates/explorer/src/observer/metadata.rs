@@ -8,7 +8,7 @@ use super::Observer;
 use crate::contract::{Config, Detail, Id, Part, Partition, SCHEMAS_TOPIC};
 use crate::recording::Recording;
 
-/// Returns whether the state omits a topic.
+/// Returns whether a topic is internal. The explorer's state omits internal topics.
 pub(super) fn is_internal(topic: &str) -> bool {
     [OFFSETS_TOPIC, TRANSACTION_TOPIC, SCHEMAS_TOPIC].contains(&topic)
 }

@@ -162,8 +162,8 @@ impl Observer {
         let Some(known) = recording.state().partition(&part).filter(|it| it.leader == Some(broker)) else { return };
         let (from, to) = (known.hw, to.get().min(known.leo).max(known.hw));
         let lso = match self.leader_report(&part, broker, sim) {
-            // No transaction is open. A new leader's high watermark may still lag, so do not lower the last stable
-            // offset, which would look like an open transaction.
+            // No transaction is open. Never lower the last stable offset, even if a new leader's high watermark still
+            // lags. Otherwise the page would appear to show an open transaction.
             Some((report, _)) if report.last_stable_offset == report.high_watermark => {
                 known.lso.max(report.high_watermark.get()).min(to)
             }

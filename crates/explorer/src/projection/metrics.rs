@@ -60,8 +60,8 @@ pub(super) fn apply(state: &mut State, event: &Event) {
     }
 }
 
-/// Sets the lag metric to the largest lag of any group. Lag rises and falls with every record, so the metric's trend
-/// always starts at 0.
+/// Sets the lag metric to the largest lag of any group. The metric's `from` value is always 0, because lag rises and
+/// falls with every record and so has no useful trend.
 fn update_lag(state: &mut State, t_us: u64) {
     let worst = state.groups.iter().filter_map(|group| group.lag).max();
     let value = usize::try_from(worst.unwrap_or(0)).unwrap_or(0);

@@ -26,7 +26,7 @@ pub(crate) struct Recording {
     digests: Vec<Digest>,
     /// The state after the last event.
     state: State,
-    /// The states after 0 events, after `CHECKPOINT_EVERY`, and so on.
+    /// A copy of the state for every `CHECKPOINT_EVERY` events, starting with the initial state.
     checkpoints: Vec<State>,
     /// The events of level `Notice` and above.
     notable: Vec<Seq>,

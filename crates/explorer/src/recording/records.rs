@@ -21,7 +21,7 @@ pub(super) struct Record {
 pub(crate) struct NewRecord {
     pub(crate) writer: Name,
     pub(crate) key: Option<Name>,
-    /// The record from which this one was computed, or which this one repeats.
+    /// The input record from which this record was computed, or the original if this record is a duplicate.
     pub(crate) derives_from: Option<Rec>,
 }
 

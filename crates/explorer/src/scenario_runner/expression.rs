@@ -15,7 +15,7 @@ use crate::contract::{Code, Event, RequestError, State, check_text, format_thous
 /// The JSON value against which paths are resolved.
 pub(super) struct Scope {
     json: Value,
-    /// The values of whole paths, which take precedence over `json`.
+    /// Fixed values, keyed by full path. They take precedence over the values in `json`.
     bindings: BTreeMap<String, Value>,
 }
 

@@ -10,8 +10,8 @@ use serde_json::Value;
 use super::expression::{Condition, Scope, placeholders};
 use crate::contract::{Author, Detail, Id, Script, State, Step};
 
-/// Returns the event for a narrated step whose commands have been executed. `trigger` is the scope in which its trigger
-/// fired.
+/// Builds the event that starts a step's narration. Call this after executing the step's commands. `trigger` is the
+/// scope from before the commands, when the step's trigger fired.
 pub(super) fn start(step: Step, trigger: &Scope, state: &State, t_us: u64) -> Option<Detail> {
     let Step { id, text, requires, highlight, .. } = step;
     let (text, then) = (text?, Scope::of(state, t_us));
@@ -50,7 +50,7 @@ pub(crate) fn refresh(state: &mut State, t_us: u64) {
 
 fn fill_in(script: &Script, highlight: Option<&str>, scope: &Scope, state: &State) -> Option<[String; 2]> {
     let mut paths = script.text.iter().flat_map(|sentence| placeholders(sentence));
-    // Hide the narration while a user-injected fault is active, because the fault may make it false.
+    // Hide the narration while a user-injected fault is active, because the fault may make the text untrue.
     let holds = state.faults().all(|(_, fault)| fault.by == Author::Scenario)
         && highlight.and_then(Id::parse).is_none_or(|id| state.has(&id))
         && paths.all(|path| scope.get(path).is_some_and(|value| !value.is_null()))

@@ -151,8 +151,8 @@ pub(super) fn elect_leaders(of: &Id, is_unclean: bool, state: &State) -> Request
     })
 }
 
-/// Assigns replicas round-robin, starting each partition at the next broker. The controller would pick a random start,
-/// which would change the layout with the seed.
+/// Assigns replicas round-robin, starting each partition at the next broker. The assignment is explicit because the
+/// controller would start at a random broker, which would make the layout depend on the seed.
 fn assign_replicas(partitions: Range<usize>, rf: usize, state: &State) -> impl Iterator<Item = Vec<i32>> {
     partitions.map(move |partition| state.brokers.iter().map(|it| it.id).cycle().skip(partition).take(rf).collect())
 }

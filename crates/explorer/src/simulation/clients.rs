@@ -172,7 +172,8 @@ impl Simulation {
         }
     }
 
-    /// Starts a consumer again, unless it has been removed or restarted, or a fault keeps it down.
+    /// Restarts a consumer. Does nothing if the consumer was removed, is already running again, or is down due to a
+    /// fault.
     fn restart_consumer(&mut self, group: &Name, member: &Name) {
         let (id, state) = (Id::Consumer(group.clone(), member.clone()), self.recording.state());
         let stays_down = state.faults().any(|(of, it)| of == id && matches!(it.fault, Fault::Crash | Fault::Stop));

@@ -269,8 +269,8 @@ impl Simulation {
         }
     }
 
-    /// Checks that at least one consumer within `id` satisfies `is_able`. Otherwise, the error message is the label of
-    /// `id` followed by `problem`.
+    /// Checks that at least one consumer within `id` satisfies `is_able`. If none does, the error message is the label
+    /// of `id` followed by `problem`.
     fn require_consumer(&self, id: &Id, is_able: fn(&ConsumerApp) -> bool, problem: &str) -> Result<(), RequestError> {
         if self.processes.consumers_of(id).iter().any(|process| is_able(&self.processes.consumers[process])) {
             return Ok(());

@@ -74,8 +74,8 @@ impl Simulation {
         }
     }
 
-    /// Returns the entities within `all`, including `all` itself, that need healing: those with an active fault, and
-    /// nodes whose process has exited.
+    /// Returns the entities that have an active fault, and the nodes whose process has exited. Only the entity `all`
+    /// and the entities that it contains are considered.
     pub(super) fn faulty(&self, all: &Id) -> BTreeSet<Id> {
         let state = self.recording.state();
         let exited =

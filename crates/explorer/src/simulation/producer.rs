@@ -1,7 +1,7 @@
 //! A producer application. It sends records at a configured rate and on command.
 //!
-//! With a `source`, it stands in for a Kafka Connect source task: it periodically stores the offset up to which its
-//! rows are acknowledged, and returns to that offset after a failure.
+//! With a `source`, it stands in for a Kafka Connect source task: it sends the rows of an external table, periodically
+//! stores the source offset up to which they are acknowledged, and rewinds to that offset after a failure.
 
 use ottla_client_core::{Client, Now, Producer};
 
@@ -78,7 +78,7 @@ impl ProducerApp {
     fn send_next(&mut self, cx: &mut Context<'_>) {
         let first = self.workload.advance();
         let provenance = first.map_or(Provenance::Generated, Provenance::Repeats);
-        // A repeated row keeps its key, even if the producer's keys have changed since.
+        // A row that is sent again keeps its original key, even if the producer's key settings have changed.
         let generated = self.workload.next_key();
         let key = Some(first.map_or(generated, |first| cx.recording.key_of(first)));
         let rec = self.send(&SendOptions { key, provenance, ..SendOptions::default() }, cx);
@@ -141,7 +141,8 @@ impl ClientApp for ProducerApp {
         if self.next_due(now).is_some_and(|at| at <= now) {
             self.send_next(cx);
         }
-        // Set no timer for an overdue source offset flush. It is waiting for acks, which wake the application anyway.
+        // Set no timer for an overdue source offset flush. The flush is waiting for acks, which wake the application
+        // anyway.
         self.next_due(now).into_iter().chain(self.workload.store_due().filter(|at| *at > now)).min()
     }
 

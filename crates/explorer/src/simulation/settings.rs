@@ -30,7 +30,7 @@ const NODES: &[(&str, &str)] = &[
 
 const CLIENTS: &[(&str, &str)] = &[("metadata.max.age.ms", "5000"), ("request.timeout.ms", "10000")];
 const CONSUMERS: &[(&str, &str)] = &[("auto.offset.reset", "earliest"), ("session.timeout.ms", "10000")];
-/// A manual consumer polls only on command, so it must not be evicted for inactivity.
+/// Overrides for manual consumers. They poll only on command, so they need a long poll interval to stay in the group.
 const MANUAL_CONSUMERS: &[(&str, &str)] = &[("max.poll.interval.ms", "3600000")];
 /// Properties that the explorer sets itself and that a spec cannot override.
 const RESERVED: &[&str] = &["bootstrap.servers", "client.id", "enable.auto.commit", "group.id", "group.instance.id"];

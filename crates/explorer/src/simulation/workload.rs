@@ -11,8 +11,8 @@ const STORE_INTERVAL_US: u64 = 2_000_000;
 
 /// A producer's records. The workload survives a restart of the client.
 ///
-/// For a source connector, the records are the rows of an external table. They arrive whether or not the connector is
-/// running, and it can read them again.
+/// For a source connector, the records are the rows of an external table. New rows appear whether or not the connector
+/// is running, and the connector can reread old rows.
 #[derive(Clone)]
 pub(super) struct Workload {
     pub(super) spec: ProducerSpec,
@@ -21,7 +21,7 @@ pub(super) struct Workload {
     stored: (Cursor, u64),
     /// The position to store next, and the last record that must be acknowledged first.
     storing: Option<(Cursor, Option<Rec>)>,
-    /// The record in which a source connector first sent each row.
+    /// For each row of a source connector, the record that first carried the row.
     rows: Vec<Rec>,
 }
 
@@ -79,7 +79,8 @@ impl Workload {
         self.rows.push(rec);
     }
 
-    /// Returns when a source connector should next store its position, or `None` if it has not moved.
+    /// Returns the time at which a source connector should next store its position, or `None` if the position has not
+    /// changed.
     pub(super) fn store_due(&self) -> Option<u64> {
         let (stored, at) = &self.stored;
         (self.spec.source.is_some() && stored.sent != self.cursor.sent).then_some(at + STORE_INTERVAL_US)

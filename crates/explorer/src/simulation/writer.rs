@@ -54,9 +54,9 @@ pub(super) enum Provenance {
     Generated,
     /// The user sent it.
     Manual,
-    /// A consumer computed it from this record.
+    /// A consumer computed it from the given input record.
     Input(Rec),
-    /// A source connector sends this record's row again.
+    /// A source connector is resending the row that it first sent in the given record.
     Repeats(Rec),
 }
 

@@ -1,4 +1,4 @@
-//! A scenario's narration must be true of the state that it is shown with, whatever the user does.
+//! Checks that a scenario's narration correctly describes the state on display, whatever the user does.
 
 mod claims;
 

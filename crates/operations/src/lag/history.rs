@@ -24,7 +24,7 @@ pub struct GroupHistory {
     pub samples: VecDeque<LagSample>,
     /// The recent changes, oldest first.
     pub membership_changes: VecDeque<MembershipChange>,
-    /// The topics that contribute to the samples, each with the time at which it last did.
+    /// The topics whose lag the samples include, each with the time at which its lag was last included.
     topics: BTreeMap<Arc<str>, i64>,
     /// The member ids at the last measurement that reached the coordinator.
     members: Option<BTreeSet<String>>,

@@ -176,7 +176,7 @@ impl From<ottla_lag::Advance> for Rates {
     }
 }
 
-/// Leaves out the leader and the blocking transaction.
+/// The conversion leaves `leader` and `blocked_by` unset.
 impl From<&ottla_lag::PartitionLag> for PartitionLag {
     fn from(lag: &ottla_lag::PartitionLag) -> Self {
         Self {

@@ -10,7 +10,8 @@ use ottla_protocol::log::LogId;
 
 /// The time limit for starting fetches in one measurement. Unfinished scans continue in the next measurement.
 const BUDGET: Duration = Duration::from_secs(2);
-/// Bounds the memory for batches, each of which can be as large as `max.message.bytes`.
+/// The maximum number of fetches per round. It bounds the memory for fetched batches, each of which can be as large as
+/// `max.message.bytes`.
 const FETCHES_PER_ROUND: usize = 64;
 
 /// Where a group resumes in a partition.

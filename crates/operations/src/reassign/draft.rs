@@ -11,7 +11,7 @@ pub(super) struct Draft<'a> {
     replicas: Vec<Vec<i32>>,
     /// The partitions that each broker has a replica of.
     hosted: BTreeMap<i32, BTreeSet<usize>>,
-    /// The number of partitions that prefer each broker as their leader.
+    /// For each broker, the number of partitions that have it as their preferred leader.
     leaders: BTreeMap<i32, usize>,
     /// The number of replicas per broker and topic.
     topic_replicas: BTreeMap<(i32, &'a str), usize>,

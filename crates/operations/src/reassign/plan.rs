@@ -62,9 +62,9 @@ pub struct BrokerLoad {
     pub replicas_before: usize,
     /// The number of replicas afterwards.
     pub replicas_after: usize,
-    /// The number of partitions whose preferred leader it is now.
+    /// The number of partitions that have this broker as their preferred leader now.
     pub leaders_before: usize,
-    /// The number of partitions whose preferred leader it is afterwards.
+    /// The number of partitions that have this broker as their preferred leader afterwards.
     pub leaders_after: usize,
 }
 
@@ -114,7 +114,7 @@ impl Layout {
         Ok(self.plan(vec![replicas.to_vec(); self.partitions.len()]))
     }
 
-    /// Returns the plan that gives each partition the replicas at its index in `targets`.
+    /// Returns the plan that assigns the replicas `targets[i]` to `self.partitions[i]`.
     pub(super) fn plan(&self, targets: Vec<Vec<i32>>) -> Plan {
         let mut loads: BTreeMap<_, _> = self.brokers.keys().map(|broker| (*broker, BrokerLoad::default())).collect();
         let mut moves = Vec::new();

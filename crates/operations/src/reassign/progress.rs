@@ -42,7 +42,7 @@ impl Progress {
             moves.iter().map(Move::topic_partition).filter(|it| running.contains_key(it)).collect();
         let mut log_dirs = Results::new();
         if !partitions.is_empty() {
-            // If this request fails, a move adds to `copied_bytes` only once it is complete.
+            // Ignore a failure to read the sizes. A move then adds to `copied_bytes` only once it is complete.
             log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await.unwrap_or_default();
         }
         let mut progress = Self::new(moves, &running, &metadata, &log_dirs);
@@ -89,8 +89,8 @@ impl Progress {
 }
 
 impl Move {
-    /// Returns the brokers that are down although the move may need them: its targets, and its sources if the partition
-    /// has no leader to copy from.
+    /// Returns the brokers that are down and may block the move. Target brokers always count. Source brokers count only
+    /// if the partition has no leader to copy from.
     #[must_use]
     pub fn blocking_brokers(&self, metadata: &Metadata) -> Vec<i32> {
         let is_offline = metadata.partition(&self.topic_partition()).is_some_and(|it| it.leader.is_none());

@@ -32,7 +32,8 @@ pub struct Coverage {
     pub range: Option<Range<i64>>,
     /// The part of `range` that may hold matches which have not been returned.
     pub remaining: Range<i64>,
-    /// The offsets from the last stable offset to the high watermark that `read_committed` has excluded from `range`.
+    /// The number of offsets that `read_committed` excludes from `range` because they lie between the last stable
+    /// offset and the high watermark.
     pub unstable_offsets: u64,
     /// Why the rest of the partition cannot be read.
     pub error: Option<ReadError>,
@@ -71,13 +72,13 @@ impl Cursor {
         }
     }
 
-    /// Returns a cursor for a partition that did not exist when the scan started, so that all its records are new.
+    /// Returns a cursor for a partition that did not exist when the scan started. All its records count as new.
     pub(super) fn for_added_partition(&self, partition: PartitionId) -> Self {
         let reader = Reader::new(TopicPartition { partition, ..self.reader.partition.clone() }, None);
         Self { range: Some(0..0), ..Self::new(reader, self.order, self.isolation) }
     }
 
-    /// Starts over with the readable part of `wanted`.
+    /// Resets the cursor to scan `wanted`, limited to the offsets that are readable at the cursor's isolation level.
     pub(super) fn select(&mut self, wanted: Range<i64>, bounds: LogBounds) {
         let is_committed = self.isolation == IsolationLevel::ReadCommitted;
         let end = wanted.end.min(if is_committed { bounds.last_stable_offset } else { bounds.high_watermark }.get());
@@ -134,7 +135,7 @@ impl Cursor {
         };
         let mut chunk = match read {
             Err(ReadError::Client(error)) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
-                // Retention may have deleted records since the scan started.
+                // Skip to the current log start offset, in case retention has deleted records since the scan started.
                 let start = self.reader.log_start_offset(admin).await.filter(|it| it.get() > self.unread.start);
                 self.unread.start = start.ok_or(error)?.get().min(self.unread.end);
                 return Ok(());
@@ -201,7 +202,7 @@ impl Cursor {
         Ok(())
     }
 
-    /// Copies the record, because a slice would keep the whole response in memory.
+    /// Buffers a matching record. Its bytes are copied, because a slice would keep the whole response in memory.
     fn keep(
         &mut self,
         record: &Record<'_>,

@@ -7,8 +7,8 @@
 //! A key, a value, and the `key` and `value` of a header are each `null`, a string if the bytes are valid UTF-8, or an
 //! object with the bytes in base64. Any record therefore survives the round trip.
 //!
-//! A key or value that was decoded with its schema also appears as JSON, in `decoded_key` or `decoded_value`. Input
-//! ignores these fields, because only the original bytes are lossless.
+//! A key or value that was decoded with its schema also appears as JSON, in `decoded_key` or `decoded_value`. The
+//! parser ignores these fields, because only the original bytes are lossless.
 
 use std::fmt;
 use std::io::Write as _;

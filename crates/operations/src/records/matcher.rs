@@ -18,7 +18,7 @@ const TIME_SLICE: Duration = Duration::from_millis(10);
 /// What a scan may have missed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Omissions {
-    /// The records that may have been rejected only because they could not be decoded.
+    /// The number of records that the filter may have rejected only because they could not be decoded.
     pub undecoded_records: u64,
     /// The new offsets that [`Scan::follow`](super::Scan::follow) has skipped.
     pub skipped_offsets: u64,
@@ -59,7 +59,7 @@ impl Matcher {
         }
     }
 
-    /// Data that cannot be decoded is matched as it is stored.
+    /// Returns whether `record` passes the filter. If a field cannot be decoded, the filter sees its raw bytes.
     pub(super) async fn matches(&mut self, record: &Record<'_>) -> bool {
         let (mut key, mut value, mut is_undecoded) = (None, None, false);
         for &field in &self.fields {

@@ -1,7 +1,8 @@
-//! Keeps a scan from delaying producers: it yields its CPU often, and limits the rate of its fetches.
+//! Keeps a scan from delaying producers: the scan yields its CPU often, and limits the rate of its fetches.
 //!
-//! A fetch response often wakes the scan on the CPU of the broker thread that sent it. Whatever the scan's priority,
-//! the scheduler may then leave that thread waiting until its next tick, which delays producers by milliseconds.
+//! When a broker thread sends a fetch response, the OS often wakes the scan on that thread's CPU. Whatever the scan's
+//! priority, the broker thread may then have to wait until the next scheduler tick, which delays producers by
+//! milliseconds.
 
 use std::time::{Duration, Instant};
 

@@ -82,7 +82,7 @@ impl Reader {
                         self.fetch_bytes = FETCH_BYTES_MAX.min(self.fetch_bytes * 2);
                         return Ok(chunk);
                     }
-                    // The high watermark of a new leader may not have caught up yet.
+                    // Retry after an empty response: a new leader's high watermark may not have reached `offset` yet.
                     ReadError::batch(offset, "the leader returned no records")
                 }
                 Err(error) if error.is_retriable() => error.into(),

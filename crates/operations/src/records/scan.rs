@@ -14,7 +14,7 @@ use crate::DETAIL_TIMEOUT;
 use crate::offsets::{Located, Position, locate};
 use crate::registry::{Decoder, Field};
 
-/// Bounds the matches that wait for their turn in the merge, however many partitions the topic has.
+/// Bounds the memory for matches that wait for their turn in the merge, however many partitions the topic has.
 const BUFFERED_BYTES_MAX: usize = 16 << 20;
 
 /// What to search for, and where.
@@ -151,7 +151,7 @@ impl Scan {
             before.range.map_or(located.bounds.high_watermark.get(), |range| range.end)..i64::MAX
         };
         self.select(Position::Latest, wanted).await;
-        // A live tail does not count records from before the start of the scan as skipped.
+        // The first call skips only records that predate the scan, so do not report them as omissions.
         if std::mem::replace(&mut self.is_following, true) {
             self.matcher.omissions.skipped_offsets += skipped;
         }

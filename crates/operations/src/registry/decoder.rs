@@ -1,6 +1,6 @@
 //! Decodes keys and values to JSON if they carry a schema id.
 //!
-//! Any data that starts with a zero byte looks as if it had a schema id, a big-endian integer for example. So only a
+//! Any data that starts with a zero byte, such as a small big-endian integer, looks as if it had a schema id. So only a
 //! few failed lookups are allowed per topic and interval, and lookups pause while the registry is down.
 
 use std::collections::HashMap;
@@ -71,8 +71,8 @@ struct Failures {
 }
 
 impl Decoder {
-    /// Creates a decoder. If `registry` is an error, every lookup fails with it, so that wrong registry settings do not
-    /// affect a topic without schemas.
+    /// Creates a decoder. If `registry` is an error, that error is deferred until a schema lookup, so that wrong
+    /// registry settings do not affect a topic without schemas.
     #[must_use]
     pub fn new(registry: Result<Registry>) -> Self {
         Self { registry, schemas: HashMap::new(), failures: None }

@@ -30,7 +30,7 @@ impl Encoder {
         Ok(Self { schema, indexes })
     }
 
-    /// Returns the encoded form of `json`, preceded by `id`, under which the schema is registered.
+    /// Encodes `json` and prefixes it with `id`, the schema's id in the registry.
     ///
     /// # Errors
     /// Returns the reason why `json` does not match the schema.

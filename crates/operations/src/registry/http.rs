@@ -24,7 +24,7 @@ pub(crate) struct Response {
 
 #[derive(Debug)]
 pub(super) struct HttpClient {
-    /// Never empty. The first server is the one that responded last.
+    /// Never empty. The server that responded most recently comes first.
     urls: Vec<Url>,
     security: Security,
     /// The limit for one request, including its attempts on all servers.
@@ -55,7 +55,7 @@ impl HttpClient {
     pub(super) async fn send(&mut self, method: &Method, path: &str, body: &Bytes) -> Result<Response> {
         let (started_at, mut reasons, mut kind) = (Instant::now(), Vec::new(), ErrorKind::Unreachable);
         for untried in (1..=self.urls.len()).rev() {
-            // Each server gets a share of the time, so that one that hangs does not keep the others from being tried.
+            // Each server gets a share of the time, so that a hung server leaves time to try the others.
             let share = self.timeout.saturating_sub(started_at.elapsed()) / u32::try_from(untried).unwrap_or(u32::MAX);
             let request = self.request(method, path, body).await?;
             let failure = match self.attempt(&request, share).await {

@@ -73,7 +73,7 @@ impl Registry {
         Self::new(&Url::defaults(scheme, bootstrap_servers), Location::Brokers, properties, timeout)
     }
 
-    /// `urls` is comma-separated. `properties` are those of the Kafka client, together with those of the registry.
+    /// Creates a client for the comma-separated `urls`. `properties` holds both Kafka client and registry settings.
     pub fn new(
         urls: &str,
         location: Location,

@@ -57,8 +57,8 @@ impl Registry {
     }
 }
 
-/// Returns the steps for a schema's direct references, last first. An unqualified reference is in the context of
-/// `referrer`, which is the schema's subject.
+/// Returns the steps for a schema's direct references, in reverse order. An unqualified reference is resolved in the
+/// context of `referrer`, which is the schema's subject.
 fn fetch_steps(definition: &Definition, referrer: &str) -> Vec<Step> {
     let context = referrer.strip_prefix(":.").and_then(|rest| rest.split_once(':')).map(|(context, _)| context);
     let step = |reference: &Reference| {

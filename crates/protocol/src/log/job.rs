@@ -59,8 +59,8 @@ pub struct LogState {
     pub high_watermark: Offset,
     /// All records below this offset are known to be flushed.
     pub recovery_point: Offset,
-    /// A live view of the log's producer state and leader epochs. It covers the log up to `log_end_offset` when the
-    /// storage reports this state, and follows later changes.
+    /// A live view of the log's producer state and leader epochs. When the storage reports this state, the view covers
+    /// the log up to `log_end_offset`. Later changes to the log update the view too.
     pub derived: DerivedState,
     /// Whether the log was newly created.
     pub created: bool,

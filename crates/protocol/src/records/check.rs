@@ -103,7 +103,7 @@ fn parse_single_batch<'a>(bytes: &'a Bytes, rules: &ValidationRules) -> Result<B
         return Err(validation_error(ErrorCode::UnsupportedCompressionType, reason));
     }
     match BatchView::parse(bytes.get(view.bytes().len()..).unwrap_or_default()) {
-        // Kafka ignores a partial batch after the first one.
+        // Ignore an incomplete second batch, as Kafka does.
         Err(BatchError::Incomplete { .. }) => Ok(view),
         Err(error @ BatchError::Length(_)) => Err(from_batch_error(&error)),
         Ok(_) | Err(_) => Err(invalid("only one record batch per partition is allowed")),

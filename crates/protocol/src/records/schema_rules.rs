@@ -48,7 +48,7 @@ pub struct SchemaRules {
 }
 
 impl SchemaRules {
-    /// Whether validation needs parsed schemas. If not, it only looks up ids, which is cheap.
+    /// Whether validation needs parsed schemas. If not, validation only looks up ids, which is cheap.
     #[must_use]
     pub fn needs_schemas(&self) -> bool {
         let mut rules = self.key.iter().chain(&self.value);

@@ -146,12 +146,14 @@ impl Reader {
         self.length(at, length)
     }
 
-    /// The protocol encodes null as -1, but Kafka treats any negative length as null.
+    /// Validates a length, and returns `None` for null. The protocol encodes null as -1, but any negative length is
+    /// treated as null, as in Kafka.
     fn length(&self, at: usize, length: i64) -> Result<Option<usize>> {
         if length < 0 { Ok(None) } else { self.checked_length(at, length).map(Some) }
     }
 
-    /// Replaces invalid UTF-8 with U+FFFD, as Kafka does, because some clients send names in their system encoding.
+    /// Reads `size` bytes as a string. Replaces invalid UTF-8 with U+FFFD, as Kafka does, because some clients send
+    /// names in their system encoding.
     fn text(&mut self, size: usize) -> Result<String> {
         let at = self.at;
         self.charge(size)?;

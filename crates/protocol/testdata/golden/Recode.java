@@ -54,7 +54,7 @@ public final class Recode {
                     Class<?> type = Class.forName(prefix + name + suffix);
                     if (Message.class.isAssignableFrom(type)) return type;
                 } catch (ClassNotFoundException e) {
-                    // The next package may have it.
+                    // Try the next candidate class name.
                 }
             }
         }

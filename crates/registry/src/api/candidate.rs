@@ -35,7 +35,7 @@ pub(super) struct Candidate<'a> {
 }
 
 impl<'a> Candidate<'a> {
-    /// Parses and prints a submission.
+    /// Parses and reformats a submitted schema.
     ///
     /// # Errors
     /// The list of references is malformed, or the call's allowance is exhausted.

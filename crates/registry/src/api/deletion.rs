@@ -69,7 +69,7 @@ pub(super) fn delete_version(call: &Call<'_>, selector: VersionSelector) -> ApiR
     batch.finish(Response::json(&version.number), "Delete the whole subject instead.")
 }
 
-/// Rejects the deletion of a version that has a referrer for which `is_blocking` holds.
+/// Rejects the deletion of a version if another version references it. Only referrers that pass `is_blocking` count.
 pub(super) fn require_unreferenced(
     state: &State,
     version: &Version,
@@ -91,7 +91,8 @@ pub(super) fn require_unreferenced(
 }
 
 fn soft_delete_subject(state: &State, batch: &mut Batch<'_>, subject: &SubjectName, live: &[&Version]) {
-    // An earlier `CLEAR_SUBJECT` record would purge these versions, so write their records again after it.
+    // A soft-deleted version counts as purged if its record precedes a `CLEAR_SUBJECT` record. To keep such versions,
+    // write their records again at the end of the log.
     for version in live.iter().filter(|version| state.precedes_clear(version)) {
         batch.soft_delete_version(version);
     }

@@ -14,7 +14,8 @@ use crate::response::Response;
 use crate::state::{Context, State, Version};
 use crate::subject::SubjectName;
 
-/// Returns a schema that the requested context has, unless the response needs parsing or current state.
+/// Looks up a schema in the requested context. Returns `None` if the schema is not found there, or if the response
+/// requires parsing or up-to-date state.
 pub(super) fn get_immediately(
     state: &State,
     key: SchemaKey,
@@ -44,7 +45,8 @@ pub(super) fn get(
         .or_else(|| find_in_other_contexts(state, key, query, guard));
     let version = found.ok_or_else(|| {
         if let Some(hidden) = find_in_requested_context(state, key, query, Guard(None)) {
-            // The denial is audited, but not revealed to the client.
+            // The schema exists, but the client may not see it. Run the permission check only to record the denial in
+            // the audit log. The client still gets "not found".
             drop(guard.check_read(&hidden.subject));
         }
         Code::SchemaNotFound.with(match key {
@@ -68,8 +70,8 @@ fn find_in_requested_context<'a>(
     find_in_subject(context, &subject.name, key, guard).or_else(|| find_in_context(context, key, guard))
 }
 
-/// A GUID identifies the same schema in every context. Ids are per context, so an id matches only if the requested
-/// subject has a version with that id.
+/// Searches the other contexts for a schema. A GUID identifies the same schema in every context. Ids are per context,
+/// so an id matches only if the requested subject has a version with that id.
 fn find_in_other_contexts<'a>(
     state: &'a State,
     key: SchemaKey,

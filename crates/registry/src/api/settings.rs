@@ -78,7 +78,7 @@ pub(super) fn delete_mode(state: &State, scope: &SubjectName) -> ApiResult<Decis
     batch.finish(mode_response(old), SHORTEN)
 }
 
-/// Removes the soft-deleted versions of a scope that has no live ones.
+/// Removes the soft-deleted versions of `scope`, a subject or a context. The scope must have no live versions.
 ///
 /// It writes tombstones rather than `CLEAR_SUBJECT`, which would leave the purged records in the log forever.
 fn purge_for_import<'a>(state: &'a State, batch: &mut Batch<'a>, scope: &SubjectName) -> ApiResult<()> {

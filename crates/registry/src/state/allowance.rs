@@ -7,7 +7,7 @@ const MAX_PARSED_BYTES: usize = 128 << 20;
 
 /// Counts the bytes of schemas and references that one request has parsed.
 ///
-/// Once it is exhausted, every parse fails. That makes a valid schema look unusable, so the owner must call
+/// Once the allowance is exhausted, every parse fails. That makes a valid schema look unusable, so the caller must call
 /// [`Self::check`] before it trusts a result.
 #[derive(Debug, Default)]
 pub(crate) struct Allowance {

@@ -151,8 +151,8 @@ impl State {
         if !record.is_deleted && !is_covered {
             return Some(Arc::clone(record));
         }
-        // The version is purged even if its `DELETE_SUBJECT` record comes after `CLEAR_SUBJECT`. That record may have
-        // superseded another `DELETE_SUBJECT` from before the clear.
+        // The version is purged even if its `DELETE_SUBJECT` record comes after `CLEAR_SUBJECT`. The current
+        // `DELETE_SUBJECT` may have superseded an older one that was written before `CLEAR_SUBJECT`.
         (!self.precedes_clear(record)).then(|| Arc::new(Version { is_deleted: true, ..Version::clone(record) }))
     }
 

@@ -45,7 +45,7 @@ pub(crate) struct Context {
     by_guid: BTreeMap<(Guid, i32, u64), Arc<Version>>,
     /// The highest id in any applied record.
     pub(super) max_id: i32,
-    /// The id in the context's marker record, or 0.
+    /// The id in the context's marker record, or 0 if there is none. The marker preserves `max_id` across compaction.
     pub(crate) marked_max_id: i32,
 }
 
@@ -78,7 +78,7 @@ impl Context {
         self.marked_max_id >= self.max_id || self.find(SchemaKey::Id(self.max_id)).is_some()
     }
 
-    /// Adds a version to the indexes. Its number must be free.
+    /// Adds a version to the indexes. Its subject must not already have a version with the same number.
     pub(super) fn show(&mut self, version: &Arc<Version>) {
         self.by_id.insert((version.id, version.sequence), Arc::clone(version));
         self.by_guid.insert((version.schema.guid, version.id, version.sequence), Arc::clone(version));

@@ -15,7 +15,8 @@ use crate::content::{Content, fingerprint};
 pub(crate) struct StoredSchema {
     pub(crate) content: Content,
     pub(crate) guid: Guid,
-    /// Set only for the schemas of validated records, because a parsed schema is much larger than its text.
+    /// Cached only for schemas that are used to validate produced records, because a parsed schema is much larger than
+    /// its text.
     parsed: OnceLock<Arc<Schema>>,
     forms: OnceLock<Forms>,
 }

@@ -14,8 +14,8 @@ fn list(count: usize, separator: &str, item: impl Fn(usize) -> String) -> String
     (1..=count).map(item).collect::<Vec<_>>().join(separator)
 }
 
-/// Registers a schema, and compares a variant with it. `text` takes the name of the innermost type. Returns
-/// whether the schema was accepted, and therefore compared.
+/// Registers the schema `text(old)`. If it is accepted, checks that `text(new)` is rejected as its next version. `old`
+/// and `new` name the innermost type. Returns whether the first schema was accepted.
 fn assert_terminates(format: &str, [old, new]: [&str; 2], text: impl Fn(&str) -> String) -> bool {
     let mut registry = Registry::default();
     let registered = registry.register("s", &schema(format, &text(old)));
@@ -115,7 +115,7 @@ fn json_chain(length: usize, width: usize, combinator: &str, leaf: &str) -> Stri
 
 #[test]
 fn long_chains_of_named_types_terminate() {
-    // Each chain must fit into one record.
+    // Keep the chains short enough for each schema to fit into one `_schemas` record.
     assert!(assert_terminates("AVRO", ["int", "string"], |leaf| avro_chain(5_000, 1, leaf)));
     assert_terminates("PROTOBUF", ["int32", "string"], |leaf| protobuf_chain(5_000, 1, leaf));
     assert_terminates("JSON", ["integer", "string"], |leaf| json_chain(5_000, 1, "allOf", leaf));
@@ -135,7 +135,7 @@ fn hostile_patterns_terminate() {
     let name = format!("{}!", "a".repeat(100));
     for pattern in ["^(a+)+$", r"^(a|a?)+\1$", "^(?=(a*)*$)", "((a{1000}){1000}){1000}", &nest("(", "a", ")")] {
         let mut registry = Registry::default();
-        // A new property is compared with the pattern that used to cover it.
+        // The second version adds a property, which makes the compatibility check run the pattern on its name.
         for properties in [json!({}), json!({name.as_str(): {"type": "string"}})] {
             let text = json!({"type": "object", "properties": properties, "patternProperties": {pattern: false}});
             let result = registry.register("s", &schema("JSON", &text.to_string()));

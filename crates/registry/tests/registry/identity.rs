@@ -74,7 +74,8 @@ fn explicit_version_must_be_the_next_one() {
     assert_eq!(registry.get("/schemas/ids/1").unwrap()["metadata"]["properties"]["confluent:version"], "1");
 }
 
-/// Confluent's community edition drops rules, although they can demand encryption.
+/// Rules must be either stored or rejected, because a rule can require encryption. Confluent's community edition drops
+/// them.
 #[test]
 fn rules_are_never_dropped_silently() {
     let mut registry = Registry::default();

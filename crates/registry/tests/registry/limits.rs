@@ -51,7 +51,8 @@ fn target_with_many_names_is_expanded_once() {
     let with_references = |references: Vec<Value>| with(schema("JSON", "{}"), "references", references.into());
     let reference = |name: String, subject: &str| json!({"name": name, "subject": subject, "version": 1});
     registry.append_version("leaf", 1, 1, schema("JSON", "{}"));
-    // Following these references once for each of the 500 names would exhaust the allowance.
+    // `s` references `middle` under 500 names. Following the 1,000 references of `middle` once per name would exceed
+    // the request's limit on parsed bytes.
     registry.append_version("middle", 1, 2, with_references(vec![reference("l".repeat(500), "leaf"); 1_000]));
     let names = (0..500).map(|number| reference(format!("m{number}"), "middle")).collect();
     assert_eq!(registry.register("s", &with_references(names)), Ok(3));

@@ -53,7 +53,7 @@ impl Exchange {
         if nonce.strip_prefix(&self.nonce).is_none_or(str::is_empty) {
             return Err("the server's SCRAM nonce does not extend the client's".into());
         }
-        // A low count makes the proof easier to crack, and a high count stalls the client.
+        // Limit the iteration count. A low count makes the proof easier to crack, and a high count stalls the client.
         if !ITERATIONS.contains(&iterations) {
             return Err(format!("the server asked for {iterations} SCRAM iterations, outside {ITERATIONS:?}"));
         }
@@ -111,7 +111,7 @@ mod tests {
     fn matches_the_example_in_rfc_7677() {
         let exchange = exchange();
         assert_eq!(exchange.first_message(), "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
-        // The password that was cached for another salt must not be reused.
+        // First fill the cache using a different salt, to check that the cached salted password is not reused.
         exchange.final_message(format!("r={NONCE},s=c2FsdA==,i=4096").as_bytes()).unwrap();
         let server_first = format!("r={NONCE},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096");
         let (message, signature) = exchange.final_message(server_first.as_bytes()).unwrap();

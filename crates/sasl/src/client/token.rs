@@ -36,8 +36,8 @@ impl AccessToken {
                 None => "the token endpoint's response has no access_token".into(),
             });
         };
-        // Prefer `expires_in` to the token's `exp` claim, because it does not depend on the provider's clock. Some
-        // providers send it as a string.
+        // Prefer `expires_in` to the token's `exp` claim, because `exp` depends on the provider's clock. Some providers
+        // send `expires_in` as a string.
         let seconds = response["expires_in"].as_i64().or_else(|| text("expires_in")?.parse().ok());
         let expires_at_ms = seconds.map(|seconds| now_ms.saturating_add(seconds.saturating_mul(1000)));
         Ok(Self { expires_at_ms: expires_at_ms.or(token.expires_at_ms), ..token })

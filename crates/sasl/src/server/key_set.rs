@@ -110,7 +110,7 @@ impl Key {
         if jwk.get("use").is_some_and(|usage| usage != "sig") || !jwk.get("key_ops").is_none_or(may_verify) {
             return None;
         }
-        // Some providers pad the Base64 or prefix a zero byte, although RFC 7518 forbids both.
+        // Accept Base64 padding and leading zero bytes. Some providers send them, although RFC 7518 forbids both.
         let bytes = |name: &str| URL_SAFE_NO_PAD.decode(jwk[name].as_str()?.trim_end_matches('=')).ok();
         let integer = |name| Some(bytes(name)?.into_iter().skip_while(|byte| *byte == 0).collect::<Vec<_>>());
         let point = |size: usize| {

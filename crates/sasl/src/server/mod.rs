@@ -187,7 +187,7 @@ impl fmt::Debug for Environment<'_> {
     }
 }
 
-/// As in Kafka, a client cannot act as another user.
+/// Rejects an authorization id other than `user`. As in Kafka, a client cannot act as another user.
 fn check_authorization_id(requested: Option<&str>, user: &str) -> Result<(), AuthError> {
     if requested.is_some_and(|requested| requested != user) {
         return Err(AuthError::new(Some(user), "the authorization identity differs from the user"));

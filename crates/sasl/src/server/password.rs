@@ -89,7 +89,8 @@ fn static_key(user: &str, password: &str) -> Vec<u8> {
     fingerprint(&[b"static", user.as_bytes(), password.as_bytes()])
 }
 
-/// Covers every input of the check, so an entry stops matching when the credential changes.
+/// Returns the cache key of a password check. The key covers every input of the check, so a cache entry stops matching
+/// when the credential changes.
 fn cache_key(password: &str, credential: &ScramCredential) -> Vec<u8> {
     let ScramCredential { mechanism, salt, iterations, stored_key, server_key: _ } = credential;
     let mechanism = mechanism.name().as_bytes();

@@ -42,8 +42,8 @@ impl<'a> ClientFirst<'a> {
         Some(Self { message, user, nonce, is_delegation_token })
     }
 
-    /// Returns the server's first message. An unknown user gets one too, and is rejected at the same step as a wrong
-    /// password.
+    /// Returns the server's first message. An unknown user also gets this challenge, and is rejected at the same step
+    /// as a user with a wrong password.
     pub(super) fn challenge(
         self,
         mechanism: ScramMechanism,

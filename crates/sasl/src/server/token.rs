@@ -57,7 +57,7 @@ impl TokenRules {
         Ok(Identity { principal: Principal::user(subject), expires_at_ms: Some(expires_at_ms) })
     }
 
-    /// Returns when the session must end.
+    /// Checks the token's period of validity, and returns the time at which the session must end.
     fn check_times(&self, jwt: &Jwt<'_>, now_ms: i64) -> Result<i64, String> {
         let expiry_ms = jwt.time_ms("exp")?.ok_or("the token has no exp claim")?;
         for claim in ["nbf", "iat"] {

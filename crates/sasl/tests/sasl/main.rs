@@ -44,7 +44,7 @@ impl Server {
         Self { config, keys: KeySet::default(), credentials: BTreeMap::new() }
     }
 
-    /// Returns the salted password.
+    /// Stores a SCRAM credential for the user, and returns the salted password.
     fn set_password(&mut self, user: &str, mechanism: ScramMechanism, password: &str) -> Vec<u8> {
         let salt = random_salt();
         let salted = mechanism.salted_password(password.as_bytes(), &salt, 4096);
@@ -91,7 +91,7 @@ proptest! {
     #[test]
     fn arbitrary_messages_neither_panic_nor_authenticate(messages in [message(), message()], index in 0..4_usize) {
         let mechanism = Mechanism::ALL[index];
-        // With static users only, no message causes hashing.
+        // Configure only static users, so that no message triggers slow password hashing.
         let server = Server::new(&format!("{OAUTH_SERVER}\nsasl.jaas.config={PLAIN_MODULE} user_a=secret;"));
         let mut session = ServerSession::new(mechanism);
         let (mut client, _) = ClientSession::start(&client(mechanism, "a", "b"), Some(&AccessToken::from_text("t")));

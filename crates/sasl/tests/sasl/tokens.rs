@@ -26,7 +26,7 @@ fn jwk(seed: u8) -> Value {
     json!({"kty": "OKP", "crv": "Ed25519", "kid": seed.to_string(), "x": x})
 }
 
-/// Returns a token that key 1 signed, and that is valid apart from the changes.
+/// Returns a token signed with key 1. `header` and `claims` override the fields of an otherwise valid token.
 fn token(header: &Value, claims: &Value) -> String {
     let header = merge(json!({"alg": "EdDSA", "kid": "1"}), header);
     let claims = merge(json!({"sub": "alice", "iss": "idp", "aud": "kafka", "exp": 2000}), claims);
@@ -48,7 +48,7 @@ fn verifies_every_algorithm_against_another_implementation() {
     for token in include_str!("../../testdata/tokens.txt").lines() {
         let identity = server.login(&client, Some(token)).0.unwrap();
         assert_eq!((identity.principal.as_str(), identity.expires_at_ms), ("User:alice", Some(2_000_000)));
-        // The claims start with {"sub":"alice", and this changes the name.
+        // Tamper with the Base64 of the claims, changing the subject from `alice` to `blice`.
         let (outcome, messages) = server.login(&client, Some(&token.replace("OiJhbGlj", "OiJibGlj")));
         assert_eq!((outcome.unwrap_err().reason.as_str(), messages), ("the token's signature is wrong", 2));
     }

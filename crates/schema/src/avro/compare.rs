@@ -90,7 +90,8 @@ fn propagate(mut nodes: BTreeMap<Pair, Node>, mut failing: Vec<Pair>) -> BTreeSe
 #[derive(Clone, Copy)]
 struct Visit {
     pair: Pair,
-    /// The types of the innermost field, or of the root. They are `pair` or contain it.
+    /// The declared types of the innermost field, or the root types outside any field. `pair` is either equal to these
+    /// types or nested inside them.
     declared: Pair,
     /// The innermost field, as an index into [`Report::trail`].
     field: Option<usize>,

@@ -11,7 +11,8 @@ use super::union::{plain_branch, unwrap_branch};
 use crate::json::Json;
 use crate::{Budget, PayloadError, TooComplex};
 
-/// The maximum size of a decoded value in memory. A few bytes of payload can repeat field names any number of times.
+/// The maximum size of a decoded value in memory. The limit is needed because a few bytes of payload can decode to JSON
+/// that repeats field names any number of times.
 const MAX_DECODED_BYTES: u64 = 128 << 20;
 
 pub(super) fn decode(tree: &Tree, payload: &[u8], budget: &mut Budget) -> Result<String, PayloadError> {

@@ -119,7 +119,7 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    /// An empty collection has no block, only the final count of zero.
+    /// Writes a block's item count, unless it is 0. An empty collection has no block, only the final count of zero.
     fn start_block(&mut self, count: usize) {
         if count > 0 {
             self.write_count(count);

@@ -34,7 +34,8 @@ pub(super) fn explain(rules: &Rules<'_>, direction: Direction, finding: Finding<
     };
     let (new, old) = direction.orient(Some(text.reader), text.writer);
     let (fix, _) = direction.orient(text.reader_fix, text.writer_fix);
-    // Java attributes every failure inside a branch to the union. The path and the fix still name the cause.
+    // As in Java, report any failure inside a union branch as `MISSING_UNION_BRANCH`. `path` and `fix` still describe
+    // the underlying cause.
     let rule = if is_in_branch { MISSING_UNION_BRANCH } else { text.rule };
     Incompatibility { rule, path, description: text.description, old, new, fix }
 }
@@ -67,7 +68,8 @@ fn type_mismatch(rules: &Rules<'_>, pair: Pair, declared: Pair) -> Text {
 fn name_mismatch(rules: &Rules<'_>, pair: Pair) -> Text {
     let (read, written) = (&rules.reader[pair.reader], &rules.writer[pair.writer]);
     let (reader, writer) = (read.label(), written.label());
-    // An alias without a dot would inherit the reader's namespace.
+    // If the writer's name has no namespace, suggest an alias with a leading dot. Without the dot, the alias would
+    // inherit the reader's namespace.
     let dot = if reader.contains('.') && !writer.contains('.') { "." } else { "" };
     Text {
         rule: "NAME_MISMATCH",

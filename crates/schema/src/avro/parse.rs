@@ -152,7 +152,7 @@ impl<'a> Parser<'a> {
         }
         let mut attributes = attributes(json, TYPE_KEYS);
         attributes.retain(|(key, _)| keyword != "enum" || key != "default");
-        // A record's fields can refer to the record, so the name is declared before the kind is known.
+        // Register the name with a placeholder `kind` first, because a record's fields can refer to the record itself.
         let id = self.add(Type { kind: Kind::Record(Record::default()), named: Some(Box::new(named)), attributes });
         self.tree.by_name.insert(name.clone(), id);
         self.definitions.insert(id, json);
@@ -279,7 +279,8 @@ fn required<'a, T>(
     json.get(key).and_then(convert).ok_or_else(invalid)
 }
 
-/// Like Java, this treats a member that is not a string as absent. Generators often write `"doc":null`.
+/// Returns the string member `key`. As in Java, a member of any other type counts as absent. Generators often write
+/// `"doc":null`.
 fn optional_text<'a>(json: &'a Json, key: &str) -> Option<&'a str> {
     json.get(key)?.as_str()
 }

@@ -1,4 +1,5 @@
-//! Prints a schema like Java's `Schema.toString()`. GUIDs depend on every byte.
+//! Prints a schema like Java's `Schema.toString()`. The output must match byte for byte, because a schema's GUID is
+//! computed from this text.
 
 use std::sync::Arc;
 
@@ -27,7 +28,8 @@ pub(super) fn print(tree: &Tree, style: Style) -> String {
 pub(super) fn print_resolved(tree: &Tree) -> Result<String, TooComplex> {
     let mut printer = Printer { tree, style: Style::Canonical, is_defined: vec![false; tree.types.len()] };
     let text = printer.print_type(tree.root, &Arc::default(), 0)?.to_string();
-    // A record takes three levels of JSON, so the text can exceed the JSON parser's limit on nesting.
+    // Check that the text can be parsed again. Each record adds three levels of JSON, so the text can exceed the JSON
+    // parser's limit on nesting.
     Json::parse(&text).map_err(|_| TooComplex)?;
     Ok(text)
 }
@@ -87,8 +89,8 @@ impl Printer<'_> {
         Ok(Json::Object(members))
     }
 
-    /// Returns the text that refers to a defined type. Java omits the leading dot, even where the name then denotes
-    /// another type.
+    /// Returns the text that refers to a defined type. A name in the null namespace gets a leading dot if a type in the
+    /// `enclosing` namespace shadows it. Java omits that dot, and so refers to the wrong type.
     fn reference(&self, name: &Name, enclosing: &Arc<str>) -> String {
         let is_hidden = name.namespace.is_empty()
             && !enclosing.is_empty()
@@ -120,12 +122,13 @@ fn heading(named: &Named, enclosing: &str) -> Members {
     members
 }
 
-/// Returns the text of an alias. Without a leading dot, one in the null namespace would inherit the type's namespace.
+/// Returns the text of an alias. An alias in the null namespace gets a leading dot, so that it does not inherit the
+/// type's namespace.
 fn alias(name: &Name, namespace: &str) -> String {
     if name.namespace.is_empty() && !namespace.is_empty() { format!(".{name}") } else { relative(name, namespace) }
 }
 
-/// Omits an inherited namespace, unless the rest would look like a keyword.
+/// Formats `name`. Omits its namespace if it equals `enclosing`, unless the simple name would look like a keyword.
 fn relative(name: &Name, enclosing: &str) -> String {
     let is_keyword = Primitive::from_keyword(&name.simple).is_some()
         || matches!(&*name.simple, "record" | "enum" | "array" | "map" | "union" | "fixed");

@@ -198,7 +198,7 @@ impl<'a> Input<'a> {
         let value = self.long()?;
         let value =
             i32::try_from(value).map_err(|_| PayloadError::new(format!("{value} is out of range for an int")))?;
-        // Java's decoder fails on a longer encoding, even of a small value.
+        // Like Java's decoder, reject an encoding longer than 5 bytes, even if the value fits in an int.
         if remaining_bytes - self.0.len() > 5 {
             Err(PayloadError::new("an int is longer than 5 bytes"))
         } else {

@@ -44,7 +44,8 @@ pub(super) struct Dependency<'a> {
 pub(super) struct Conditions<'a> {
     pub(super) violations: Vec<Violation<'a>>,
     pub(super) dependencies: Vec<Dependency<'a>>,
-    /// Whether the dependencies are branches of the reader's union, of which one is enough. Otherwise all are needed.
+    /// Whether the dependencies are branches of the reader's union. If so, one compatible dependency is enough.
+    /// Otherwise, all dependencies must be compatible.
     pub(super) is_choice: bool,
 }
 

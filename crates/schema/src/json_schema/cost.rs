@@ -33,7 +33,8 @@ struct Visit {
     level: usize,
     /// How often the library may apply the subschema to the value.
     repeats: usize,
-    /// How often `unevaluated*` keywords scan the subschema to learn what it evaluates. A scan applies it again.
+    /// How often `unevaluated*` keywords scan the subschema to learn which properties or items it evaluates. Each scan
+    /// applies the subschema to the value again.
     scans: usize,
 }
 
@@ -48,7 +49,7 @@ impl Visit {
         Self { level: self.level + 1, repeats: self.repeats, scans: 0 }
     }
 
-    /// Like [`Self::nested`], for a subschema that a scan applies too.
+    /// Like [`Self::nested`], for a subschema that is also applied during each `unevaluated*` scan.
     const fn nested_and_scanned(self) -> Self {
         Self { scans: 0, ..self.in_place() }
     }
@@ -168,8 +169,9 @@ fn division_steps(node: &Node, number: &Number) -> usize {
     }
 }
 
-/// The library compares the elements of a short array in pairs, and hashes those of a long one. Its hash ignores the
-/// nesting of arrays and rounds integers, so a payload can make many distinct elements collide.
+/// Returns the budget steps for checking `uniqueItems`. The library compares the elements of a short array in pairs,
+/// and hashes those of a long one. Its hash ignores the nesting of arrays and rounds integers, so a payload can make
+/// many distinct elements collide.
 fn uniqueness_steps(elements: &[Value]) -> usize {
     const MAX_PAIRWISE_LENGTH: usize = 15;
     if elements.len() <= MAX_PAIRWISE_LENGTH {
@@ -191,7 +193,7 @@ fn hash_coarsely(value: &Value, hasher: &mut DefaultHasher) {
     match value {
         Value::Null | Value::Bool(_) => hasher.write_u64(0),
         Value::Number(number) => {
-            // The bits of zero and of tiny numbers can equal the library's hash input for null or a boolean.
+            // Hash zero and subnormal numbers like null and booleans, because these can collide in the library's hash.
             hasher.write_u64(number.as_f64().filter(|number| number.is_normal()).map_or(0, f64::to_bits));
         }
         Value::String(text) => text.hash(hasher),

@@ -25,9 +25,9 @@ const BACKTRACKING_GROUPS: [&str; 5] = ["?=", "?!", "?<=", "?<!", "?>"];
 pub(super) struct Translation {
     /// The pattern for the library.
     pub(super) expression: String,
-    /// A skeleton of the pattern: only the groups, alternatives and repetitions, with `x` for everything else. If this
-    /// does not compile, the pattern is invalid or huge in every dialect. No group is empty, so every repetition adds
-    /// to its size.
+    /// A skeleton of the pattern: only the groups, alternatives and repetitions, with `x` for everything else. If the
+    /// outline does not compile, the pattern is invalid or huge in every dialect. The outline has no empty groups, so
+    /// every repetition adds to its compiled size.
     pub(super) outline: String,
     /// Whether the pattern has lookaround, a backreference, an atomic group or a possessive quantifier.
     pub(super) needs_backtracking: bool,
@@ -121,7 +121,7 @@ impl<'a> Translator<'a> {
                 None => return self.emit(&class, "["),
                 Some(']') if class.len() > start => break,
                 Some('\\') => class.push_str(&self.escape(Place::InClass)),
-                // A set such as `\w` cannot be an end of a range.
+                // Treat `-` next to a set such as `\w` as a literal, because a set cannot start or end a range.
                 Some('-') if follows_set || starts_with_set(self.rest) => class.push_str(&literal('-')),
                 Some(bracket @ ('[' | ']')) => class.push_str(&literal(bracket)),
                 Some(character) => class.push(character),
@@ -152,7 +152,8 @@ impl<'a> Translator<'a> {
             ('p', Some(ranges), Place::Outside) => format!("[{ranges}]"),
             ('P', Some(ranges), Place::Outside) => format!("[^{ranges}]"),
             _ => {
-                // To the backtracking engine, `\g` calls a group and `\h` is a hexadecimal digit.
+                // Flag escapes that the library would misread. Unlike Java, its backtracking engine reads `\g` as a
+                // call to a group and `\h` as a hexadecimal digit.
                 self.output.is_misread |= ranges.is_some() || matches!(letter, 'g' | 'h' | 'H');
                 format!("\\{letter}{argument}")
             }

@@ -11,7 +11,7 @@ use crate::json::Json;
 
 const SUMMARY_BYTES: usize = 120;
 
-/// The keywords that have one subschema in every draft that knows them, and the first such draft.
+/// The keywords whose value is always a single subschema, each with the first supported draft that defines it.
 const SUBSCHEMAS: [(&str, Draft); 9] = [
     ("additionalProperties", Draft::V4),
     ("not", Draft::V4),
@@ -137,7 +137,8 @@ impl<'a> Reader<'a, '_> {
             let keyword = bound.keyword;
             let Some(value) = self.json.get(keyword) else { continue };
             let limit = if self.draft == Draft::V4 && keyword.starts_with("exclusive") {
-                // In draft 4, this is a flag for the inclusive bound, which comes earlier in the table.
+                // In draft 4, an `exclusive*` keyword is a boolean that makes `minimum` or `maximum` exclusive. That
+                // bound has already been read, because it comes earlier in `BOUNDS`.
                 let inclusive = if bound.is_upper() { "maximum" } else { "minimum" };
                 if boolean(value, keyword)? { self.node.numbers.remove(inclusive) } else { None }
             } else if bound.kind == Type::Number {

@@ -239,7 +239,7 @@ impl<'a> Loader<'a> {
     }
 }
 
-/// Points every alias at the end of its chain.
+/// Points every alias (a subschema that is only a `$ref`) directly at the end of its chain of aliases.
 fn shorten_aliases(nodes: &mut [Node]) -> Result<(), SchemaError> {
     for start in 0..nodes.len() {
         let (mut chain, mut end) = (Vec::new(), start);

@@ -62,7 +62,8 @@ impl Lowering<'_> {
         json!({ "$ref": format!("#/$defs/n{id}") })
     }
 
-    /// Inlines a leaf where it was written, so that the plain fields of a large object need no definitions.
+    /// Returns a `$ref` to a subschema, or the subschema itself if it is a leaf. Leaves are inlined so that the plain
+    /// fields of a large object need no entries in `$defs`.
     fn child(&mut self, id: NodeId) -> Value {
         let node = &self.model.nodes[id];
         if node.alias.is_none() && node.is_leaf() { assertions(node) } else { self.reference(id) }

@@ -43,12 +43,12 @@ pub(super) struct Node {
     pub(super) steps: usize,
     pub(super) is_false: bool,
     pub(super) has_default: bool,
-    /// For a `$ref` that stands alone, the end of its chain of such references.
+    /// Set if this subschema is only a `$ref`. It holds the final target, after following any further aliases.
     pub(super) alias: Option<NodeId>,
     /// The targets of references that apply in addition to other keywords.
     pub(super) references: Vec<NodeId>,
     pub(super) types: Vec<Type>,
-    /// The values of `enum`, as text that is equal if the values are.
+    /// The values of `enum`, as normalized JSON text, so that equal values have equal text.
     pub(super) enumeration: Option<BTreeSet<String>>,
     /// The value of `const`, in the same form.
     pub(super) constant: Option<String>,

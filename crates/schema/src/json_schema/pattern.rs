@@ -87,7 +87,8 @@ impl Pattern {
             Engine::Linear { matcher, .. } => return Ok(Some(matcher.is_valid(&value))),
             Engine::Backtracking(matchers) => matchers,
         };
-        // Between two backtracks, a lookaround can scan the text again at each position.
+        // Charge a cost that is quadratic in the text's length. Between two backtracks, a lookaround can scan the text
+        // again at each position.
         let quadratic = self.steps(text).saturating_mul(1 + text.len() / 64);
         for (matcher, limit) in matchers.iter().zip(BACKTRACK_LIMITS) {
             spend(quadratic.saturating_mul(limit / BACKTRACK_LIMITS[0]))?;
@@ -113,7 +114,7 @@ impl<'a> Patterns<'a> {
     }
 
     /// Returns the compiled pattern, or the reason why it is rejected. A stored schema's pattern is never rejected,
-    /// because another registry may have accepted it. It is unsupported instead.
+    /// because another registry may have accepted it. Such a pattern is marked as unsupported instead.
     pub(super) fn compile(&mut self, source: &'a str) -> Result<Arc<Pattern>, String> {
         if let Some(pattern) = self.compiled.get(source) {
             return Ok(Arc::clone(pattern));
@@ -167,9 +168,11 @@ impl<'a> Patterns<'a> {
     /// Compiles a pattern for the backtracking engine. That engine's size limit ignores the repetitions that it runs
     /// itself, so the program counts as at least `outline_bytes`.
     fn build_backtracking(&mut self, expression: &str, outline_bytes: usize) -> Result<Option<Program>, String> {
-        // Without the group, the library would compile leading lookaheads separately, with no size limit.
+        // Wrap the pattern in a group. Otherwise, the library would compile leading lookaheads separately, with no size
+        // limit.
         let (schema, parsing) = (json!({ "pattern": format!("(?:{expression})") }), parsing_cost(expression));
-        // The limit applies to each part that the engine delegates to the linear-time engine.
+        // Estimate how many parts of the pattern are delegated to the linear-time engine. The size limit applies to
+        // each part separately, so each part is charged to the budget.
         let parts = 1 + expression.matches(['(', '|']).count() + expression.matches(r"\b").count();
         for size_bytes in PROGRAM_BYTES.into_iter().filter(|size_bytes| *size_bytes >= outline_bytes) {
             self.spend(size_bytes.saturating_mul(parts).saturating_add(parsing) * BACKTRACK_LIMITS.len())?;
@@ -203,7 +206,7 @@ fn parsing_cost(source: &str) -> usize {
     // The library parses the pattern again after it translates each of these escapes.
     let passes = 1 + count(&[r"\c", r"\0", r"\b"]);
     let unicode_classes = count(&[r"\p", r"\P"]);
-    // Case folding visits every character of a class.
+    // Classes cost more in a case-insensitive pattern, because case folding visits every character of a class.
     let ignores_case = has_flag(source, 'i');
     let folded_classes = if ignores_case { unicode_classes + count(&["[", r"\S", r"\W", r"\D"]) } else { 0 };
     passes * source.len() * 16 + unicode_classes * (8 << 10) + folded_classes * (64 << 10)

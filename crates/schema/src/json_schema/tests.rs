@@ -128,7 +128,7 @@ const NARROWINGS: &[(&str, &str, &str)] = &[
     ("{'type':['null','string','array']}", "{'type':['string','null']}", "SUM_TYPE_NARROWED"),
     ("{'type':['null','string']}", "{'oneOf':[{'type':'null'},{'type':'string'}]}", "COMBINED_TYPE_CHANGED"),
     ("{'allOf':[{'minimum':1}]}", "{'allOf':[{'minimum':1},{'maximum':2}]}", "PRODUCT_TYPE_EXTENDED"),
-    // The swapped pair matches only if the first assignment is revised.
+    // With reader and writer swapped, greedy matching of the branches fails: the first branch must be reassigned.
     (
         "{'anyOf':[{'minimum':0},{'minimum':5}]}",
         "{'anyOf':[{'minimum':6},{'minimum':1}]}",

@@ -20,11 +20,11 @@ pub(super) const PATTERN_CACHE_BYTES: usize = 64 << 10;
 pub(super) struct Validator(jsonschema::Validator);
 
 impl Validator {
-    /// Compiles a model. The error applies to every payload.
+    /// Compiles a model. If compilation fails, every payload is rejected with the returned error.
     pub(super) fn compile(model: &Model) -> Result<Self, PayloadError> {
         // The library uses one regex engine for all patterns of a schema. To stay on the linear-time engine, register
-        // each backtracking pattern as a custom `format`, named after its source text. Its search needs no budget here,
-        // because `cost::charge` has already run it to completion and charged for it.
+        // each backtracking pattern as a custom `format`, named after its source text. Matching such a pattern needs no
+        // budget here, because `cost::charge` has already run the same search to completion and charged for it.
         let mut options = linear_options(MAX_PROGRAM_BYTES).should_validate_formats(true);
         for pattern in model.nodes.iter().filter_map(|node| node.pattern.as_ref()).filter(|it| it.backtracks()) {
             let (name, pattern) = (pattern.source.clone(), Arc::clone(pattern));

@@ -1,7 +1,7 @@
 //! Finds the changes that keep a reader from reading a writer's data.
 //!
-//! Messages and oneofs pair by name, and fields by number. Enums, reserved numbers, options and services are not
-//! compared. An imported message is compared only if a field uses it.
+//! Messages and oneofs are matched by name, and fields are matched by number. Enums, reserved numbers, options and
+//! services are not compared. An imported message is compared only if a field uses it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -59,7 +59,7 @@ pub(super) fn encode(message: MessageDescriptor, json: &str) -> Result<Vec<u8>, 
         DynamicMessage::deserialize(message, serde_path_to_error::Deserializer::new(&mut deserializer, &mut track));
     let message = message.map_err(|cause| {
         let path = track.path();
-        // The path of the top-level value is printed as a period.
+        // Use an empty path for the top-level value, whose path would otherwise be printed as `.`.
         let path = if path.iter().len() == 0 { String::new() } else { excerpt(&path.to_string()) };
         PayloadError { path, ..error(cause) }
     })?;
@@ -67,8 +67,8 @@ pub(super) fn encode(message: MessageDescriptor, json: &str) -> Result<Vec<u8>, 
     Ok(message.encode_to_vec())
 }
 
-/// Bounds the work of printing a message. The serializer prints absent fields too, and unpacks each `Any` with a fresh
-/// recursion limit.
+/// Charges `budget` for the work of printing a message. The payload's size does not bound that work, because the
+/// serializer also prints absent fields, and resets its recursion limit for each `Any` that it unpacks.
 fn charge_message(message: &DynamicMessage, depth: usize, budget: &mut Budget) -> Result<(), PayloadError> {
     let (depth, descriptor) = (descend(depth)?, message.descriptor());
     budget.spend(descriptor.fields().map(|field| 1 + field.name().len() / 8).sum())?;

@@ -136,7 +136,7 @@ fn interpret(message: &mut DynamicMessage) -> Result<(), DecodeError> {
 /// Returns an option as a field in Protobuf's text format, if it is of a kind that is converted.
 fn text_format(option: &UninterpretedOption) -> Option<String> {
     let value = options::value(option, Order::AsWritten).ok()?;
-    // The text format's lexer, like the parser's, is given only ASCII so that its stack stays small.
+    // Escape non-ASCII bytes, because the text format's lexer can use a stack frame for each multi-byte character.
     let escape = |byte: u8| if byte.is_ascii() { char::from(byte).to_string() } else { format!("\\{byte:03o}") };
     let value: String = value.bytes().map(escape).collect();
     let (first, rest) = option.name.split_first()?;

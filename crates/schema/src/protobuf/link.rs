@@ -13,13 +13,13 @@ use super::syntax::{self, qualify};
 use crate::limits::excerpt;
 use crate::{Budget, SchemaError};
 
-/// Bounds the full names that are built, whose total size is otherwise quadratic in the size of the text.
+/// Limits the total size of the fully qualified names, which could otherwise be quadratic in the size of the text.
 const MAX_STEPS: u64 = 1_000_000;
 /// Limits the length of the package name, because every full name repeats it.
 const MAX_PACKAGE_BYTES: usize = 1_000;
 const NAME_BYTES_PER_STEP: usize = 16;
 
-/// Qualifies every type name in `files`, of which the first is the schema's own, and returns their messages.
+/// Qualifies every type name in `files`, and returns the messages of all files. The schema's own file must be first.
 ///
 /// # Errors
 /// A type is unknown, declared twice in one file or used where it cannot be, or the names are too long in total.
@@ -69,7 +69,7 @@ impl Linker {
         Ok(())
     }
 
-    /// Declares the messages of a scope that has the given fields and extensions.
+    /// Declares the messages of one scope. `fields` holds the fields and extensions of that scope.
     fn declare_messages<'a>(
         &mut self,
         messages: &mut [DescriptorProto],

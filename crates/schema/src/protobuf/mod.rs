@@ -1,9 +1,9 @@
 //! Protocol Buffers schemas, in `proto2` and `proto3` syntax.
 //!
-//! [`source`] parses text into a `FileDescriptorProto` that has type names and options as they were written, which
-//! [`mod@print`] turns into canonical text. [`link`] resolves the names and builds the [`model`] on which [`compare`]
-//! and [`validate`] work. Only [`convert`] links a schema with `prost-reflect`, which is stricter than the registry
-//! and does not bound its work.
+//! [`source`] parses text into a `FileDescriptorProto` that keeps type names and options as they were written.
+//! [`mod@print`] turns that descriptor into canonical text. [`link`] resolves the names and builds the [`model`] on
+//! which [`compare`] and [`validate`] work. Only [`convert`] links a schema with `prost-reflect`, which is stricter
+//! than the registry and does not bound its work.
 
 mod builtin;
 mod compare;

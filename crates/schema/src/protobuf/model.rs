@@ -69,7 +69,7 @@ pub(super) struct Field {
 }
 
 impl Model {
-    /// Returns the message that message indexes select.
+    /// Returns the message selected by `indexes`, the message indexes of a record.
     ///
     /// Java clients count the `message` statements of the stored text. Other clients count the messages of a
     /// descriptor, including map entries, which usually precede the nested messages. If both interpretations are valid,
@@ -134,7 +134,7 @@ impl Message {
         self.fields.binary_search_by_key(&number, |field| field.number).ok().map(|at| &self.fields[at])
     }
 
-    /// Returns the name of the oneof of one of this message's fields.
+    /// Returns the name of the oneof that contains `field`, which must be a field of this message.
     pub(super) fn oneof_of(&self, field: &Field) -> Option<&str> {
         self.oneofs.get(field.oneof?).map(String::as_str)
     }

@@ -45,7 +45,7 @@ pub(super) fn default_value(field: &FieldDescriptorProto) -> Option<String> {
     Some(if kind == Some(Type::String) {
         quote(text.as_bytes())
     } else if kind == Some(Type::Bytes) {
-        // A descriptor holds these already escaped.
+        // A descriptor stores `bytes` defaults already escaped, so add only the quotes.
         format!("\"{text}\"")
     } else if matches!(kind, Some(Type::Float | Type::Double))
         && let Ok(number) = text.parse::<f64>()

@@ -135,7 +135,8 @@ impl Printer {
     fn field(&mut self, field: &FieldDescriptorProto, scope: &mut Declarations<'_>) -> Printed {
         let label = syntax::label_prefix(syntax::written_label(field, self.is_proto3));
         let (name, number, options) = (field.name(), field.number(), self.field_options(field)?);
-        // Each implicit message is taken once, so that fields which share one cannot multiply the text.
+        // Remove each implicit message from the scope when it is printed. Otherwise, many fields that share one message
+        // would each print a copy of it.
         if field.r#type() == Type::Group {
             let undeclared = || SchemaError::new(format!("the group {} has no message of its own", excerpt(name)));
             let group = scope.implicit.remove(syntax::simple_name(field.type_name())).ok_or_else(undeclared)?;
@@ -216,7 +217,8 @@ impl Printer {
         self.assignments(written, Vec::new())?.iter().try_for_each(|option| self.line(&format!("option {option};")))
     }
 
-    /// Returns a space and the options in brackets, or nothing. `extra` has additional names and values.
+    /// Formats the options as ` [a = 1]`, or as an empty string if there are none. `extra` has additional names and
+    /// values.
     fn option_list(
         &self,
         written: &[UninterpretedOption],

@@ -31,7 +31,8 @@ const MAX_COPIED_OPTION_BYTES: u64 = 1 << 18;
 pub(super) fn parse(text: &str) -> Result<FileDescriptorProto, SchemaError> {
     // `.proto` text cannot be mistaken for base64, because every declaration contains a `;` or a `{`.
     match STANDARD.decode(text.trim()) {
-        // Going through text subjects both forms to the same checks, and guarantees that the stored text parses.
+        // Print the descriptor and parse the result, so that both input forms get the same checks and the stored text
+        // is known to parse.
         Ok(bytes) if !bytes.is_empty() => {
             parse_text(&print::file(&descriptor::parse(&bytes)?, Order::AsWritten, MAX_SCHEMA_BYTES)?)
         }
@@ -83,8 +84,8 @@ fn parse_text(text: &str) -> Result<FileDescriptorProto, SchemaError> {
     Ok(file)
 }
 
-/// Removes comments and escapes non-ASCII text, but keeps line numbers. Without optimization, the parser's generated
-/// lexer can take a stack frame for each multi-byte character of a token.
+/// Removes comments and escapes non-ASCII text, but keeps line numbers. This prevents a stack overflow: in an
+/// unoptimized build, the parser's generated lexer can use a stack frame for each multi-byte character of a token.
 fn simplify(text: &str) -> Result<String, SchemaError> {
     let mut simple = String::with_capacity(text.len());
     for piece in lexer::pieces(text.strip_prefix('\u{feff}').unwrap_or(text)) {

@@ -1,7 +1,8 @@
 //! How the constructs of `.proto` text appear in a descriptor.
 //!
 //! A map is a repeated field of a nested entry message. The entry is *folded* if the text says `map<K, V>`; the parser
-//! then sets `MessageOptions::map_entry`. If the text declares the entry, the option is uninterpreted, like any other.
+//! then sets `MessageOptions::map_entry`. If the text declares the entry message explicitly, `map_entry` stays an
+//! uninterpreted option, like any other.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +33,7 @@ pub(super) fn group_names<'a>(fields: impl Iterator<Item = &'a FieldDescriptorPr
     fields.filter(|field| field.r#type() == Type::Group).map(|field| simple_name(field.type_name())).collect()
 }
 
-/// Returns whether a map, or one of the `groups` of its scope, declares the message.
+/// Returns whether the message is declared by a map or a group. `groups` names the groups in the message's scope.
 pub(super) fn is_implicit(message: &DescriptorProto, groups: &BTreeSet<&str>) -> bool {
     is_folded(message) || groups.contains(message.name())
 }
@@ -54,7 +55,7 @@ pub(super) fn written_label(field: &FieldDescriptorProto, is_proto3: bool) -> Op
     (!is_implied || field.proto3_optional()).then(|| field.label())
 }
 
-/// Returns the index of the field's oneof. The oneof that a descriptor has for a `proto3` optional does not count.
+/// Returns the index of the field's oneof. The synthetic oneof of a `proto3` optional field does not count.
 pub(super) fn written_oneof(field: &FieldDescriptorProto) -> Option<usize> {
     usize::try_from(field.oneof_index?).ok().filter(|_| !field.proto3_optional())
 }

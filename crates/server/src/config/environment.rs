@@ -27,7 +27,8 @@ const NOT_SETTINGS: [&str; 6] =
     ["OTTLA_BOOTSTRAP", "OTTLA_LOG", "OTTLA_LOG_FORMAT", "OTTLA_NO_EXPLORER", "OTTLA_REGISTRY", "OTTLA_WEB_DIR"];
 /// The directory in which the image looks for the files that [`SECRET_FILES`] name.
 const SECRETS_DIR: &str = "/etc/kafka/secrets";
-/// The image's variables that name a file, with the property that receives its path or, for a password, its content.
+/// The image's variables that name a file, each with the property that it sets. A password property receives the file's
+/// content, and any other property receives the file's path.
 const SECRET_FILES: [(&str, &str); 5] = [
     ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
     ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
@@ -148,7 +149,8 @@ enum Variable {
 
 fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
     if name == CLUSTER_ID {
-        // Other platforms also use a variable named `CLUSTER_ID`.
+        // Other platforms also set `CLUSTER_ID`, so use it only if it is a valid Kafka cluster id or other variables
+        // configure a broker.
         let is_kafka_cluster_id = !value.is_empty() && (is_for_broker || Uuid::parse(value).is_some());
         return if is_kafka_cluster_id { Variable::Property(CLUSTER_ID_KEY.to_owned()) } else { Variable::Ignored };
     }

@@ -27,7 +27,8 @@ const INLINE_DECOMPRESSED_BYTES: u64 = 128 * 1024;
 const INLINE_BYTES: usize = 2 * 1024 * 1024;
 /// The maximum decompressed size of a batch that is checked on the light pool.
 const LIGHT_DECOMPRESSED_BYTES: u64 = 4 * 1024 * 1024;
-/// The maximum decompressed size of a batch on a topic with schema validation, which holds all records in memory.
+/// The maximum decompressed size of a batch on a topic with schema validation. Validating such a batch holds all of its
+/// records in memory.
 const SCHEMA_DECOMPRESSED_BYTES: u64 = 64 * 1024 * 1024;
 
 type Checked = Result<CheckedBatch, ValidationError>;
@@ -65,8 +66,8 @@ enum Deferral {
 }
 
 impl Checker {
-    /// Checks cheap batches inline and returns the result. Otherwise returns `None`, and a pool steps the core with the
-    /// result later.
+    /// Checks cheap batches inline and returns the result. If a batch cannot be checked inline, returns `None`, and a
+    /// pool thread passes the result to the core later.
     pub(super) fn run(driver: &Arc<Driver>, ticket: Ticket, jobs: Vec<CheckJob>) -> Option<Input> {
         let size_bytes: usize = jobs.iter().map(|job| job.records.len()).sum();
         let pending = PendingChecks { ticket, results: Vec::with_capacity(jobs.len()), jobs, caught_up: None };

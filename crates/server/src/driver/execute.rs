@@ -18,8 +18,8 @@ use super::{Driver, Responder};
 const RESPONSES_PER_TASK: usize = 64;
 
 impl Driver {
-    /// Executes the effects of a step. Inline jobs append to `reports`. Log queues that this thread still owns remain
-    /// in `work`.
+    /// Executes the effects of a step. The results of jobs that run inline are added to `reports`. Log queues that this
+    /// thread still owns remain in `work`.
     pub(super) fn execute(self: &Arc<Self>, work: &mut Work, reports: &mut Vec<Input>) {
         work.calls.drain(..).for_each(|queue| queue.wake());
         work.denials.drain(..).for_each(|denial| self.with_security_sink(|sink| sink.on_denied(&denial)));

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use ottla_engine::Mono;
 
-/// The longest hold is tracked in windows of this length. Reading it does not reset it, so a node can have several
-/// scrapers.
+/// The longest hold is tracked in windows of this length. The maximum is not reset when it is read, so several scrapers
+/// do not interfere with each other.
 const WINDOW_US: u64 = 60_000_000;
 
 /// Statistics on how long the core lock is held, protected by that same lock.

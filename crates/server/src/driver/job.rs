@@ -12,7 +12,8 @@ use ottla_protocol::log::DiskJob;
 const MAX_INLINE_APPEND_BYTES: usize = 256 * 1024;
 /// The maximum number of reads resolved inline. A read is only an index lookup; its bytes are sent later.
 const MAX_INLINE_READS: usize = 64;
-/// The bytes that a thread appends inline before it hands further appends to a pool, where they run in parallel.
+/// The number of bytes that a thread appends inline before it hands further appends to a pool, where they run in
+/// parallel.
 const INLINE_BUDGET_BYTES: usize = 2 * 1024 * 1024;
 /// An append that takes this long has waited for the disk, for example because the kernel throttles writers.
 const SLOW_APPEND_US: u64 = 100_000;
@@ -51,7 +52,7 @@ pub(super) struct InlineBudget {
 }
 
 impl InlineBudget {
-    /// Returns whether all these jobs may run inline, and charges them if so.
+    /// Returns whether all these jobs may run inline, and if so, deducts their cost from the budget.
     pub(super) fn admit<'a>(&mut self, jobs: impl IntoIterator<Item = &'a DiskJob>, disk: DiskState) -> bool {
         let bytes: Option<usize> = jobs.into_iter().map(|job| inline_cost(job, disk)).sum();
         let Some(bytes) = bytes.filter(|bytes| self.appended_bytes + bytes <= INLINE_BUDGET_BYTES) else {
@@ -72,7 +73,7 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
             let bytes = write.batches.iter().map(|batch| batch.bytes.len()).sum();
             (is_fast && bytes <= MAX_INLINE_APPEND_BYTES).then_some(bytes)
         }
-        // A read can wait for an index that a blocked append has locked.
+        // Do not read inline on a congested disk, because a blocked append may be holding the index's lock.
         DiskJob::Read(_, reads, _) => (is_fast && reads.len() <= MAX_INLINE_READS).then_some(0),
         DiskJob::Open(_)
         | DiskJob::LoadRecords { .. }

@@ -73,7 +73,7 @@ pub use pool::Pool;
 pub(crate) use schema_validator::SchemaValidator;
 pub(crate) use security_sink::SecuritySink;
 
-/// The default hasher is too slow for maps that every request uses under the core lock.
+/// A map with a fast hasher. The default hasher is too slow for maps that every request uses under the core lock.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
 
 /// The destination of a request's response.
@@ -427,8 +427,8 @@ impl Driver {
         for steps in 1_usize.. {
             self.step_inbox(&mut reports, &mut work);
             if steps > limit {
-                // Handing the queues over cannot reorder reports, because the jobs that this thread ran from them have
-                // already been reported.
+                // Handing the queues over cannot reorder reports, because this thread has already reported every job
+                // that it ran from these queues.
                 self.offload_queues(&mut work.log_queues);
             }
             self.execute(&mut work, &mut reports);

@@ -11,8 +11,8 @@ pub(crate) trait SchemaValidator: Send + Sync {
     /// [`SchemaRules::needs_schemas`].
     fn validate(&self, records: RecordIter<'_>, size_bytes: usize, rules: &SchemaRules) -> Result<(), Rejection>;
 
-    /// Calls `done` once the state includes every schema that is already registered, or with the reason why that is
-    /// impossible for now.
+    /// Calls `done` once the state includes every schema registered so far. If catching up is currently impossible,
+    /// calls `done` with the reason.
     fn catch_up(self: Arc<Self>, done: Box<dyn FnOnce(Result<(), String>) + Send>);
 
     /// Whether the state is being rebuilt, which can start at any time.

@@ -11,7 +11,8 @@ use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use crate::security::http::Peer;
 
-/// The prefix of the web console's routes. Their handlers act as the request's sender, so that ACLs apply to them.
+/// The prefix of the web console's routes. Their handlers act on behalf of the request's principal, so that the
+/// principal's ACLs apply.
 pub const CONSOLE_API: &str = "/api/v1/console/";
 
 /// What a route requires.
@@ -21,8 +22,8 @@ enum Rule {
     Probe,
     /// Like [`Self::Cluster`], unless anonymous access is enabled.
     Metrics,
-    /// On a secured node, any principal but the anonymous one, unless anonymous access is enabled. These routes reveal
-    /// nothing about the cluster.
+    /// A non-anonymous principal, if the node is secured and anonymous access is disabled. No ACL is needed, because
+    /// these routes reveal nothing about the cluster.
     Explorer,
     /// Authentication, if the port requires it. The handler checks the ACLs.
     Filtered,

@@ -61,7 +61,7 @@ impl AllowedHosts {
         router.layer(from_fn_with_state(Arc::new(self), check))
     }
 
-    /// Checks a request to a port that only programs use.
+    /// Checks a request to a port that is meant for programs, not browsers.
     ///
     /// # Errors
     /// The advice for the client.

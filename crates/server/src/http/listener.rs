@@ -45,7 +45,7 @@ pub(crate) fn serve_router(
     limits: ConnectionLimits,
 ) {
     let server = Arc::new(Server {
-        // This builds the routes once, rather than for each request.
+        // `with_state` builds the routes once, rather than for each request.
         router: router.clone().with_state(()),
         security: Arc::clone(security),
         permits: Arc::new(Semaphore::new(limits.max_connections)),
@@ -62,14 +62,14 @@ struct Server {
     router: Router,
     security: Arc<HttpPort>,
     permits: Arc<Semaphore>,
-    /// Empty unless the port is secured.
+    /// The connections that may not have authenticated yet. Empty unless the port is secured.
     strangers: Strangers,
     idle_timeout: Option<Duration>,
 }
 
 impl Server {
     /// Serves a connection only when a permit is free. While one accepted connection waits for a permit, further
-    /// connections wait in the listen queue. A secured port makes room by closing one that has not authenticated.
+    /// connections wait in the listen queue. A secured port frees a permit by closing an unauthenticated connection.
     async fn accept(self: Arc<Self>, mut socket: TcpListener) {
         loop {
             // Accept before taking a permit. The listeners on all HTTP addresses share the permits, so an idle listener
@@ -109,8 +109,8 @@ impl Server {
         }
     }
 
-    /// On a port that requires authentication, closes the connection unless it has authenticated by `deadline`. A limit
-    /// on the time for each request would not do, because anyone can keep a connection busy with health probes.
+    /// On a port that requires authentication, closes the connection unless it has authenticated by `deadline`. A
+    /// per-request timeout would not be enough, because anyone can keep a connection busy with health probes.
     async fn serve<S>(&self, stream: S, peer: Arc<Peer>, deadline: Instant, permit: OwnedSemaphorePermit)
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
@@ -144,7 +144,7 @@ struct Connection<S> {
     stream: S,
     /// The idle timeout and its timer.
     idle: Option<(Duration, Pin<Box<Sleep>>)>,
-    /// Disables the idle timeout, because the handler of a WebSocket has its own.
+    /// Disables the idle timeout, because a WebSocket handler has its own timeout.
     is_upgraded: Arc<AtomicBool>,
     _permit: OwnedSemaphorePermit,
 }

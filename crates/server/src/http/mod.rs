@@ -41,7 +41,7 @@ pub use metrics::{METRICS, Metric, MetricType};
 use readiness::Readiness;
 pub use view::NodeView;
 
-/// Closes idle connections to a secured port. It exceeds the usual intervals between scrapes.
+/// How long a connection to a secured port may be idle. The value is longer than the usual scrape intervals.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(150);
 
 /// The state shared by the HTTP handlers.

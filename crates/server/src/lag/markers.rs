@@ -1,7 +1,7 @@
 //! Finds the transaction markers and aborted records that follow the groups' committed offsets.
 //!
-//! They occupy offsets, but no application receives them. A group that has consumed every record can therefore stay
-//! below the high watermark indefinitely.
+//! Markers and aborted records occupy offsets, but no application receives them. A group that has consumed every record
+//! can therefore stay below the high watermark indefinitely.
 
 use std::collections::BTreeMap;
 

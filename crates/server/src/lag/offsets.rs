@@ -48,8 +48,8 @@ async fn query_leader(
 ) -> Vec<(LogId, PartitionStatus)> {
     let mut statuses = Vec::new();
     for partitions in partitions.chunks(PARTITIONS_PER_REQUEST) {
-        // The offsets keep growing between requests. If the last stable offset were read before the high watermark,
-        // records that arrive in between would look like an open transaction.
+        // Read the last stable offset after the high watermark. In the opposite order, records that arrive between the
+        // two requests would look like an open transaction.
         let starts = list(session, partitions, EARLIEST, READ_UNCOMMITTED, metadata).await;
         let ends = list(session, partitions, LATEST, READ_UNCOMMITTED, metadata).await;
         let stables = list(session, partitions, LATEST, READ_COMMITTED, metadata).await;

@@ -21,7 +21,8 @@ use super::metadata::Metadata;
 const MAX_BYTES_PER_LEADER: usize = 32 * 1024 * 1024;
 const MAX_DURATION: Duration = Duration::from_secs(1);
 const PARTITIONS_PER_REQUEST: usize = 32;
-/// The producer's default `batch.size`. A larger batch is returned only for the first partition of a request (KIP-74).
+/// The fetch size per partition, which equals the producer's default `batch.size`. A larger batch is returned only for
+/// the first partition of a request (KIP-74).
 const PARTITION_MAX_BYTES: i32 = 16 * 1024;
 const RESPONSE_MAX_BYTES: i32 = 1024 * 1024;
 /// A full fetch that creates no session (KIP-227).

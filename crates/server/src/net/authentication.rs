@@ -158,7 +158,7 @@ impl Authentication {
         outcome
     }
 
-    /// Processes one SASL message. `header` is `None` for a bare message.
+    /// Processes one SASL message. `header` is `None` after SaslHandshake v0, where messages have no request header.
     async fn exchange(
         &mut self,
         mechanism: Mechanism,
@@ -215,7 +215,7 @@ impl Authentication {
     }
 }
 
-/// The response is the same for every cause, so that it does not reveal which users exist.
+/// Rejects a login. The response is the same for every cause, so that it does not reveal which users exist.
 fn rejection(header: Option<&RequestHeader>, mechanism: Mechanism) -> Outcome {
     let error_message = Some(format!("Authentication failed: invalid credentials for {}", mechanism.name()));
     let error_code = ErrorCode::SaslAuthenticationFailed.code();

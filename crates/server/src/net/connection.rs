@@ -52,7 +52,7 @@ pub(super) struct Connection {
     origin: Arc<Origin>,
     /// `None` on a listener without SASL.
     authentication: Option<Box<Authentication>>,
-    /// When a quota unmutes the connection, as of the current round.
+    /// The time until which a quota mutes the connection. Refreshed in each round.
     muted_until: Option<Mono>,
     reader: FrameReader,
     writer: Writer,
@@ -203,7 +203,8 @@ impl Connection {
             }
         }
         if !batch.is_empty() && self.registration.peer.throttle.is_timed() {
-            // Skip coalescing, because a deferred step would not count towards this connection's request quota.
+            // Skip coalescing, because the time spent in a coalesced step would not count towards this connection's
+            // request quota.
             self.net.driver.submit(batch);
         } else if !batch.is_empty() {
             self.net.driver.submit_coalesced(self.registration.peer.origin.connection, batch);
@@ -215,8 +216,8 @@ impl Connection {
 
     /// Whether a request may be submitted now. Most requests must wait for earlier requests to complete, in order to
     /// observe their effects. Requests also wait while the client is not reading its responses, because each response
-    /// holds memory or open files. Always false for an expensive request and for authentication, which the method
-    /// `wait` handles.
+    /// holds memory or open files. Always false for expensive requests and authentication frames, because the `wait`
+    /// method handles both.
     fn may_submit(&self, frame: &Frame) -> bool {
         let outbox = &self.registration.peer.outbox;
         let has_capacity = outbox.in_flight() < MAX_IN_FLIGHT && self.writer.is_empty();
@@ -224,8 +225,8 @@ impl Connection {
         has_capacity && is_ordinary && self.muted_until.is_none() && outbox.may_pipeline(request::pipelined_api(frame))
     }
 
-    /// Sends the responses that are next in request order and complete. Returns true if there is more to send, or if
-    /// the deferred frame may no longer have to wait.
+    /// Sends completed responses in request order, stopping at the first request that is still pending. Returns true if
+    /// there is more to send, or if the deferred frame may no longer have to wait.
     fn send_responses(&mut self) -> Result<bool, CloseReason> {
         let mut has_responses = false;
         while let Some(slot) = self.registration.peer.outbox.pop() {

@@ -37,7 +37,7 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
     };
     match report {
         Diagnostic::Denials => {
-            // A denial quotes an ACL, so it needs the same permission as the list of ACLs.
+            // A denial quotes an ACL, so reading denials needs the same permission as listing ACLs.
             authorize(ResourceType::Cluster, CLUSTER_NAME, ErrorCode::ClusterAuthorizationFailed)?;
             let denials = net.security.audit().recent_denials.lock().to_vec();
             Ok(denials.iter().map(|denial| denial.to_json()).collect())

@@ -15,7 +15,7 @@ use super::buffer::{Buffer, MMAP_THRESHOLD};
 const PREFIX: usize = 4;
 /// The minimum buffer space for a read, so that one read can receive many small requests.
 const MIN_READ: usize = 8 * 1024;
-/// The maximum size of one read. A read blocks the other connections on the same thread.
+/// The maximum size of one read. Reads are limited because each one blocks the other connections on the same thread.
 pub const MAX_READ: usize = 1024 * 1024;
 /// The maximum size of one read of a frame above `MMAP_THRESHOLD`. It is below `MAX_READ` because such a read touches
 /// new pages, and the page faults cost several times more than copying the bytes.

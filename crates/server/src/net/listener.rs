@@ -31,7 +31,8 @@ pub(super) struct AcceptRate {
     per_second: f64,
     burst_seconds: f64,
     bucket: Mutex<TokenBucket>,
-    /// The inter-broker listener, if clients have another one.
+    /// The listener that is exempt from the rate limit: the inter-broker listener, unless it is the only broker
+    /// listener.
     exempt: Option<String>,
 }
 

@@ -74,7 +74,8 @@ struct State {
 }
 
 impl Outbox {
-    /// Lets other threads send responses through this socket. A TLS connection's task sends all its responses itself.
+    /// Lets other threads send responses through this socket. Not used for TLS connections, whose tasks send all
+    /// responses themselves.
     pub(super) fn open(&self, socket: OwnedWriteHalf) {
         self.state.lock().socket = Some(socket);
     }

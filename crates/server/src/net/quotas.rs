@@ -26,7 +26,8 @@ const MAX_SHORT_DELAY_MS: u32 = 1000;
 #[derive(Debug)]
 pub(super) struct QuotaManager {
     clock: Clock,
-    /// The version of the current quotas, or 0 if there are none. Without quotas, a request costs one atomic load.
+    /// The version of the current quotas, or 0 if there are none. If there are no quotas, checking a request takes just
+    /// one atomic load of this field.
     generation: AtomicU64,
     quotas: Mutex<(u64, Arc<Quotas>)>,
     throttler: Mutex<Throttler>,
@@ -84,13 +85,14 @@ impl QuotaManager {
         self.generation.store(if current.1.is_empty() { 0 } else { current.0 }, Ordering::Release);
     }
 
-    /// Charges a new connection to its address. If that exceeds the quota, returns how long to wait before closing it.
+    /// Charges a new connection to its address. If the quota is exceeded, returns how long to wait before closing the
+    /// connection.
     pub(super) fn admit_connection(&self, address: IpAddr) -> Result<(), Duration> {
         let Some(limit) = self.quotas.lock().1.for_ip(address) else { return Ok(()) };
         match self.charge(&limit, 1.0) {
             0 => Ok(()),
             delay_ms => {
-                // A rejected connection is not counted, so that a client that retries eventually succeeds.
+                // Refund the charge for a rejected connection, so that a retrying client eventually succeeds.
                 self.record(&limit, -1.0);
                 self.throttled_connections.fetch_add(1, Ordering::Relaxed);
                 Err(Duration::from_millis(delay_ms.min(MAX_SHORT_DELAY_MS).into()))
@@ -193,7 +195,8 @@ impl Throttle {
         (until != 0 && until > clock.mono().as_micros()).then(|| Mono::from_micros(until))
     }
 
-    /// Forgets everything that was derived from the previous quotas. Returns whether the connection may be muted.
+    /// Forgets everything that was derived from the previous quotas. Returns whether the connection may have been
+    /// muted, in which case its task must be woken.
     pub(super) fn reset(&self) -> bool {
         self.is_timed.store(false, Ordering::Relaxed);
         self.muted_until.swap(0, Ordering::Relaxed) != 0

@@ -177,7 +177,8 @@ impl Responder for OutboxResponder {
     }
 
     fn build_and_respond(self: Box<Self>, response: DeferredResponse) {
-        // Skip the work for a closed connection, or a client could grow the pool's queue without limit by reconnecting.
+        // Skip the work for a closed connection. Otherwise, a client could grow the pool's queue without limit by
+        // reconnecting.
         if !self.peer.outbox.is_pending(self.number) {
             return;
         }

@@ -59,7 +59,7 @@ impl Default for RequestStats {
 }
 
 impl RequestStats {
-    /// Returns the APIs that have had a response.
+    /// Returns the APIs for which the node has produced at least one response.
     pub(crate) fn used_apis(&self) -> impl Iterator<Item = &ApiStats> {
         self.apis.iter().filter(|api| api.count() > 0)
     }

@@ -15,7 +15,8 @@ use crate::platform;
 
 /// Fits the largest TLS record.
 const MIN_TLS_READ_BYTES: usize = 20 * 1024;
-/// The most ciphertext that a connection buffers in each direction. rustls on its own reads 4 KiB per system call.
+/// The most ciphertext that a connection buffers in each direction. Without a read buffer, rustls would read only 4 KiB
+/// per system call.
 const MAX_TLS_BUFFER_BYTES: usize = 256 * 1024;
 
 /// A connection's byte stream. Operations that cannot make progress fail with `WouldBlock`.
@@ -67,7 +68,7 @@ impl Transport {
         }
     }
 
-    /// Returns whether [`Self::send_file`] may work. Encrypted bytes must pass through memory.
+    /// Returns whether [`Self::send_file`] may work. It cannot with TLS, because the bytes must be encrypted in memory.
     pub(super) const fn can_send_files(&self) -> bool {
         self.tls.is_none()
     }

@@ -140,7 +140,7 @@ impl Counters {
     }
 }
 
-/// There is only one writer at a time, so no atomic read-modify-write is needed.
+/// Adds to a counter. There is only one writer at a time, so no atomic read-modify-write is needed.
 fn add(counter: &AtomicU64, amount: u64) {
     counter.store(counter.load(Ordering::Relaxed).wrapping_add(amount), Ordering::Relaxed);
 }

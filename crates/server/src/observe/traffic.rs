@@ -20,7 +20,8 @@ pub(crate) struct Traffic {
     pub(crate) replication_bytes_in: u64,
 }
 
-/// A node's traffic. The observer updates it under the core lock, so readers lock it for only one topic at a time.
+/// A node's traffic. The observer takes this mutex while holding the core lock, so readers must release it quickly:
+/// they read only one topic at a time.
 #[derive(Debug, Default)]
 pub(crate) struct TrafficCounters(Mutex<State>);
 

@@ -18,7 +18,7 @@ pub struct Endpoints {
     own: Option<Endpoint>,
     /// `inter.broker.listener.name`.
     listener: String,
-    /// Whether `own` is a controller listener, because this node has no other.
+    /// Whether `own` is a controller listener, which is the case if this node has no broker listener.
     is_own_controller: bool,
     connectors: Arc<Connectors>,
 }

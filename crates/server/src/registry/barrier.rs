@@ -1,7 +1,7 @@
 //! The read barrier, which gives read-your-writes across nodes.
 //!
-//! A write is acknowledged only after it is committed. A state that has reached the leader's current high watermark
-//! therefore includes every write that was acknowledged before the leader reported that watermark.
+//! A write is acknowledged only after it is committed. Once the registry's local state has reached the leader's current
+//! high watermark, it therefore includes every write that was acknowledged before the leader reported that watermark.
 
 use std::time::Duration;
 
@@ -14,7 +14,8 @@ use super::topic::{Bound, Topic};
 use super::{RETRY_BACKOFF, Registry};
 use crate::peers::{Endpoints, Reconnecting};
 
-/// How long to wait for the follower before querying again, in case the topic was re-created or truncated.
+/// How long to wait for the local state to reach the end of the log. After that, the end is queried again, in case the
+/// topic was re-created or truncated.
 const FOLLOWER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The end of the committed log, or `None` if there is no topic.

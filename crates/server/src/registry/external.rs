@@ -56,7 +56,7 @@ impl ExternalCheck {
     }
 }
 
-/// Returns the id of a registry's group that has members.
+/// Returns the id of a non-empty group of protocol type `sr`, which indicates that another registry is running.
 async fn find_registry_group(topic: &Topic, coordinator: Endpoint) -> Result<Option<String>, String> {
     let states_filter = ["PreparingRebalance", "CompletingRebalance", "Stable"].map(str::to_owned).into();
     let request = ListGroupsRequest { states_filter, ..Default::default() }.into();

@@ -24,7 +24,7 @@ use crate::peers::Reconnecting;
 const FETCH_MAX_BYTES: i32 = 256 * 1024;
 /// A full fetch that creates no session (KIP-227).
 const SESSIONLESS: i32 = -1;
-/// An interruption longer than a failover is logged.
+/// How long fetches must keep failing before a warning is logged. The value is longer than a normal failover.
 const WARN_AFTER: Duration = Duration::from_secs(15);
 /// An interruption shorter than this never causes a reload.
 const MIN_STALE_AFTER: Duration = Duration::from_secs(60);

@@ -1,4 +1,5 @@
-//! The registry's HTTP port. Routing is part of `ottla-registry`; this module reads requests within bounds.
+//! The registry's HTTP port. Routing is part of `ottla-registry`; this module reads requests and limits their size and
+//! duration.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -24,7 +25,8 @@ use crate::security::http::{Client, HttpPort, Peer};
 const SMALL_BODY_BYTES: usize = 64 * 1024;
 /// The number of larger bodies that may be in memory at once.
 const MAX_LARGE_BODIES: usize = 8;
-/// Closes idle connections. Serializers keep theirs open but send nothing once they have cached their schemas.
+/// How long a connection may be idle before it is closed. Serializers keep their connections open, but send nothing
+/// once they have cached their schemas.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -139,8 +141,8 @@ fn too_large() -> Response {
     Response::error(413, &format!("The request body is larger than {MAX_BODY_BYTES} bytes"))
 }
 
-/// Rejects a write from a web page of another origin. A browser sends a POST without a content type to any address,
-/// including `localhost`, without a preflight request.
+/// Rejects a write from a web page of another origin. CORS alone does not prevent such writes: if a POST has no content
+/// type, browsers send it to any address, including `localhost`, with no preflight request.
 fn check_origin(parts: &Parts) -> Result<(), Response> {
     let Some(origin) = text(parts, header::ORIGIN).filter(|_| !parts.method.is_safe()) else { return Ok(()) };
     let authority = origin.split_once("://").map(|(_, authority)| authority);

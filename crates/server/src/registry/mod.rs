@@ -139,7 +139,7 @@ impl Registry {
         }
     }
 
-    /// Returns the response to a request that needs neither the latest state nor a thread of its own.
+    /// Responds at once if the request needs neither the latest state nor a blocking thread. Otherwise returns `None`.
     fn respond_immediately(&self, request: &Request, client: &Client) -> Option<Response> {
         let replica = self.replica.read_recursive();
         if replica.is_loaded {
@@ -216,7 +216,7 @@ impl Registry {
     }
 }
 
-/// Returns `None` if no ACLs apply, which spares the handlers all checks.
+/// Returns `None` if no ACLs apply, so that the handlers can skip all permission checks.
 fn access(client: &Client) -> Option<&dyn Access> {
     if client.is_restricted() { Some(client) } else { None }
 }

@@ -16,7 +16,7 @@ use ottla_protocol::messages::{CreateTopicsRequest, ListOffsetsRequest, RequestB
 use crate::driver::Driver;
 use crate::peers::{Endpoints, Reconnecting};
 
-/// How long a broker may take to process a request. Longer waits are retried, possibly with a new leader.
+/// How long a broker may take to process a request. A request that takes longer is retried, possibly with a new leader.
 pub(super) const BROKER_TIMEOUT_MS: i32 = 2_000;
 /// The client's timeout, which leaves time for the broker's response.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -147,7 +147,7 @@ impl Topic {
         }
     }
 
-    /// Returns whether the controller knows the topic. This node's image may be slightly behind.
+    /// Returns whether the topic exists. Queries the controller, because this node's image may be slightly behind.
     pub(super) async fn exists(&self, client: &mut Reconnecting) -> Result<bool, String> {
         match self.send_create(client, true).await? {
             (ErrorCode::TopicAlreadyExists, _) => Ok(true),

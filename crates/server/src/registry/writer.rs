@@ -1,8 +1,9 @@
-//! Appends a decision's records to the registry's topic.
+//! Appends a decision's records to the registry's topic. A *decision* is the result of handling a request against the
+//! local state: a response, and the records to write first.
 //!
 //! The append is conditional on the offset that the state had reached when the decision was made. Every batch in the
-//! log was therefore decided on exactly the records before it, no matter how many nodes write or how stale they are.
-//! Resending a batch is harmless, because it can be appended only at that one offset.
+//! log is therefore based on exactly the records that precede it, no matter how many nodes write or how stale their
+//! states are. Resending a batch is harmless, because it can be appended only at that one offset.
 //!
 //! The log, not the Produce response, determines the outcome: the writer waits until the follower has applied that
 //! offset, and checks whether the batch there was its own.
@@ -80,7 +81,8 @@ impl Writer {
         }
     }
 
-    /// Returns whether writing is permitted, or an error that may be temporary.
+    /// Checks once whether this node may write. The outer error may be temporary. The inner error means that writing is
+    /// not permitted.
     async fn try_prepare(&mut self, registry: &Registry, deadline: Instant) -> Result<Result<(), String>, String> {
         if registry.progress.borrow().position.is_none() {
             registry.topic.create(&mut self.client).await?;

@@ -17,7 +17,7 @@ pub(crate) struct RecentDenial {
     principal: String,
     /// The client's address.
     host: IpAddr,
-    /// The operation that the client lacks.
+    /// The operation that was denied.
     operation: Operation,
     /// The type of the resource.
     resource_type: ResourceType,
@@ -49,7 +49,7 @@ impl RecentDenial {
     }
 }
 
-/// Holds each action once, newest first, so that a client that retries does not displace the others.
+/// The denied actions, newest first. Each appears only once, so that a retrying client does not displace other entries.
 #[derive(Debug, Default)]
 pub(crate) struct RecentDenials(VecDeque<RecentDenial>);
 

@@ -22,14 +22,14 @@ use super::network_of;
 use crate::driver::Clock;
 
 const FAILURES_PER_SECOND: f64 = 1.0;
-/// This many seconds' worth of failures are not delayed.
+/// The burst allowance: the first `FAILURES_PER_SECOND * BURST_SECONDS` failures cause no delay.
 const BURST_SECONDS: f64 = 10.0;
 const MAX_ENTRIES: usize = 16_384;
 
 /// The recent failed logins.
 #[derive(Debug, Default)]
 pub(super) struct Failures {
-    /// Keyed by a hash, because clients choose the length of a user name.
+    /// Keyed by a hash of the address and user name, so that long user names cannot inflate memory use.
     accounts: Mutex<HashMap<u64, Account>>,
     hash: RandomState,
 }
@@ -37,7 +37,8 @@ pub(super) struct Failures {
 #[derive(Debug, Default)]
 struct Account {
     bucket: TokenBucket,
-    /// Wakes the waiting attempts, so that parallel correct logins wait only for each other.
+    /// Wakes the waiting attempts after a refund, so that concurrent logins with correct credentials do not have to
+    /// wait for the bucket to refill.
     refunds: watch::Sender<()>,
 }
 

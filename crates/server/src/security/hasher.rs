@@ -9,8 +9,8 @@ use tracing::Span;
 
 use super::network_of;
 
-/// Two levels of fair queues: only the first login of each address waits for the thread. A flood from one address
-/// therefore delays a login from another by a single hash.
+/// Logins first queue per address, and only the head of each address's queue waits for the hashing thread. A flood from
+/// one address therefore delays a login from another by a single hash.
 #[derive(Debug, Default)]
 pub(super) struct Hasher {
     addresses: parking_lot::Mutex<HashMap<IpAddr, Weak<Mutex<()>>>>,

@@ -1,8 +1,8 @@
 //! Authenticates HTTP requests as the users of the Kafka listeners, and authorizes them with the same ACLs.
 //!
 //! A port requires the same credentials as a Kafka listener with the same security protocol. With SASL, the
-//! `Authorization` header determines the principal, and a required client certificate is needed in addition. Without
-//! SASL, the certificate determines it.
+//! `Authorization` header determines the principal, but the client must still present a certificate if the port
+//! requires one. Without SASL, the certificate determines the principal.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -219,7 +219,7 @@ impl Client {
     }
 
     /// Returns the login with which a Kafka client can act as this sender. `headers` must be those of its request.
-    /// `None` if the port has no SASL, because the `Authorization` header has then not been checked.
+    /// Returns `None` if the port has no SASL, because such a port does not verify the `Authorization` header.
     #[must_use]
     pub fn login(&self, headers: &HeaderMap) -> Option<client::Login> {
         self.peer.port.listener.logins.as_ref()?;

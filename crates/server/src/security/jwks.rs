@@ -85,8 +85,8 @@ impl Jwks {
         }
     }
 
-    /// Trusts only the system's roots. The listener's truststore holds the authorities of clients, which must not be
-    /// able to vouch for the provider.
+    /// Fetches the keys, trusting only the system's root certificates. The listener's truststore is not used, because
+    /// the CAs that issue client certificates must not be able to vouch for the provider.
     async fn fetch(&self) -> Result<KeySet, String> {
         KeySet::parse(&Box::pin(http::get(&self.url, None)).await?)
     }

@@ -41,7 +41,8 @@ pub(super) struct Logins {
     pub(super) shared: Arc<Shared>,
 }
 
-/// An attempt that is waiting to be verified. Dropping it, as a timeout or a disconnection does, audits a failure.
+/// An attempt that is waiting to be verified. If a timeout or a disconnection drops it, a failure is written to the
+/// audit log.
 struct Waiting<'a> {
     logins: &'a Logins,
     peer: IpAddr,
@@ -159,8 +160,8 @@ impl Logins {
         run(Environment { config: &self.config, keys: &keys, now_ms: wall().get(), decoy_secret, credential })
     }
 
-    /// Looks up a user. The bootstrap credentials apply only while the node knows no others, so that the nodes of a new
-    /// or restarted cluster can reach the controllers.
+    /// Looks up a user. The bootstrap credentials apply only while the node knows no other credentials. They let the
+    /// nodes of a new or restarted cluster reach the controllers.
     fn credential<'a>(
         &'a self,
         users: &'a SecurityMetadata,

@@ -77,10 +77,11 @@ pub struct Security {
 struct Shared {
     config: SecurityConfig,
     clock: Clock,
-    /// Weak, because the driver reports denials to the audit log, and because it holds the lock on the log directories.
+    /// Weak to avoid a reference cycle: the driver reports denials to the audit log. A strong reference would also keep
+    /// the log directories locked.
     driver: OnceLock<Weak<Driver>>,
-    /// The secret from which the decoy salts of unknown users are derived. All nodes share it, it never changes, and
-    /// clients learn it only after a login.
+    /// The secret from which the decoy salts of unknown users are derived. The cluster id is suitable because all nodes
+    /// share it, it never changes, and clients learn it only after a login.
     cluster_id: OnceLock<String>,
     audit: Audit,
     hasher: Hasher,

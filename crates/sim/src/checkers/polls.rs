@@ -21,7 +21,8 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
             restarts.entry((op.process, &tp.topic, tp.partition)).or_default().push(op);
         }
     }
-    // Identifies a poll's assignment by the number of times that the client had started over on the partition.
+    // Counts how often the client had discarded its position in the partition before a poll. Polls with the same count
+    // belong to the same assignment.
     let assignment = |poll: &Operation, tp: &Tp| {
         let all = restarts.get(&(poll.process, &tp.topic, tp.partition)).map_or(&[][..], Vec::as_slice);
         all.iter().filter(|op| op.invoked <= poll.invoked && discards_position(op, tp)).count()
@@ -68,8 +69,8 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
 /// Returns whether an assignment, a seek or an offset fetch shows that its client discarded its position in `tp`.
 ///
 /// An offset fetch counts only if it is for another topic of the same name, because the consumer has then switched
-/// topics. Topic ids have no order, so stale metadata can make it switch back, as it does Apache Kafka's clients
-/// (KIP-516). The consumer then resumes the deleted topic at the committed offset.
+/// topics. Topic ids have no order, so stale metadata can make the consumer switch back to the deleted topic. Apache
+/// Kafka's clients behave the same way (KIP-516). The consumer then resumes that topic at the committed offset.
 fn discards_position(op: &Operation, tp: &Tp) -> bool {
     !matches!(&op.kind, OpKind::Committed { tp: other, .. } if other.may_equal(tp))
 }

@@ -255,7 +255,7 @@ fn a27_a_deleted_topic_is_found() {
     assert_eq!(codes_with_recreated_topic(vec![describe(61, DELETED_TOPIC)], vec![]), ["A27"]);
     assert_eq!(codes_with_recreated_topic(vec![describe(60, DELETED_TOPIC), describe(71, TOPIC)], vec![]), [""; 0]);
     assert_eq!(codes_with_recreated_topic(vec![on(Some(DELETED_TOPIC), poll(61, 0, vec![], 0))], vec![]), ["A27"]);
-    // A request by name, while no topic had that name.
+    // A request by topic name succeeds at a time when no topic has that name.
     assert_eq!(codes_with_recreated_topic(vec![on(None, poll(61, 0, vec![], 0))], vec![]), ["A27"]);
     assert_eq!(codes_with_recreated_topic(vec![on(None, poll(66, 0, vec![], 0))], vec![]), [""; 0]);
     let mut unproven = on(Some(DELETED_TOPIC), send(61, Outcome::Ok, &[1], None));
@@ -367,7 +367,7 @@ fn i38_more_offsets_than_records() {
     assert_eq!(ended(vec![sent(85, Some(TOPIC))]), [""; 0]);
     assert_eq!(ended(vec![sent(85, None)]), [""; 0]);
     assert_eq!(ended(vec![sent(20, Some(DELETED_TOPIC))]), ["I38"]);
-    // Sent after the end offset was returned.
+    // A record that was sent after the end offset was returned cannot account for that offset.
     assert_eq!(ended(vec![sent(96, Some(TOPIC))]), ["I38"]);
 }
 

@@ -18,7 +18,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
 fn find_tear(it: &Resolved<'_>, history: &History) -> Option<String> {
     let is_committed = it.is_committed()?;
-    // A missing marker is reported as A23.
+    // Skip batches that have no marker. They are reported separately, as anomaly A23.
     let mut markers = it.batches.iter().filter_map(|(tp, batch)| Some((tp, batch.offsets.start, batch.marker?)));
     if let Some((tp, offset, marker)) = markers.find(|(.., marker)| marker.is_commit != is_committed) {
         let result = if marker.is_commit { "committed" } else { "aborted" };

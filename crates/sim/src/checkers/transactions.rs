@@ -74,8 +74,8 @@ impl<'a> Transactions<'a> {
 
 fn expose(all: &mut [Resolved<'_>], late: &LateRequest) {
     let (count, sent) = match (late.api, late.duplicate_of) {
-        // A late EndTxn can only end the most recent transaction. Only a duplicated EndTxn can do harm. If the original
-        // is late, the client gets no response and bumps its epoch, so that request cannot end a later transaction.
+        // A late EndTxn can only end the most recent transaction. It is harmful only if it is a duplicate: if the
+        // original request is late, the client gets no response and bumps its epoch, which fences that request.
         (ApiKey::EndTxn, Some(sent)) => (1, sent),
         // A late marker can end the most recent transaction, or the previous one if its markers are still in flight.
         (ApiKey::WriteTxnMarkers, _) => (2, 0),

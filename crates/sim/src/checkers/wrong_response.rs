@@ -1,7 +1,7 @@
-//! Detects anomaly A33: a response has an error that nothing in the simulation justifies. The cases are an existing
-//! topic reported as unknown, corruption although no disk dropped an fsync, a storage error without a disk fault, and
-//! an error code that the request should never get. `NOT_COORDINATOR` can count as a storage error, because a
-//! coordinator returns it when it cannot write its log.
+//! Detects anomaly A33: a response has an error that nothing in the simulation justifies. There are four cases: an
+//! existing topic is reported as unknown; corruption is reported although no disk dropped an fsync; a storage error
+//! occurs without a disk fault; or the request gets an error code that it should never get. `NOT_COORDINATOR` can count
+//! as a storage error, because a coordinator returns it when it cannot write its log.
 
 use std::collections::BTreeSet;
 

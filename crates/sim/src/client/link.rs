@@ -109,8 +109,8 @@ impl Link {
     }
 }
 
-/// Generates a random client config whose timeouts are short, as the simulated nodes' timeouts are. For each API the
-/// client uses either the latest version or a random version no lower than its entry in `min_versions`.
+/// Generates a random client config with short timeouts, to match those of the simulated nodes. For each API the client
+/// uses either the latest version or a random version no lower than its entry in `min_versions`.
 pub(super) fn random_config(
     process: u32,
     bootstrap: &[Address],

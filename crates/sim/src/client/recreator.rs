@@ -29,7 +29,8 @@ const FIRST_METADATA_VERSION_WITH_ID: i16 = 10;
 /// How long a DeleteTopics request may stay in flight, in µs. A request may still be in flight if it got no response.
 /// If its response was slow, a duplicate of it may still be in flight (see `SLOW_US`).
 const MAX_IN_FLIGHT_US: u64 = 10_000_000;
-/// A response time, in µs. A broker that takes longer than this may have forwarded the request to the controller twice.
+/// The threshold for a slow response, in µs. A broker that takes longer may have forwarded the request to the
+/// controller twice.
 const SLOW_US: u64 = 100_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -99,7 +99,8 @@ impl SendRecorder {
             values: batch.tokens.iter().map(|token| (*token, self.timestamps[token])).collect(),
             invoked: io.now,
         });
-        // A retry may reach a re-created topic with the same name. Either topic may then hold the batch.
+        // A retry may reach a re-created topic with the same name. Either topic may then hold the batch, so clear the
+        // topic id if it has changed.
         pending.tp.id = pending.tp.id.filter(|first| Some(*first) == id);
     }
 

@@ -24,8 +24,8 @@ impl fmt::Display for ProducerIdentity {
     }
 }
 
-/// One transaction. Its operation is `Ok` if its commit was acknowledged, and `Fail` if it aborted, never
-/// asked to commit, or had its only commit request rejected.
+/// One transaction. The outcome of its operation is `Ok` if the commit was acknowledged. The outcome is `Fail` if the
+/// producer aborted, never requested a commit, or had its only commit request rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transaction {
     /// The transactional id.
@@ -60,7 +60,7 @@ pub struct LateRequest {
     pub api: ApiKey,
     /// The producer id and epoch in the request.
     pub producer: ProducerIdentity,
-    /// If the request is a duplicate, when the original arrived, in µs of simulation time. The sender does not know
+    /// For a duplicate request, the arrival time of the original, in µs of simulation time. The sender does not know
     /// that a duplicate is in flight.
     pub duplicate_of: Option<u64>,
     /// When it arrived, in µs of simulation time.

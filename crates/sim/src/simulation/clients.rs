@@ -4,7 +4,7 @@
 //!
 //! Any other client is a raw client, whose connections the simulation manages. Its requests go to the only machine or,
 //! in a cluster, to the machine given by its [`Routes`], with one connection per machine. When any of its connections
-//! breaks, the others are closed, and it reconnects after a delay.
+//! breaks, the others are closed, and the client reconnects after a delay.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! I36: checks the result of a compaction round.
+//! Checks the result of a compaction round (invariant I36 in `docs/simulator.md`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,7 +56,8 @@ pub(super) fn latest_by_key(bytes: &Bytes) -> BTreeMap<Vec<u8>, (Offset, Option<
     latest
 }
 
-/// Returns the data batches that have records, each with whether it is committed; `None` if its transaction is open.
+/// Returns each non-empty data batch and whether it is committed. That flag is `None` if the batch's transaction is
+/// still open.
 fn data_batches(bytes: &Bytes) -> Vec<(BatchView<'_>, Option<bool>)> {
     let views: Vec<_> = batches(bytes).map_while(Result::ok).collect();
     let (mut next_markers, mut found) = (BTreeMap::new(), Vec::new());

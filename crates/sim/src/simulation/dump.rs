@@ -52,9 +52,9 @@ pub(super) fn load(manager: &LogManager, log: LogId) -> Bytes {
     all.into()
 }
 
-/// Returns the batch headers and an anomaly for each batch that is out of order (I1) or corrupt (I3). To compare two
-/// logs it is enough to compare their headers, because a header's CRC covers the records. A batch whose base offset
-/// goes backward is reported and omitted. This needs its own check, because the CRC does not cover the base offset.
+/// Returns the batch headers and an anomaly for each batch that is out of order (I1) or corrupt (I3). Comparing two
+/// logs needs only their headers, because a header's CRC covers the records. The CRC does not cover the base offset, so
+/// that is checked separately: a batch whose base offset goes backward is reported and omitted.
 pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anomaly>) {
     let mut headers: Vec<BatchHeader> = Vec::new();
     let mut found = Vec::new();
@@ -84,9 +84,9 @@ pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anoma
     (headers, found)
 }
 
-/// I5: the recovered log contains every batch that was flushed before the restart or, with `loses_nothing`, every
-/// batch. Leading segments that retention was about to delete may be missing. After a dropped fsync, only the offsets
-/// before the first lost one must survive.
+/// I5: the recovered log contains every batch that was flushed before the restart. With `loses_nothing`, it must
+/// contain the unflushed batches too. Leading segments that retention was about to delete may be missing. After a
+/// dropped fsync, only the offsets before the first lost one must survive.
 pub(super) fn compare(
     log: LogId,
     before_restart: &LogBeforeRestart,

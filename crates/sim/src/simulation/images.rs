@@ -55,7 +55,7 @@ impl Images {
     }
 }
 
-/// Returns the part of a created topic that is missing from an image, if any.
+/// Compares a created topic with its plan, and names what the image lacks, if anything.
 fn missing(image: &Image, id: TopicId, planned: &PlannedTopic) -> Option<&'static str> {
     let Some(topic) = image.topics.by_id(id) else { return Some("everything") };
     if usize::try_from(planned.partitions) != Ok(topic.partitions.len()) {

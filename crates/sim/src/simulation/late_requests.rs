@@ -37,8 +37,8 @@ pub(super) struct DelayedRequest {
 #[derive(Debug)]
 pub(super) struct LateRequests {
     random: Random,
-    /// The requests that wait for their producer's next transaction, each with a flag that is set once the request's
-    /// own transaction has ended.
+    /// The requests that are held until their producer's next transaction. The flag is set once the request's own
+    /// transaction has ended.
     waiting: Vec<(DelayedRequest, bool)>,
 }
 

@@ -143,8 +143,8 @@ impl Simulation {
 
 /// Returns the ids of the topics in a Produce request that has just arrived.
 ///
-/// Before v13, a request has only topic names (KIP-516). They cannot be resolved when the response is sent, because a
-/// topic may be re-created while the response waits for another partition.
+/// Before v13, a request has only topic names (KIP-516). The names must be resolved now, not when the response is sent,
+/// because a topic may be re-created while the response waits for another partition.
 pub(super) fn produced_topics(machine: &Machine, request: &ProduceRequest) -> Vec<TopicId> {
     let id_of = |name| Some(machine.node()?.image().topics.by_name(name)?.id);
     let topics = request.topic_data.iter();

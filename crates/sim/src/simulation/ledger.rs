@@ -111,8 +111,8 @@ mod tests {
     const ABORT: Option<ControlType> = Some(ControlType::Abort);
     const COMMIT: Option<ControlType> = Some(ControlType::Commit);
 
-    /// Adds one batch per offset for one producer id, each given by its epoch and, for a marker, its type. Every batch
-    /// is reported twice, as if by two replicas.
+    /// Builds a ledger with one batch per entry, all from the same producer id. An entry gives the producer epoch and,
+    /// for a marker, the marker type. Every batch is reported twice, as if by two replicas.
     fn ledger(entries: &[(i16, Option<ControlType>)]) -> (Ledger, Vec<&'static str>) {
         let (mut ledger, mut codes) = (Ledger::default(), Vec::new());
         for (offset, (epoch, marker)) in (0..).zip(entries) {

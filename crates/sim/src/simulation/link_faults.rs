@@ -1,5 +1,5 @@
-//! Network faults that last until the code that drives a manual simulation clears them. Blocking a link also holds back
-//! the packets already in flight.
+//! Network faults in a manual simulation. They last until the caller clears them. Blocking a link also holds back the
+//! packets already in flight.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Tracks the controller's partition state, as of the newest metadata that any node has applied.
+//! Tracks the controller's partition state, as of the newest metadata that any node has applied, and checks these
+//! invariants:
 //!
 //! - I15: the ISR is a subset of the replicas and contains the leader. No ISR member is fenced, unless it is the only
 //!   member.

@@ -1,5 +1,5 @@
-//! The simulation: machines with a node and a faulty disk each, clients, a network, and a clock that advances from
-//! event to event. One seed determines the whole run.
+//! The simulation consists of machines, clients, a network, and a clock that advances from event to event. Each machine
+//! has a node and a faulty disk. One seed determines the whole run.
 //!
 //! | phase | clients | faults |
 //! |---|---|---|

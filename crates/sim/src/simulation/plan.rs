@@ -133,7 +133,7 @@ impl PlannedGroup {
 /// The transactional clients, and the faults that are aimed at them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PlannedTransactions {
-    /// The protocols from which each producer process picks one.
+    /// The available transaction protocols. Each producer process picks one of them.
     pub protocols: &'static [TransactionProtocol],
     /// Whether two transactional producers share a transactional id, and so fence each other.
     pub has_rival: bool,
@@ -344,8 +344,8 @@ impl Plan {
         let mut random = Random::stream(seed, "replication");
         for topic in &mut plan.topics {
             topic.replication_factor = replication_factor;
-            // If a dropped fsync corrupts the leader's log, its followers may never rejoin the ISR, and
-            // `min.insync.replicas=2` would then block acks=all writes forever.
+            // Do not combine `min.insync.replicas=2` with dropped fsyncs. If a dropped fsync corrupts the leader's log,
+            // its followers may never rejoin the ISR, which would block acks=all writes forever.
             if replication_factor > 2 && !plan.drops_fsyncs && random.chance(1, 2) {
                 topic.configs.push(("min.insync.replicas", "2".to_owned()));
             }

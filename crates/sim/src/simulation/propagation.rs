@@ -37,8 +37,8 @@ impl Simulation {
                 topic.delete_confirmed_at = Some(self.now);
                 if !self.metadata.has_topic(topic.id) {
                     // As in Apache Kafka, brokers apply metadata asynchronously. Compare offsets, because a topic's
-                    // absence does not prove that a broker has applied the deletion. The broker may have yet to apply
-                    // the creation, after which it serves the topic for a while.
+                    // absence does not prove that a broker has applied the deletion. The broker may not even have
+                    // applied the creation yet, in which case it will still serve the topic for a while.
                     let end = *deleted_at.entry(topic.id).or_insert(self.metadata.end());
                     *is_deleted = serving.clone().filter_map(Machine::node).all(|node| node.image().end_offset >= end);
                 }

@@ -17,8 +17,8 @@ pub(super) struct StoredBatch {
 }
 
 /// Returns the batches in a log's segments, in order, or nothing if the directory does not exist. Each segment is read
-/// up to its first unreadable batch. Batches whose base offset goes backward are skipped, because the CRC does not
-/// cover that field and so does not reveal that it is corrupt.
+/// up to its first unreadable batch. A batch whose base offset goes backward is skipped as corrupt. The CRC cannot
+/// detect this corruption, because it does not cover the base offset.
 ///
 /// A segment ends at the base offset of the next one. Its file can be longer: if the fsync of a truncation was dropped,
 /// a power loss restores the truncated batches. They are not part of the log, and the storage never serves them.

@@ -71,7 +71,7 @@ impl Simulation {
             return behind(format!("{log} has no leader"));
         };
         let replicas = || self.machines.iter().filter(|machine| partition.replicas.contains(&machine.node_id()));
-        // A leader cannot replicate past a hole that a dropped fsync left in its log.
+        // Skip this partition, because a leader cannot replicate past a hole that a dropped fsync left in its log.
         if leader.has_fsync_loss(log) {
             return None;
         }

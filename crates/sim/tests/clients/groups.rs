@@ -153,7 +153,7 @@ fn no_extreme_setting_makes_a_client_overflow_or_spin() {
             // A rejected value leaves the default in place.
             let _ = (producer.set(key, value), consumer.set(key, value));
         }
-        // A transactional producer would reject every record, since no transaction is open.
+        // Disable transactions. A transactional producer would reject every record, since no transaction is open.
         producer.transactional_id = None;
         it.producer = Producer::new(producer, seed).unwrap();
         Consumer::new(consumer, seed).into_iter().for_each(|consumer| it.add(consumer));

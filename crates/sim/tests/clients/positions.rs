@@ -78,7 +78,7 @@ fn served(it: &Cluster, app: usize) -> Vec<(i64, i32)> {
     it.apps[app].records.iter().map(|record| (record.offset.get(), record.broker.get())).collect()
 }
 
-/// Asks a broker for the latest offset with `read_committed`. Returns the error code and the offset.
+/// Queries a broker for the latest offset with `read_committed`. Returns the error code and the offset.
 fn latest_committed(it: &mut Cluster, broker: i32, replica_id: i32) -> (i16, i64) {
     let partitions = vec![ListOffsetsPartition { timestamp: -1, ..Default::default() }];
     let topics = vec![ListOffsetsTopic { name: "t".into(), partitions, ..Default::default() }];
@@ -127,7 +127,8 @@ fn read_committed_on_a_follower_skips_aborted_records_and_stops_at_the_last_stab
     assert_eq!(served(&it, 0), [0, 1, 6, 7, 9, 10].map(|offset| (offset, follower)));
 }
 
-/// The consumer reads offsets 0 to 3. Then a replica that has only 0 and 1 is elected, and appends three records.
+/// The consumer reads offsets 0 to 3. Then a replica that has only offsets 0 and 1 is elected, and appends three
+/// records.
 fn lose_two_consumed_records(it: &mut Cluster) {
     it.write(2);
     it.sim.stop(2);

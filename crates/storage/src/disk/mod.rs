@@ -71,9 +71,9 @@ pub trait DiskLock: fmt::Debug + Send + Sync {}
 
 /// A file system.
 ///
-/// Durability is explicit. A file's content survives a power loss once [`DiskFile::sync_data`] has returned. Its
-/// creation, rename or removal survives once [`Disk::sync_dir`] on the parent directory has returned. Operating system
-/// errors are passed through.
+/// Durability is explicit. A file's content survives a power loss once [`DiskFile::sync_data`] has returned. The
+/// creation, renaming or removal of a file survives once [`Disk::sync_dir`] on the parent directory has returned.
+/// Operating system errors are passed through.
 pub trait Disk: fmt::Debug + Send + Sync {
     /// Creates a directory and its missing parents. Succeeds if the directory exists.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;

@@ -136,7 +136,7 @@ impl DiskFile for RealFile {
 
     fn write_at(&self, position: u64, bufs: &[IoSlice<'_>]) -> io::Result<()> {
         let mut position = position;
-        // The common case is one system call. Only a short write copies the buffer list.
+        // Try a single system call first, so that the common case does not copy the buffer list.
         let total: u64 = bufs.iter().map(|buf| buf.len() as u64).sum();
         if bufs.len() <= MAX_IO_SLICES {
             let written = write_some(&self.file, bufs, position)?;

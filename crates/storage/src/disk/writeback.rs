@@ -19,7 +19,7 @@ const CHUNK_BYTES: u64 = 8 << 20;
 /// writing back.
 const MAX_QUEUED: usize = 64;
 
-/// The reference is weak so that a queued chunk does not keep its file open.
+/// A byte range to write back. The file reference is weak so that a queued chunk does not keep its file open.
 type Chunk = (Weak<File>, Range<u64>);
 
 /// Queues writeback of the chunks that this write completed. Those chunks never include the page that the next append
@@ -31,7 +31,7 @@ pub(super) fn on_write(file: &Arc<File>, written: Range<u64>) {
         return;
     }
     if let Some(queue) = QUEUE.get_or_init(spawn_worker) {
-        // If the queue is full, the kernel writes the chunk back later.
+        // If the queue is full, skip the chunk. The kernel eventually writes it back anyway.
         let _ = queue.try_send((Arc::downgrade(file), complete));
     }
 }

@@ -11,8 +11,8 @@ use crate::{Disk, FileMode};
 /// The file name.
 pub(crate) const NAME: &str = "partition.metadata";
 
-/// Reads the topic id. Returns `None` if the file is missing or malformed, which can happen after a power loss soon
-/// after its creation.
+/// Reads the topic id. Returns `None` if the file is missing or malformed, which can happen if power is lost soon after
+/// the file is created.
 pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> io::Result<Option<TopicId>> {
     let content = match read_file(disk, &dir.join(NAME), 4096) {
         Ok(content) => content.unwrap_or_default(),

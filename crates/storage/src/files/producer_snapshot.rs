@@ -1,8 +1,8 @@
 //! `<offset>.snapshot`: the producer state after all records below the offset.
 //!
 //! As in Kafka, only each producer's last batch is stored, so after a restart a retry of an older batch is rejected as
-//! out of order. Completed transactions are not stored, although they hold back the last stable offset until the high
-//! watermark passes their marker. Recovery therefore reads the log to find such transactions.
+//! out of order. A completed transaction holds back the last stable offset until the high watermark passes its marker.
+//! The snapshot does not store completed transactions, so recovery reads the log to find them.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -101,7 +101,7 @@ pub(crate) fn list(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<Offset>> {
         Some((offset, FileKind::ProducerSnapshot, "")) => Some(offset),
         _ => None,
     };
-    // The listing is sorted by name, and the names are zero-padded offsets.
+    // No sort is needed: the listing is sorted by name, and the names are zero-padded offsets.
     Ok(disk.list(dir)?.iter().filter_map(snapshot_offset).collect())
 }
 

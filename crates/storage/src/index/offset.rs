@@ -1,4 +1,4 @@
-//! `<base>.index`: maps an offset to a file position at or before its batch.
+//! `<base>.index`: maps an offset to a file position at or before the batch that contains the offset.
 
 use std::io;
 use std::path::Path;

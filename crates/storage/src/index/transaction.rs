@@ -61,8 +61,8 @@ impl TransactionIndex {
     /// Adds the aborted transactions that overlap `[from, upper)` to `found`. Returns `true` if later segments need not
     /// be searched.
     ///
-    /// Reads the entries from the first marker at or above `from`, until every transaction that began below `upper` has
-    /// ended.
+    /// The scan starts at the first entry whose marker is at or above `from`. It stops once an entry's last stable
+    /// offset shows that every transaction that began below `upper` has ended.
     pub(crate) fn collect(&self, from: Offset, upper: Offset, found: &mut Vec<AbortedEntry>) -> io::Result<bool> {
         let entries = self.entries.snapshot()?;
         let mut at = count_below(&entries, from)?;
@@ -81,7 +81,7 @@ impl TransactionIndex {
         Ok(false)
     }
 
-    /// Removes the entries whose marker is at or above `offset`. Needs no free space.
+    /// Removes the entries whose marker is at or above `offset`. Works even if the disk is full.
     pub(crate) fn truncate(&self, offset: Offset) -> io::Result<()> {
         self.entries.truncate(count_below(&self.entries.snapshot()?, offset)?)
     }

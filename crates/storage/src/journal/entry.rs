@@ -10,7 +10,7 @@ const FILE_MAGIC: [u8; 8] = *b"OTTLA-J1";
 const HEADER_FIELDS_BYTES: usize = 20;
 /// Size of the header, including its checksum.
 pub(super) const LAYOUT_BYTES: usize = HEADER_FIELDS_BYTES + 4;
-/// The header is padded to one page. The areas follow it.
+/// The header is padded to one page. It is followed by the areas: the fixed-size regions that hold the entries.
 pub(super) const FILE_HEADER_BYTES: u64 = 4096;
 /// The first bytes of an entry.
 pub(super) const ENTRY_MAGIC: [u8; 4] = *b"\xffjrn";

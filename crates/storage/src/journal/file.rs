@@ -34,7 +34,8 @@ impl JournaledFile {
 
     /// Starts a background job that drains full blocks into the segment file.
     ///
-    /// If the job fails, the data stays in the journal, and the error surfaces when a writer needs to reuse that area.
+    /// If the job fails, the data stays in the journal, and the error surfaces when a writer needs to reuse the journal
+    /// area that holds the data.
     fn maybe_schedule_drain(&self) {
         if self.tail.try_schedule_drain(self.journal.config.block_bytes) {
             let (tail, journal) = (Arc::clone(&self.tail), Arc::clone(&self.journal));

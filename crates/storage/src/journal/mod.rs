@@ -307,11 +307,11 @@ impl Journal {
 
     /// Prepares an area that contains invalidation entries for reuse.
     ///
-    /// An invalidation entry cancels a file's earlier data entries, and reusing the area overwrites it. A power loss
-    /// must not keep those data entries without their invalidation, or they would be replayed. They are either earlier
-    /// in this area, or in areas that have since been overwritten. So first sync the journal, which makes the
-    /// overwrites of those other areas durable. Then zero the magic bytes of this area's first entry and sync again,
-    /// which discards the whole area atomically.
+    /// An invalidation entry cancels a file's earlier data entries, and reusing the area overwrites the invalidation.
+    /// If the canceled entries survived a power loss but the invalidation did not, they would be replayed. The canceled
+    /// entries are either earlier in this area, or in other areas that have since been overwritten. So first sync the
+    /// journal, which makes the overwrites of those other areas durable. Then zero the magic bytes of this area's first
+    /// entry and sync again, which discards the whole area atomically.
     fn erase_invalidations(&self, state: &mut State, area: usize) -> io::Result<()> {
         let Some(has_invalidation) = state.has_invalidation.get_mut(area).filter(|has_invalidation| **has_invalidation)
         else {
@@ -352,8 +352,8 @@ impl Journal {
         // `has_failed`.
         if self.evict_area(next, oldest_generation, &files).is_ok() {
             let mut state = self.state.lock();
-            // Unless the journal has rotated in the meantime, every file in the area's list has now been evicted,
-            // because new files are added only to the active area.
+            // Clear the area's file list, unless the journal has rotated in the meantime. New files are added only to
+            // the active area, so without a rotation every file in the list has now been evicted.
             if state.generation == generation
                 && let Some(evicted) = state.files.get_mut(next)
             {
@@ -410,8 +410,8 @@ impl Journal {
         let mut state = self.state.lock();
         state.lifecycle = match created {
             Ok(file) => Lifecycle::Ready(file),
-            // Flushes still work without a journal, only more slowly. If the disk is broken, the direct writes will
-            // report it.
+            // Continue without a journal. Flushes still work, only more slowly. If the disk is broken, the direct
+            // writes will report it.
             Err(_) => {
                 let _ignored = [TMP_NAME, NAME].map(|name| self.disk.remove_file(&self.log_dir.join(name)));
                 Lifecycle::Unavailable

@@ -28,7 +28,7 @@ pub(crate) struct Tail {
     state: RwLock<State>,
     /// Tracks changes that only an fsync of the segment file itself makes durable.
     pub(crate) unsynced: DirtyTracker,
-    /// The version that `Journal::entries` assigned to the file's last journal entry.
+    /// The sequence number of the file's last journal entry, as counted by `Journal::entries`.
     pub(super) last_entry: AtomicU64,
 }
 
@@ -101,7 +101,7 @@ struct Chunk {
 impl Tail {
     pub(crate) fn new(path: &Path) -> Self {
         let unsynced = DirtyTracker::default();
-        // The file may have unsynced data from before it was opened.
+        // Start as dirty, because the file may have unsynced data from before it was opened.
         unsynced.mark_dirty();
         Self {
             path: path.to_owned(),
@@ -139,7 +139,7 @@ impl Tail {
         self.state.read().binding.is_some()
     }
 
-    /// The handle that the journal holds while it has entries for the file.
+    /// Returns the segment file's handle, which is kept open while the journal has entries for the file.
     pub(super) fn file(&self) -> Option<Arc<dyn DiskFile>> {
         self.state.read().binding.as_ref().map(|binding| Arc::clone(&binding.file))
     }

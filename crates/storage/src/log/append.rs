@@ -154,8 +154,8 @@ impl Log {
         }
         active.close_indexes();
         let snapshot = FileKind::ProducerSnapshot.path(&self.dir, base);
-        // Recovery deletes the segments below the log start offset. If that includes all earlier segments, their
-        // producer state survives only in this snapshot, so the snapshot must be durable.
+        // Recovery deletes the segments below the log start offset. If all earlier segments are below that offset,
+        // their producer state survives only in this snapshot, so the snapshot must be durable.
         let is_first = self.offsets().start >= base;
         let is_needed = is_checkpointed || is_first;
         Snapshot::from_state(self.derived()).write(self.disk(), &snapshot, is_needed).context("write", &snapshot)?;

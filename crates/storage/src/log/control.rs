@@ -64,8 +64,8 @@ impl ControlBatch {
                 })
             }
             Self::Empty(summary) => {
-                // The header was retained for its producer epoch, so apply it like a plain batch without a sequence.
-                // The header must not end a transaction. It does not show whether the transaction committed or aborted,
+                // The header was retained for its producer epoch, so apply it like a plain batch without a sequence. Do
+                // not end a transaction here: the header does not show whether the transaction committed or aborted,
                 // and a guess could expose aborted records.
                 producers.apply(&BatchSummary { is_control: false, is_transactional: false, ..*summary }, offset);
                 None

@@ -93,7 +93,7 @@ impl Log {
             moved = true;
         }
         let checkpoint = *self.recovery_checkpoint.lock();
-        // A clock that moved backwards must not delay the checkpoint.
+        // Also treat the checkpoint as due if the clock has moved backwards, so that the jump does not delay it.
         let is_due_by_time = checkpoint
             .advanced_at
             .is_none_or(|at| now < at || now.get().saturating_sub(at.get()) >= CHECKPOINT_INTERVAL_MS);
@@ -188,7 +188,7 @@ impl Log {
             segment.file()?.sync_data().map_err(into_fatal).context("flush", segment.path())?;
             if let Some(next) = segments.get(at + 1) {
                 segment.sync_sealed_indexes()?;
-                // Retention may have deleted the snapshot in the meantime.
+                // Tolerate a missing snapshot, because retention may have deleted it in the meantime.
                 self.sync_if_exists(&FileKind::ProducerSnapshot.path(&self.dir, next.base))?;
             }
         }

@@ -64,7 +64,7 @@ pub(crate) struct Log {
     epochs_file: DirtyTracker,
     /// Whether the log had a clean shutdown and was found unchanged when it was opened.
     was_closed_cleanly: bool,
-    /// Set once the segments, the leader epochs or the producer state may have changed since the log was opened.
+    /// Whether the segments, the leader epochs or the producer state may have changed since the log was opened.
     is_modified: AtomicBool,
     /// Set once the log has been compacted, after which there may be offset gaps between batches.
     was_compacted: AtomicBool,

@@ -82,7 +82,7 @@ impl Log {
             was_closed_cleanly: recovered.is_clean && !recovered.epochs_changed,
             ..Self::assemble(shared, id, topic, dir, config, segments, derived, offsets, snapshot, was_compacted)
         };
-        // The previous process may have crashed before it synced the directory.
+        // Treat the directory as dirty, because the previous process may have crashed before syncing it.
         log.dir_entries.mark_dirty();
         if recovered.epochs_changed {
             log.epochs_file.mark_dirty();

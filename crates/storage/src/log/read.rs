@@ -33,8 +33,8 @@ enum Located {
     Batches(Arc<Segment>, Range),
     /// Compaction removed all records up to this offset (exclusive).
     Gap(Offset),
-    /// There is no batch below `upper`, or the first batch exceeds the size limit. In the second case, holds that
-    /// batch's timestamp.
+    /// There is no batch below `upper`, or the first batch exceeds the size limit. In the second case, the value is
+    /// that batch's timestamp.
     Nothing(Option<Timestamp>),
 }
 
@@ -129,8 +129,8 @@ impl Log {
         }
         self.check_gap(read.from, &format!("no later batch exists below {upper}"))?;
         let is_too_large = !read.at_least_one && (read.max_bytes as usize) < HEADER_BYTES;
-        // Offsets that retention deleted after the read was issued are not a gap. The next fetch gets
-        // `OFFSET_OUT_OF_RANGE`.
+        // If retention deleted the offset after the read was issued, return nothing instead of a gap. The next fetch
+        // gets `OFFSET_OUT_OF_RANGE`.
         if is_too_large || read.from < self.offsets().start {
             return Ok(Located::Nothing(None));
         }
@@ -202,7 +202,7 @@ impl Log {
 }
 
 /// Returns the aborted transactions that overlap `[from, upper)`, in marker order. `segments` must extend to the log
-/// end offset, because a transaction is indexed in the segment of its marker.
+/// end offset, because a transaction is indexed in the segment that contains its abort marker.
 pub(super) fn aborted_in(
     segments: &[Arc<Segment>],
     from: Offset,

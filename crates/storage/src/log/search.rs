@@ -29,7 +29,7 @@ impl Log {
             if segment.newest()?.is_none_or(|newest| newest.timestamp < timestamp) {
                 continue;
             }
-            // Batches before the index entry are older than the target.
+            // Start at the time index entry, because all earlier batches are older than `timestamp`.
             let from = segment.floor_by_time(timestamp)?.max(start);
             if let Some(found) = first_in(&segment, self.allows_gaps(), (from, start), timestamp)? {
                 return Ok(Some(found));
@@ -58,8 +58,8 @@ impl Log {
         if found.is_some() || !self.allows_gaps() { Ok(found) } else { self.first_with_max_record_timestamp(start) }
     }
 
-    /// Fallback for compacted logs, where the largest timestamp may belong to an empty batch whose records were
-    /// removed.
+    /// Finds the first record with the largest timestamp by reading the records. This is the fallback for compacted
+    /// logs, where the largest timestamp in the batch headers may belong to an empty batch whose records were removed.
     fn first_with_max_record_timestamp(&self, start: Offset) -> Result<Option<TimestampAndOffset>, StorageError> {
         let mut newest: Option<(Arc<Segment>, Timestamp)> = None;
         for segment in self.segments_from(start) {

@@ -36,7 +36,8 @@ impl Log {
             let LogOffsets { start, end, .. } = self.offsets();
             if start < at && at <= end {
                 // Truncate to `start` first. `reset_to` checkpoints `at` as the log start offset and then deletes the
-                // segments. After a crash between those steps, recovery discards only the segments that end below `at`.
+                // segments. After a crash between those steps, recovery discards only the segments that end below `at`,
+                // so records at or above `at` would otherwise survive.
                 self.truncate_to(start, save_end)?;
             }
             self.reset_to(at, save_end)
@@ -75,7 +76,7 @@ impl Log {
         let before = last.state_before(to)?;
         let end = before.next_offset;
         if end < start {
-            // The log start offset was inside the truncated batch.
+            // The log start offset was inside the truncated batch, so restart the log, empty, at that offset.
             return self.reset_to(start, save_end);
         }
         let producers = self.producers_from(last, before.size_bytes, removed)?;

@@ -40,7 +40,7 @@ struct Files {
     /// Partition directories that were removed after the last write started. The files on disk may still have entries
     /// for them, which a new log with the same name must not inherit.
     removed: BTreeSet<String>,
-    /// Removed directories whose entries the write in progress is dropping.
+    /// Directories taken from `removed` by the write in progress, which is dropping their entries from the files.
     being_dropped: BTreeSet<String>,
 }
 
@@ -55,8 +55,8 @@ struct File {
 impl Checkpoints {
     /// Loads the files with `read`. `exists` returns whether there is a partition directory with a given name.
     pub(super) fn load(read: impl Fn(&str) -> Offsets, exists: impl Fn(&str) -> bool) -> Self {
-        // Check every file for stale entries. They are written one by one, so after a crash they can list different
-        // logs.
+        // Check every file for stale entries. The files are written one by one, so after a crash they can list
+        // different logs.
         let mut removed = BTreeSet::new();
         let [recovery_points, high_watermarks, starts] = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS].map(|name| {
             let mut offsets = read(name);
@@ -143,7 +143,8 @@ impl Checkpoints {
             if written.is_ok() {
                 self.files.lock().being_dropped.clear();
             } else {
-                // Callers undo the change that they could not persist, so the next write must read these logs again.
+                // Mark these logs as changed again. Callers roll back offsets that could not be persisted, so the next
+                // write must read the current offsets.
                 self.changed.lock().extend(changed);
                 self.mark_all_files_dirty();
             }
@@ -155,8 +156,8 @@ impl Checkpoints {
 impl Files {
     /// Returns the files in the order in which they are written.
     ///
-    /// The log start offsets come last. Otherwise a later write could fail after a new log start offset was already
-    /// persisted, and the caller would wrongly conclude that the offset had not advanced.
+    /// The log start offsets come last. Otherwise writing one of the other files could fail after a new log start
+    /// offset was already persisted, and the caller would wrongly conclude that the offset had not advanced.
     const fn all(&mut self) -> [&mut File; 3] {
         [&mut self.recovery_points, &mut self.high_watermarks, &mut self.starts]
     }

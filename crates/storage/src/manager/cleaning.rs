@@ -18,8 +18,8 @@ impl LogManager {
     /// shutdown abort the round and wait for it to end.
     ///
     /// A round ends below the last stable offset. If an open transaction keeps a sealed segment from being cleaned, the
-    /// report sets `next_check_at`. Without that, the log would be checked again only at the next segment roll, which
-    /// may come long after the transaction has ended.
+    /// report sets `next_check_at`. Otherwise, the log would be checked again only at the next segment roll, which may
+    /// come long after the transaction has ended.
     ///
     /// # Errors
     /// Fails on an I/O error, a full disk, or a corrupt batch or transaction index. An I/O error takes the log
@@ -31,8 +31,8 @@ impl LogManager {
             return Ok(CleanReport::default());
         }
         self.modify_log(log, |log_dir, log| {
-            // On error, abandon any paused round. The engine would not resume it, and it would keep retention from
-            // freeing space on a full disk.
+            // On error, abandon any paused round. The engine would not resume the round, and a paused round keeps
+            // retention from freeing space on a full disk.
             if log.maybe_advance_checkpoint(now).inspect_err(|_| log.abandon_paused_round())? {
                 log_dir.checkpoints.mark_changed(log.id);
             }

@@ -82,7 +82,7 @@ impl LogManager {
     pub(super) fn is_housekeeping_due(&self) -> bool {
         !self.pending_deletions.lock().is_empty()
             || self.log_dirs.iter().any(|log_dir| {
-                // Network threads call this, so it must not wait for the fsyncs of a checkpoint write.
+                // Network threads call this method, so these checks must not block while a checkpoint is being synced.
                 log_dir.is_online() && (log_dir.checkpoints.is_dirty() || log_dir.journal.needs_housekeeping())
             })
             || !self.checkpoints_behind.lock().is_empty()
@@ -157,8 +157,8 @@ impl LogManager {
         log_dir.journal.close().map_err(into_fatal).context("drain the journal in", &log_dir.path)?;
         log_dir.checkpoints.mark_all_files_dirty();
         self.write_checkpoints(log_dir)?;
-        // If the previous shutdown was unclean, a log that has not been opened since still needs recovery, so the clean
-        // shutdown marker must not be written.
+        // Skip the clean shutdown marker if the previous shutdown was unclean and some log is still unopened, because
+        // that log still needs recovery.
         if log_dir.clean_shutdown.is_some() || !self.has_unopened_log(log_dir) {
             clean_shutdown::write(self.disk.as_ref(), &log_dir.path, broker_epoch)
                 .context("write the clean shutdown marker in", &log_dir.path)?;

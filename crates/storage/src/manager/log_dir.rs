@@ -95,8 +95,8 @@ impl LogDir {
                  cluster; otherwise set node.id={owner} or configure a different directory for this node"
             )));
         }
-        // A `quorum-state` file shows that the directory was formatted before. Formatting it again would give a voter a
-        // new directory id, and could change the cluster id.
+        // Never format a directory that has a `quorum-state` file, which shows that the directory was formatted before.
+        // Formatting it again would give a voter a new directory id, and could change the cluster id.
         let quorum_state =
             path.join(names::partition_dir(names::METADATA_TOPIC, PartitionId::new(0))).join(names::QUORUM_STATE);
         if found.is_none() && disk.file_len(&quorum_state).is_ok() {

@@ -326,7 +326,7 @@ impl LogManager {
         if self.logs.write().remove(&log).is_some() {
             log_dir.open_logs.fetch_sub(1, Ordering::Relaxed);
         }
-        // From here on, concurrent jobs may find files missing.
+        // Mark the log first, so that concurrent jobs that find files missing do not take the log directory offline.
         open.mark_deleted();
         // A new log may reuse the name, so neither compaction nor the journal may write to the old paths afterwards.
         let _cleaning = open.stop_cleaning();
@@ -334,8 +334,8 @@ impl LogManager {
         let name = names::partition_dir(&open.topic, log.partition);
         let renamed = self.rename_uniquely(log_dir, &name, log.topic_id, new_name);
         if renamed.is_err() {
-            // Record the leftover directory, so that `mark_stray` or a later `open` of a log with the same name finds
-            // it.
+            // The rename failed. Record the leftover directory, so that it is found by `mark_stray`, or when a log with
+            // the same name is opened.
             log_dir.scanned.lock().insert(log, name.clone());
             log_dir.unopened.lock().insert(name.clone());
         }

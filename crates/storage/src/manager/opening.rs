@@ -117,8 +117,8 @@ impl LogManager {
     /// in `log.dirs`, the call succeeds only if another node leads the partition and all log directories are online.
     pub fn open(&self, open: &LogOpen) -> Result<LogState, StorageError> {
         if let Ok((log_dir, log)) = self.find(open.log) {
-            // The log is already open, and creating it again would destroy it. After a disk-full error, the caller
-            // reopens the log to learn its end offset, so appends can resume.
+            // The log is already open, so return its state. Also accept appends again: after a disk-full error,
+            // reopening the log is how the caller learns the log end offset.
             log.resume_appends();
             return Ok(state_of(&log_dir, &log));
         }
@@ -165,8 +165,8 @@ impl LogManager {
             ([only], None) => Some(*only),
             ([only], Some(requested)) if Arc::ptr_eq(only, requested) => Some(*only),
             _ => {
-                // A log directory that was offline while the topic was re-created still has the old topic's log, so
-                // compare topic ids.
+                // Compare topic ids, not only names. If a log directory was offline while the topic was re-created, it
+                // still has the old topic's log.
                 let has_topic_id = |log_dir: &&&Arc<LogDir>| {
                     let found = partition_metadata::read(self.disk.as_ref(), &log_dir.path.join(name));
                     found.is_ok_and(|id| id == Some(open.log.topic_id))
@@ -187,9 +187,9 @@ impl LogManager {
             .ok_or_else(|| missing(open.log))
     }
 
-    /// Checks whether a log whose assigned log directory is no longer in `log.dirs` may be re-created in another one.
-    /// The new log is empty and would permanently hide the old log's records. Re-creation is therefore allowed only if
-    /// another node leads the partition, so that this replica can fetch the records again.
+    /// Called when a log's assigned directory is no longer in `log.dirs`. Checks whether the log may be re-created in
+    /// another directory. The new log would be empty and would permanently hide the old log's records. Re-creation is
+    /// therefore allowed only if another node leads the partition, so that this replica can fetch the records again.
     fn check_may_recreate(&self, log_dir: Uuid, open: &LogOpen) -> Result<(), StorageError> {
         // Fail while any log directory is offline: its id may have been unreadable, so it could be the assigned one.
         self.log_dirs.iter().try_for_each(|log_dir| log_dir.check_online())?;
@@ -224,7 +224,7 @@ impl LogManager {
                     self.rename_to_stray(log_dir, name, id)?;
                     exists = false;
                 }
-                // There is only one metadata log, so the directory must belong to it.
+                // There is only one metadata log, so its missing topic id can safely be restored.
                 None if open.log == LogId::METADATA => {
                     partition_metadata::write(self.disk.as_ref(), &path, open.log.topic_id)
                         .context("write to", &path)?;

@@ -18,8 +18,8 @@ use crate::files::partition_metadata;
 pub(super) type NewName = fn(&str, Uuid) -> String;
 
 impl LogManager {
-    /// Returns the stray directories found by [`LogManager::scan`] or created since. Each is returned once, for the
-    /// caller to log.
+    /// Returns the stray directories that [`LogManager::scan`] found or that were created after the scan. Each is
+    /// returned only once, so that the caller can log it.
     #[must_use]
     pub fn take_new_strays(&self) -> Vec<PathBuf> {
         std::mem::take(&mut *self.new_strays.lock())
@@ -39,7 +39,7 @@ impl LogManager {
         for log_dir in self.log_dirs.iter().filter(|log_dir| log_dir.is_online()) {
             let _renaming = log_dir.renaming.lock();
             let Some(name) = log_dir.scanned.lock().get(&log).cloned() else { continue };
-            // Opening a re-created topic may already have renamed the directory.
+            // Skip the directory if it was already renamed when the log of a re-created topic was opened.
             if log_dir.unopened.lock().contains(&name) {
                 self.rename_to_stray(log_dir, &name, log.topic_id)
                     .map_err(|error| self.handle_error(log_dir, error))?;

@@ -1,8 +1,9 @@
 //! Iterates over a segment's batches in offset order.
 //!
-//! The CRC does not cover a batch's base offset, so only the order of the batches can validate it. The cursor
-//! guarantees that each batch starts at or after the end of the previous one, and that no batch extends beyond the
-//! segment's end offset. A violation is reported as corruption, as are bytes that do not parse as a batch.
+//! The CRC does not cover a batch's base offset, so the base offset can be validated only by checking the order of the
+//! batches. The cursor guarantees that each batch starts at or after the end of the previous one, and that no batch
+//! extends beyond the segment's end offset. A violation is reported as corruption, as are bytes that do not parse as a
+//! batch.
 
 use bytes::Bytes;
 use ottla_protocol::ids::Offset;

@@ -17,7 +17,7 @@ pub(crate) struct IndexBounds {
 }
 
 impl Segment {
-    /// Adds a batch that recovery found in the file to the segment's state and indexes.
+    /// Updates the segment's state and indexes for a batch that recovery found in the file.
     pub(crate) fn recover_batch(&self, header: &BatchHeader, index_interval_bytes: u32) -> Result<(), StorageError> {
         let mut state = self.state();
         self.index(&mut state, header.last_offset(), header.max_timestamp, header.size_bytes, index_interval_bytes)?;

@@ -54,8 +54,8 @@ impl Segment {
             newest = later(newest, time_entry(&found.header));
         }
         if !cursor.is_at_end() {
-            // The timestamps in the corrupt remainder are unknown, so use the file's modification time as an upper
-            // bound.
+            // The rest of the segment is corrupt, so its timestamps are unknown. Use the file's modification time as an
+            // upper bound.
             let timestamp = self.shared.disk.modified(self.path()).context("stat", self.path())?;
             let offset = Offset::new(cursor.state.next_offset.get() - 1);
             newest = later(newest, TimeEntry { timestamp, offset });

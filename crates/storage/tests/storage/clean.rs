@@ -43,7 +43,7 @@ fn clean_with_buffer(
     now: Timestamp,
     dedupe_buffer_bytes: u64,
 ) -> Result<Option<CleanerStats>, StorageError> {
-    // The budget covers a few batches, so that every test also pauses and resumes its rounds.
+    // The I/O budget covers only a few batches, so that every test also pauses and resumes its rounds.
     clean_to_end(node, &LogClean { log: LOG, now, dedupe_buffer_bytes, max_io_bytes: 300 }).map(|report| report.cleaned)
 }
 
@@ -151,8 +151,8 @@ fn check_latest(node: &LogManager, model: &Records, context: &str) -> Records {
     found
 }
 
-/// Runs `check_latest`, and also asserts that no superseded record remains below `cleaned_to`, and that all records
-/// from there on are intact.
+/// Runs `check_latest`. Also asserts that no superseded record remains below `cleaned_to`, and that all records at or
+/// above `cleaned_to` are intact.
 fn check(node: &LogManager, model: &Records, cleaned_to: i64, context: &str) {
     let found = check_latest(node, model, context);
     assert!(

@@ -185,8 +185,8 @@ fn flush_does_not_cover_batches_appended_after_a_concurrent_truncation() {
         let end = node.truncate(LOG, at(70)).unwrap().log_end_offset.get();
         fill(node, end, 5);
     };
-    // A flush syncs the leader epoch checkpoint after the batches, so pausing there starts the truncation after the
-    // batches are synced but before the recovery point advances.
+    // Pause the flush while it syncs the leader epoch checkpoint. The truncation then starts after the batches are
+    // synced, but before the recovery point advances.
     truncate_during("leader-epoch", &LogConfig { segment_bytes: 1 << 20, ..config() }, flush, truncate);
 }
 

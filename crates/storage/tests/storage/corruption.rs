@@ -67,7 +67,7 @@ fn corrupt_offset_index_skips_no_batches(harness: &Harness) {
         let index = name.replace(".log", ".index");
         let len = harness.disk.file_len(&harness.root.join("d0/t-0").join(&index)).unwrap();
         for entry in 0..len / 8 {
-            // A position far beyond the end of the segment.
+            // Make the index entry point far beyond the end of the segment.
             overwrite(harness, &index, Some(entry * 8 + 4), &0x7fff_fff0_u32.to_be_bytes());
         }
     }
@@ -297,7 +297,7 @@ fn recovery_is_idempotent_with_missing_segments() {
                         let harness = Harness::on(&disk.copy());
                         let names = segments(&harness);
                         change_batch(&harness, &names[file], n, false, |batch| {
-                            // Also corrupt the payload, so that a CRC check fails wherever recovery does one.
+                            // Also corrupt the payload, so that the batch is rejected if recovery checks its CRC.
                             batch[byte] = value;
                             batch[70] ^= value;
                         });

@@ -122,9 +122,9 @@ fn check(after_crash: MemDisk, acked: Acked, kind: CrashKind, context: &str) {
 }
 
 /// Checks that the indexes cover all batches below `end`, the log end offset after recovery. With an index interval of
-/// 0, a segment's offset index has every batch except the first, and its time index has every batch that raised the
-/// largest timestamp. A batch at or above `end` may lack an offset index entry, because the index interval restarts
-/// after a clean shutdown.
+/// 0, a segment's offset index has an entry for every batch except the first. Its time index has an entry for every
+/// batch that raised the largest timestamp. A batch at or above `end` may lack an offset index entry, because the index
+/// interval restarts after a clean shutdown.
 fn check_indexes(harness: &Harness, end: Offset, context: &str) {
     let dir = harness.root.join("d0/t-0");
     let content = |name: &str| {

@@ -113,7 +113,7 @@ fn recovery_truncates_only_the_torn_tail() {
         let node = Harness::on(&disk).start();
         let end = open(&node, config()).log_end_offset.get();
         let corrupted = i64::try_from(position / batch_len * 2).unwrap();
-        // The CRC does not cover the leader epoch.
+        // A flipped bit in the leader epoch goes undetected, because the CRC does not cover that field.
         let is_epoch = (12..16).contains(&(position % batch_len));
         assert_eq!(end, if is_epoch { 8 } else { corrupted }, "flipped at {position}");
     }

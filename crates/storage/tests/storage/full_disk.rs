@@ -166,8 +166,9 @@ fn enospc_on_flush_takes_the_log_dir_offline() {
     assert_eq!(node.flush(LOG, at(6)).unwrap_err().kind, StorageErrorKind::Offline);
 }
 
-/// Whichever file hits the full disk, a flush either succeeds (if recovery does not need that file) or takes the log
-/// directory offline. If the flush reported a full disk instead, its caller would wait forever for it to complete.
+/// When a flush cannot write a file because the disk is full, the flush either succeeds (if recovery does not need that
+/// file) or takes the log directory offline. If the flush reported a full disk instead, its caller would wait forever
+/// for it to complete.
 #[test]
 fn failed_flush_is_never_reported_as_disk_full() {
     let files = [".log", ".index", ".timeindex", ".txnindex", ".snapshot", "leader-epoch-checkpoint", "t-0"];
@@ -316,7 +317,7 @@ fn truncation_on_a_full_disk_fails_atomically_and_succeeds_on_retry() {
         if let Err(error) = truncate() {
             assert_eq!(error.kind, StorageErrorKind::Full, "{context}: {error}");
             rejected += 1;
-            // An append that assumes the truncation succeeded must be rejected.
+            // This append's offset would be valid only if the truncation had succeeded, so it must be rejected.
             let next = if is_full_truncation { 1000 } else { 20 };
             assert_eq!(append(&node, vec![batch(next, &[1])]).unwrap_err().kind, StorageErrorKind::Full, "{context}");
             let state = open(&node, config());

@@ -209,7 +209,7 @@ fn failed_background_flush_is_not_retried() {
             if n > i64::try_from(broken_for).unwrap() {
                 disk.set_faults(FaultPlan::default());
             }
-            // These appends may start to fail at any point.
+            // Ignore errors, because the failed fsync may surface in any of these appends.
             let _ = append_to(&node, other, vec![batch(n, &[1])]);
         }
         for _ in 0..10 {

@@ -153,7 +153,7 @@ fn log_is_reloaded_after_clean_and_unclean_shutdown(harness: &Harness) {
         let clean_epoch = harness.start().scan().unwrap().clean_broker_epoch;
         assert_eq!(clean_epoch, is_clean.then_some(7));
         if is_clean {
-            // The startup above removed the marker.
+            // The startup above removed the clean shutdown marker.
             assert!(!harness.names("d0").contains(&".kafka_cleanshutdown".to_owned()));
         }
     }

@@ -562,8 +562,8 @@ fn producer_state_is_durable_when_the_log_start_offset_advances() {
     );
 }
 
-/// Regression test: the log start offset advanced to the log end offset, and the log then rolled there. The new
-/// snapshot is the only record of the earlier producers.
+/// Regression test: the log start offset advanced to the log end offset, and the log then rolled there. The snapshot
+/// written by that roll must be durable, because it is the only record of the earlier producers.
 #[test]
 fn producer_state_is_durable_when_rolling_at_the_log_start_offset() {
     let by_producer = |value_bytes| Spec { producer: Some(1), ..plain(&[0; 2], value_bytes) };

@@ -25,7 +25,7 @@ fn write_and_read(flush_messages: Option<u64>) -> Reads {
     let node = harness.start_with(JournalConfig::default());
     open(&node, LogConfig { flush_messages, ..LogConfig::default() });
     append(&node, vec![large(0, VALUE_BYTES)]).unwrap();
-    // The first journaled append creates the journal in the background.
+    // Wait for the journal, which the first append creates in the background.
     while flush_messages.is_some() && !harness.names("d0").iter().any(|name| name == "ottla.journal") {
         std::thread::yield_now();
     }
@@ -42,7 +42,7 @@ fn write_and_read(flush_messages: Option<u64>) -> Reads {
         let Records::External(held) = &slice.records else { panic!("the read must return a file slice") };
         let range = held.as_any().downcast_ref::<FileSlice>().unwrap();
         let end = range.position + u64::from(range.len_bytes);
-        // Journaled data may not have been drained into the segment yet.
+        // Skip data that is still only in the journal.
         let Some(file) = range.file.descriptor(range.position..end) else { continue };
         let mut buffer = vec![0; range.len_bytes as usize];
         let read = preadv2(file, &mut [IoSliceMut::new(&mut buffer)], range.position, ReadWriteFlags::NOWAIT);
@@ -54,8 +54,8 @@ fn write_and_read(flush_messages: Option<u64>) -> Reads {
 
 #[test]
 fn recent_writes_are_served_from_the_page_cache() {
-    // Without flushes, all data is in the segment files. With flushes, they hold at least the data that no longer fits
-    // in the journal.
+    // Without flushes, all data is in the segment files. With flushes, appends go to the journal, and only the data
+    // that no longer fits there is certain to be in the segment files.
     for (flush_messages, min_file_bytes) in [(None, VALUE_BYTES * 160), (Some(1), VALUE_BYTES)] {
         // Try several times, because the kernel may evict any clean page at any time. If the storage layer bypassed the
         // cache or dropped written pages, most of the log would be uncached in every attempt.

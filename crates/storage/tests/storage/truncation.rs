@@ -210,7 +210,7 @@ fn truncation_below_the_log_start_offset_resets_the_log(harness: &Harness) {
         node.update_high_watermark(LOG, at(end));
         node.advance_log_start(LOG, at(start)).unwrap();
         let state = node.truncate(LOG, at(to)).unwrap();
-        // One batch spans offsets 20 and 21.
+        // One batch spans offsets 20 and 21, so truncating to 21 removes that whole batch.
         let begin = if to < start { expected } else { start };
         assert_eq!((state.log_start_offset, state.log_end_offset), (at(begin), at(expected)), "{start} {to}");
         if begin == expected {

@@ -41,7 +41,7 @@ fn unpack(package: &str, dir: &Path) -> Result<()> {
         .arg(format!("-Dartifact=org.apache.kafka:{package}:{KAFKA_VERSION}"))
         .arg("-Dmdep.unpack.includes=common/**/*.json")
         .arg(format!("-DoutputDirectory={}", dir.display()))
-        // The plugin writes marker files into its working directory.
+        // Run in `dir`, because the Maven plugin writes marker files into its working directory.
         .current_dir(dir)
         .status()
         .context("starting mvn: install Maven and Java 17 or later, or pass a directory with --definitions")?;

@@ -21,7 +21,7 @@ use crate::workspace::Workspace;
 const SCHEMA: &str = "crates/protocol/tests/messages/schema/tables.rs";
 
 pub(crate) struct Options {
-    /// The directory of the definitions. `None` downloads them.
+    /// The directory of the definitions. If `None`, the definitions are downloaded.
     pub(crate) definitions: Option<PathBuf>,
     /// Compare with the committed files instead of writing them.
     pub(crate) check: bool,

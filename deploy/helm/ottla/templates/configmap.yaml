@@ -1,4 +1,4 @@
-# One file per pod, because the image has no shell that could derive a node's settings from its name.
+# One file per pod, because the image has no shell that could derive a node's settings from the pod name.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -27,7 +27,7 @@ spec:
       # A graceful shutdown may take 80 s.
       terminationGracePeriodSeconds: 120
       automountServiceAccountToken: false
-      # For a Service named ottla, Kubernetes would inject OTTLA_* variables, which look like Ottla's settings.
+      # Disabled, because a Service named ottla would inject OTTLA_* variables, which look like Ottla's settings.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -52,7 +52,7 @@ spec:
             - {name: internal, containerPort: 9094}
             - {name: http, containerPort: 9080}
             - {name: registry, containerPort: 8081}
-          # The HTTP port responds once the node has scanned its log directories. This allows 30 minutes for that.
+          # The HTTP port responds once the node has scanned its log directories. Allow 30 minutes for the scan.
           startupProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2
@@ -79,7 +79,7 @@ spec:
             - {name: data, mountPath: /var/lib/ottla}
             - {name: config, mountPath: /etc/ottla/config, readOnly: true}
             {{- if .Values.tls.secretName }}
-            # Without subPath, a renewed certificate reaches the running node, which reloads it.
+            # Do not use subPath: it would keep renewed certificates from reaching the running node.
             - {name: tls, mountPath: /etc/ottla/tls, readOnly: true}
             {{- end }}
       volumes:

@@ -81,7 +81,7 @@ export function Lag({ group }: { group: Group }) {
   );
 }
 
-/** Ends the history with the current measurement, so that the charts agree with the rest of the page. */
+/** Appends the current measurement to the history, so that the charts agree with the rest of the page. */
 function withPresent({ history, time_ms, lag_records, lag_ms }: Group): LagSample[] {
   const last = history.at(-1);
   return last && time_ms - last.time_ms >= 1000 ? [...history, { time_ms, lag_records, lag_ms }] : history;

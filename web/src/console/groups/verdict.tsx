@@ -20,7 +20,7 @@ const VERDICTS: Record<string, [Tone, string]> = {
   slower_than_producers: ["bad", "Falling behind"],
 };
 
-/** Returns the tone and the name of a verdict, which is null until the group has been observed for long enough. */
+/** Returns the tone and the name of a verdict. `verdict` is null until the group has been observed for long enough. */
 export const describeVerdict = (verdict: string | null): [Tone, string] =>
   verdict === null ? ["busy", "Observing"] : (VERDICTS[verdict] ?? ["bad", verdict]);
 
@@ -34,6 +34,6 @@ export function Verdict({ verdict }: { verdict: string | null }) {
 export const GroupVerdict = ({ group }: { group: GroupRow }) =>
   group.topics.length > 0 ? <Verdict verdict={group.verdict} /> : <Status tone="idle">No offsets</Status>;
 
-/** Formats a group's lag in records, as a lower bound if some partitions are unknown. */
+/** Formats a group's lag in records, as a lower bound if the lag of some partitions is unknown. */
 export const totalLag = ({ lag_records, lag_records_at_least }: GroupRow) =>
   lag_records === null && lag_records_at_least > 0 ? `≥ ${integer(lag_records_at_least)}` : integer(lag_records);

@@ -10,7 +10,7 @@ const LIMIT = 100_000;
 
 /** Collects all matches of a search, and saves them as a file. */
 export function ExportDialog({ request }: { request: ScanRequest }) {
-  // Oldest first, so that producing the file again keeps the order of each key's records.
+  // Export the oldest records first, so that producing the file to a topic preserves the order of each key's records.
   const scan = useScan({ ...request, mode: "export", order: "oldest_first", limit: LIMIT });
   const file = new Blob(scan.parts);
   return (

@@ -1,4 +1,4 @@
-// Shows keys and values. They are untrusted, so they are only ever text nodes, and are never parsed here.
+// Shows keys and values. They are untrusted, so they are rendered only as text nodes, and are never parsed here.
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";

@@ -46,7 +46,7 @@ export function SearchForm({ onRepeat }: { onRepeat(): void }) {
   };
   const submit = (event: Event) => {
     event.preventDefault();
-    // The field has local time. The URL has Unix time, which means the same in every time zone.
+    // Convert the field's local time to Unix time, so that the URL means the same in every time zone.
     search(from === "time" && draft.at ? { at: Date.parse(draft.at) } : {});
   };
   const setOrigin = (from: string) =>

@@ -1,4 +1,4 @@
-// Every change to the cluster goes through `ChangeDialog`, which previews it with a dry run before it can be applied.
+// Every change to the cluster goes through `ChangeDialog`, which previews the change with a dry run first.
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";

@@ -6,7 +6,10 @@ import { segments } from "../router";
 
 const current = signal<ComponentChildren>(null);
 
-/** Shows a `Dialog`. It lives outside the page, so it stays open if polling removes the row that opened it. */
+/**
+ * Shows a `Dialog`. The dialog is rendered outside the page, so it stays open even if polling removes the table row
+ * from which it was opened.
+ */
 export const openDialog = (dialog: ComponentChildren) => void (current.value = dialog);
 /** Closes the open dialog, if there is one. */
 export const closeDialog = () => openDialog(null);

@@ -77,7 +77,7 @@ export function QueryCheckbox({ label, param }: { label: string; param: string }
   );
 }
 
-/** The page's search box, which edits the query parameter `q`. `searched` applies it. */
+/** The page's search box, which edits the query parameter `q`. Use `searched` to filter rows by `q`. */
 export function Search({ label }: { label: string }) {
   return (
     <div class="search">

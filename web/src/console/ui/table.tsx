@@ -38,7 +38,7 @@ interface TableProps<Row> {
   sortParam?: string;
   /** Shown if there are no rows. */
   empty?: ComponentChildren;
-  /** A shortcut for the mouse. For the keyboard, a cell must have a link or button with the same effect. */
+  /** Handles a click on a row. For keyboard users, a cell must have a link or button with the same effect. */
   onRowClick?(row: Row): void;
   isSelected?(row: Row): boolean;
 }

@@ -5,7 +5,7 @@ import { brokerNames, partitionOf, partName } from "../../text/names";
 import type { View } from "../../simulation/view";
 
 export const KEY = "order-1014";
-/** The partition that `KEY` hashes to. The two preceding keys hash to it too, so all three share a batch. */
+/** The partition that `KEY` hashes to. The two preceding records go there too, so all three share a batch. */
 export const PARTITION = 1;
 const SAME_BATCH = 2;
 const EARLIER_RECORDS = 24;

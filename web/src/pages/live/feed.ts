@@ -3,8 +3,8 @@ import type { Live } from "../../contract";
 
 const POLL_MS = 1000;
 /**
- * A short timeout detects an outage quickly. After a failure the timeout is longer, so that the page can still get a
- * response from a slow node.
+ * The request timeout. It is normally short, to detect an outage quickly. After a failure the timeout is longer, so
+ * that the page can still get a response from a slow node.
  */
 const TIMEOUT_MS = { live: 3500, lost: 10_000 };
 

@@ -81,7 +81,7 @@ function summarizePartitions(state: State, isWhole: boolean): NarrationText | nu
   for (const condition of CONDITIONS) {
     const { word, metric, impact } = condition;
     const shown = partitions.filter((each) => each.condition === condition).length;
-    // The metrics also count internal topics and topics omitted from the state.
+    // Fall back to the metric, because it also counts internal topics and topics omitted from the state.
     const all = state.metrics.find(({ id }) => id === metric)?.value ?? 0;
     const many = (isWhole && shown) || all;
     const kind = isWhole && shown === 0 ? "internal partition" : "partition";

@@ -1,4 +1,4 @@
-// The Offsets scene's actions. In manual commit mode, each advances the clock until it has taken effect.
+// The Offsets scene's actions. In manual commit mode, the clock advances until each action has taken effect.
 
 import { consumerOf, memberId, transactionOf } from "../../cluster/entities";
 import type { Command, CommitMode, Filter, Group, Id, State } from "../../contract";
@@ -9,7 +9,7 @@ import { mayMatch } from "../../simulation/view";
 import { ABORTED, HOLD_MS, RECORD_AVAILABLE } from "./narrator";
 import { CONSUMER, GROUP, PRODUCER, specWith } from "./spec";
 
-/** Long enough for the slowest action, which is joining the group. */
+/** How long to wait for an action's effect. This is enough for the slowest action, which is joining the group. */
 const TIMEOUT_US = 15 * SECOND;
 /** A gap between actions separates them on the timeline and lets in-flight responses arrive. */
 const ACTION_GAP_US = SECOND / 4;
@@ -49,7 +49,8 @@ export const modeOf = ({ commit, is_transactional }: Group): Mode =>
 export function setMode(player: Player, group: Group, mode: Mode): ActionResult {
   const set = (key: string, value: string | boolean): Command => ({ type: "set", target: GROUP, key, value });
   const commit = mode === "transaction" ? "manual" : mode;
-  // Most commit modes do not support transactions, so the order of the commands matters.
+  // Most commit modes do not support transactions, so disable transactions before changing the mode, and enable them
+  // only afterwards.
   return performAction(
     player,
     POSITIONED,

@@ -44,7 +44,8 @@ export const PLAYBACK: PlaybackConfig = {
     ...(groups[0]?.is_transactional ? TRANSACTION_ENDS : groups[0]?.commit === "manual" ? COMPACTIONS : []),
   ],
   hold({ event, state }) {
-    // A transaction's offset and markers are stored milliseconds apart, so hold only when the transaction ends.
+    // A transaction's offset and markers are stored milliseconds apart, so pause playback only when the transaction
+    // ends.
     if (state.groups[0]?.is_transactional && ["commit.stored", "txn.timed_out"].includes(event.kind)) return 0;
     return event.kind === "consumer.stopped" ? 4000 : event.kind === "consumer.processed" ? 400 : HOLD_MS;
   },
@@ -258,7 +259,7 @@ function narrateStart({ d }: EventOf<"consumer.positioned">, { name, group, offs
 
 function narrateCaughtUp({ name, group }: Context): NarrationText | null {
   const { lag, commit, delivered, processed, duplicates, skipped, absorbed, applied_twice } = group;
-  // If the consumer commits before it processes, lag is 0 even though records are still being processed.
+  // Also check for unprocessed records: a consumer that commits before processing has a lag of 0 while still busy.
   const isProcessing = processed - absorbed - applied_twice + skipped < delivered - duplicates;
   if (lag !== 0 || commit === "manual" || isProcessing) return null;
   return [

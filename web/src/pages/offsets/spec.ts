@@ -20,7 +20,7 @@ export const specWith = (commit: CommitMode, is_idempotent = false): Spec => ({
   cluster: { brokers: 1, config: { "log.roll.ms": "500", "log.cleaner.min.cleanable.ratio": "0.01" } },
   topics: ["orders", OUTPUT_TOPIC].map((id) => ({ id, partitions: 1, rf: 1, config: WEEKLY_SEGMENTS })),
   producers: [{ id: PRODUCER, topic: "orders", keys: { dist: "counter", prefix: "order-", from: 1000 } }],
-  // A static member can rejoin after a restart without waiting for its old session to expire.
+  // Use a static member, which can rejoin after a restart without waiting for its old session to expire.
   groups: [
     {
       id: "billing",

@@ -29,13 +29,16 @@ interface Fact {
 
 interface Service {
   id: string;
-  /** Also the glossary term. */
+  /** The display name, which is also the service's glossary term. */
   name: string;
   facts: Fact[];
   isDown: boolean;
 }
 
-/** Returns a section for each transactional id, and for the registry. `hasVersions` lists each schema's fields. */
+/**
+ * Returns a section for each transactional id, and for the registry. With `hasVersions`, the fields of each schema
+ * version are listed too.
+ */
 export function serviceSections(
   state: State,
   t_us: number,

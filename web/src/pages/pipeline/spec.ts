@@ -23,7 +23,7 @@ export const SPEC: Spec = {
       role: "processor",
       output: { topic: "invoices" },
       is_transactional: true,
-      // A static member can rejoin after a restart without waiting for its old session to expire.
+      // Use a static member, which can rejoin after a restart without waiting for its old session to expire.
       is_static: true,
       process_us: SECOND / 4,
       commit_interval_us: 2.5 * SECOND,

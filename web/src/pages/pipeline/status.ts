@@ -37,7 +37,8 @@ export function hasReceived(group: Group, cell: Cell): boolean {
 }
 
 /**
- * Whether the record repeats one that the group has received. With `read_uncommitted`, that includes aborted records.
+ * Whether the record repeats one that the group has received. For a `read_uncommitted` group, the earlier record can be
+ * an aborted one.
  */
 export function isDuplicateFor(group: Group, cell: Cell, tail: Cell[]): boolean {
   const isAbortedOriginal = ({ txn, key, offset }: Cell) =>

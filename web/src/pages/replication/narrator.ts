@@ -58,8 +58,8 @@ const UNSAFE_READER_NARRATION = makeNarration(
 );
 
 /**
- * Narrates what a recent clean election would have meant for a consumer reading at the log end. An incident more than a
- * second after the election takes priority.
+ * Narrates what a recent clean election would have meant for a consumer that could read past the high watermark. An
+ * incident more than a second after the election takes priority.
  */
 function narratePhantoms(
   { pastEvents, t_us }: View,

@@ -7,7 +7,7 @@ import { firstError } from "../../simulation/change";
 import type { ActionResult, Player } from "../../simulation/player";
 import { lastOf, type View } from "../../simulation/view";
 
-/** Long enough for a retention check, which simulated brokers run once per second. */
+/** How long to wait for retention to delete records. Simulated brokers check retention once per second. */
 const RETENTION_US = 2 * SECOND;
 const NARRATED_US = 12 * SECOND;
 

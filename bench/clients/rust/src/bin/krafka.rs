@@ -1,6 +1,7 @@
 //! The load generator for `krafka`.
 //!
-//! The crate has no property names, so numeric settings are mapped one by one, and the others are fixed here.
+//! `krafka` does not accept Kafka's property names. Each numeric setting is therefore passed to its builder method, and
+//! the other settings are hard-coded here.
 
 use std::time::Duration;
 

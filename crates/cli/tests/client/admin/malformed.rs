@@ -37,8 +37,9 @@ const API_VERSIONS_KEY: [u8; 2] = 18_i16.to_be_bytes();
 /// The correlation id, and the count of tagged fields in a flexible header.
 const RESPONSE_HEADER_BYTES: usize = 5;
 
-/// Returns the seed for a request's response, or `None` to leave the response intact. A command passes its seed as its
-/// client id, so that its responses do not depend on the commands that run in parallel.
+/// Returns the random seed with which to corrupt the response to `request`, or `None` to leave the response intact.
+/// Each command passes its seed as its client id, so that the corruption does not depend on other commands that run in
+/// parallel.
 fn seed_of(request: &[u8]) -> Option<u64> {
     let (header, rest) = request.split_first_chunk::<8>().filter(|(header, _)| header[..2] != API_VERSIONS_KEY)?;
     let (length, rest) = rest.split_first_chunk::<2>()?;
@@ -66,7 +67,7 @@ fn mutate(body: &mut [u8], mut seed: u64) {
         body[at] ^= 1_u8 << below(8);
     } else {
         let (at, value) = (starts[below(starts.len())], [-1, 0, i64::MIN, i64::MAX][below(4)]);
-        // A prefix of each value is the corresponding extreme value of a narrower integer type.
+        // Truncating an extreme value to its first `width` bytes gives the same extreme of the narrower integer type.
         body[at..at + width].copy_from_slice(&value.to_be_bytes()[..width]);
     }
 }

@@ -117,7 +117,8 @@ async fn throttled_move_is_held_back_until_its_rate_is_raised() {
     assert_eq!(plan["moves"][0]["throttle_bytes_per_second"], 100);
     assert_eq!(of_topic(&slow).await, ["0:2", "0:1"]);
 
-    // A move of the same size between the same brokers starts later and still finishes first.
+    // The throttle must not affect other moves. This unthrottled move has the same size and the same brokers, and
+    // finishes first although it starts later.
     cluster.run(&format!("partition move {other} -p 0 --to 2 --yes")).success();
     let running = cluster.items("partition status");
     assert_eq!(column(&running, "topic"), json!([slow]));

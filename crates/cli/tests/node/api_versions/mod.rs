@@ -35,7 +35,7 @@ fn can_succeed(listener: ListenerType, api: ApiKey, version: i16) -> bool {
         ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter | ApiKey::UpdateRaftVoter => false,
         // The listeners do not use SASL.
         ApiKey::SaslHandshake | ApiKey::SaslAuthenticate => false,
-        // These need valid codes and keys. The conformance cases `security/admin/*` send those.
+        // These need valid enum codes and quota keys, so the conformance cases `security/admin/*` cover them instead.
         ApiKey::CreateAcls | ApiKey::DeleteAcls | ApiKey::DescribeAcls => false,
         ApiKey::AlterClientQuotas | ApiKey::DescribeClientQuotas => false,
         ApiKey::AlterUserScramCredentials | ApiKey::DescribeUserScramCredentials => false,

@@ -50,7 +50,7 @@ fn anonymous_access_can_be_extended_to_remote_visitors() {
 fn stalled_uploads_do_not_block_changes() {
     let dir = TempDir::new("console");
     let node = Node::start_on(&dir.join("data"), &[]);
-    // The node responds with `100 Continue` when it starts to read the body.
+    // Starts an upload but never sends the body. `100 Continue` shows that the node has started to wait for the body.
     let stall = |size_bytes: usize| {
         let (mut stream, mut status) = (TcpStream::connect(node.http).unwrap(), String::new());
         let head = format!("POST /api/v1/console/topics/create HTTP/1.1\r\nHost: localhost\r\n{CSRF}\r\n{PROXIED}");

@@ -59,7 +59,7 @@ fn lost_controller_does_not_make_a_live_broker_look_unreachable() {
     let first = start_first_node(&dir);
     let second = join(&first, &dir, "2");
     first.kill();
-    // Check twice, because the first check leaves hanging requests to the controller.
+    // The first check leaves requests to the dead controller pending. They must not affect the second check.
     for _ in 0..2 {
         let checks = &Console(second.http).get("overview")["checks"];
         assert_eq!(item(checks, "check", "quorum")["status"], "failing");

@@ -65,7 +65,7 @@ fn contents_reach_neither_remote_visitors_nor_the_audit_log() {
         assert!(console.send(path, &[CSRF], body).1.to_string().contains("s3cret"), "{path}");
         assert_eq!(console.send(path, &[CSRF, "X-Forwarded-For: 203.0.113.7"], body).0, 403, "{path}");
     }
-    // Trigger another log line and wait for it. Lines are written in order, so the line about the record precedes it.
+    // Make sure that the produce request has been logged: trigger a later log line, and wait for that line.
     console.rejection("topics/create", &json!({ "name": "t" }));
     node.lines.find("console change failed").unwrap();
     let log = json!(node.lines.all()).to_string();

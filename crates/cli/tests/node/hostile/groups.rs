@@ -309,8 +309,8 @@ fn clients_disconnect_while_waiting_for_a_rebalance() {
                 client.stream.write_all(&frames).unwrap();
             }
             drop(clients);
-            // The heartbeat uses a different connection, so it may reach the coordinator before any join of the first
-            // wave.
+            // Retry the heartbeat: it uses a different connection, so it may reach the coordinator before any join of
+            // the first wave.
             while wave == 0 && blocker.heartbeat() == ErrorCode::None {}
             assert_eq!(blocker.heartbeat(), ErrorCode::RebalanceInProgress, "wave {wave}");
         }

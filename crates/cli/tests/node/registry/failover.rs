@@ -60,7 +60,8 @@ fn no_schema_is_lost_and_no_id_is_reused_while_leaders_are_killed() {
     assert!(acknowledged.values().all(|id| *id < i64::from(next_id)));
 }
 
-/// Tries to register a schema without retrying, so that a write with an unknown outcome stays in the history.
+/// Makes one attempt to register a schema. It does not retry, so that the test also covers writes whose outcome remains
+/// unknown.
 fn try_register(registry: Registry, name: String, acknowledged: &Mutex<Acknowledged>) {
     let Some((status, body)) = registry.attempt(&format!("POST /subjects/{name}/versions"), "", &record(&name)) else {
         // Back off while this node is down, to leave CPU time for the other nodes.
@@ -71,7 +72,8 @@ fn try_register(registry: Registry, name: String, acknowledged: &Mutex<Acknowled
     acknowledged.lock().unwrap().insert(name, id);
 }
 
-/// Kills the leader of the topic, waits until the other nodes have acknowledged more schemas, and restarts it.
+/// Kills the leader of the topic, waits until the other nodes have acknowledged more schemas, and restarts the killed
+/// node.
 fn restart_leader(cluster: &mut Cluster, acknowledged: &Mutex<Acknowledged>) {
     let count = || acknowledged.lock().unwrap().len();
     for address in &cluster.kafka {

@@ -113,7 +113,7 @@ pub(super) fn leader(client: &mut Client) -> Option<i32> {
     Some(topic.partitions.first()?.leader_id)
 }
 
-/// Three nodes in one process, which is killed when this is dropped. Node `n` is at index `n - 1`.
+/// Three nodes in one process. Dropping the `Cluster` kills the process. Node `n` is at index `n - 1`.
 pub(super) struct Cluster {
     process: KillOnDrop,
     lines: Arc<LogLines>,

@@ -108,7 +108,7 @@ fn assert_only_open_is_served<'a>(results: impl Iterator<Item = (&'a str, i32, i
 
 #[test]
 fn acls_users_and_quotas_survive_a_restart_and_a_snapshot() {
-    // With this setting, a node that has not loaded its ACLs yet would allow everything.
+    // This setting exposes a node that serves requests before loading its ACLs: such a node would allow everything.
     let mut cluster = Cluster::start(&["--set=allow.everyone.if.no.acl.found=true"]);
     cluster.create_topic("payroll", &[1]);
     cluster.create_user("alice");
@@ -145,7 +145,7 @@ fn restart_and_check(cluster: &mut Cluster, args: &[&str]) {
     assert!(response.throttle_time_ms > 0, "{response:?}");
 }
 
-/// A snapshot's name starts with its end offset, padded with zeros.
+/// Returns the newest snapshot's file name. Names start with the zero-padded end offset, so the newest sorts last.
 fn newest_snapshot(cluster: &Cluster) -> Option<String> {
     let entries = fs::read_dir(cluster.dir.join("data/__cluster_metadata-0")).unwrap();
     let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());

@@ -130,7 +130,7 @@ fn records_and_lag_are_limited_to_what_the_user_may_see() {
         cluster.create_topic(topic, &[1]);
         assert_eq!(admin.post("records/produce", &json!({ "topic": topic, "value": "a" })).0, 200);
     }
-    // Looking up the coordinator creates the offsets topic.
+    // This request only serves to create the offsets topic, as a side effect of its coordinator lookup.
     let reset = json!({ "group": "billing", "to": "latest" });
     assert_eq!(admin.post("groups/reset?dry_run=true", &reset).0, 404);
     let topic = |name: &str| OffsetCommitRequestTopic {

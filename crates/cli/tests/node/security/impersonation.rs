@@ -43,7 +43,7 @@ fn a_client_cannot_act_as_a_node_or_as_another_user() {
     });
 }
 
-/// At least two of the nodes are not the active controller.
+/// Tries all three nodes. At least two of them are not the active controller, and so must forward the requests.
 fn forwarded_requests_have_the_principal_of_their_client(cluster: &Cluster) {
     for node in 0..3 {
         let name = format!("through-{node}");
@@ -69,7 +69,7 @@ fn replica_fetch_does_not_move_the_high_watermark(cluster: &Cluster) {
     }
     assert_eq!(admin.fetch("stalled", 0).unwrap(), []);
 
-    // The same request has an effect if its sender is authorized.
+    // As a control, check that the same request takes effect if its sender is authorized.
     assert!(fetch_as_broker_2(&mut admin, FETCH_VERSION, "stalled", 1).is_empty());
     eventually(|| admin.fetch("stalled", 0).unwrap().pop());
 }
@@ -82,7 +82,7 @@ fn replica_fetch_does_not_expand_the_isr(cluster: &Cluster) {
     succeed(&mut admin, 0, AlterPartitionReassignmentsRequest { topics, ..Default::default() });
     cluster.allow("mallory", Operation::All, "growing");
     assert_eq!(fetch_as_broker_2(&mut mallory, FETCH_VERSION, "growing", 0), [TOPIC_DENIED]);
-    // If the fetch had changed the ISR, that change would reach the metadata log before this ACL.
+    // Use a new ACL as a barrier: an ISR change caused by the fetch would precede the ACL in the metadata log.
     cluster.allow("mallory", Operation::Read, "growing");
     let mut isr = || describe(&mut mallory, "growing").unwrap().partitions.remove(0).isr_nodes;
     assert_eq!(isr(), [1]);
@@ -113,7 +113,7 @@ fn envelopes_and_votes_are_denied(cluster: &Cluster) {
     cluster.allow("mallory", Operation::Describe, "forged");
     assert!(describe(&mut cluster.admin(), "forged").is_none());
 
-    // The same envelope has an effect if a node sends it to the active controller.
+    // As a control, check that the same envelope takes effect if a node sends it to the active controller.
     for node in 0..3 {
         cluster.certified(node, CONTROLLER, "node").request(0, &envelope).unwrap();
     }

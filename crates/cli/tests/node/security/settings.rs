@@ -69,7 +69,7 @@ fn secrets_appear_in_no_output() {
     }
 }
 
-/// Logs in with right and wrong credentials in every way. Returns text that would reveal one of them.
+/// Logs in with right and wrong credentials in every way. Returns the secret strings that must not leak.
 fn use_secrets(cluster: &Cluster) -> Vec<String> {
     cluster.create_user("alice");
     cluster.log_in(0, "alice");
@@ -91,7 +91,8 @@ fn use_secrets(cluster: &Cluster) -> Vec<String> {
         cluster.https("http", "GET /api/v1/groups", &[format!("Authorization: {value}")], "");
         cluster.https("registry", "GET /subjects", &[format!("Authorization: {value}")], "");
     }
-    // The last part is the encoded password or the token's signature. All passwords have the same prefix.
+    // The last part of each header value is the encoded password or the token's signature. `password("")` is the prefix
+    // that all passwords share.
     let last_parts = values.iter().map(|value| value.rsplit([' ', '.']).next().unwrap().to_owned());
     last_parts.chain([proof, password("")]).collect()
 }

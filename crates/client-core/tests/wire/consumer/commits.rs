@@ -53,7 +53,7 @@ fn member() -> Harness<Consumer> {
 fn automatic_commit_covers_only_the_records_that_the_application_came_back_from() {
     let mut it = assigned("group.id=g");
     it.serve_fetch(vec![data(0, batch(0, 5).build())]);
-    // The first call commits the start offsets.
+    // The first call to `receive` commits the start offsets.
     assert_eq!(it.receive(2), []);
     assert_eq!(serve_commit(&mut it, ErrorCode::None), Some((-1, 0)));
     assert_eq!(it.receive(2).len(), 2);

@@ -144,7 +144,7 @@ fn malformed_batch_is_reported_after_the_records_before_it() {
     it.serve_fetch(vec![data(0, [batch(0, 1).build(), malformed, batch(2, 1).build()].concat().into())]);
     assert_eq!(it.receive(9), [(0, 0)]);
     assert_eq!(it.events(), [ConsumerEvent::Error { partition: Some(partition(0)), error: ErrorCode::CorruptMessage }]);
-    // The prefetch started after the malformed batch, so its records must not be returned.
+    // The prefetch started at an offset beyond the malformed batch, so the prefetched records must not be returned.
     it.serve_fetch(vec![data(0, batch(3, 1).build())]);
     assert_eq!((it.receive(9), it.client.position(&partition(0))), (vec![], Some(Offset::new(1))));
 }

@@ -17,7 +17,7 @@ use super::node;
 use crate::api::{ApiError, Code, Result, User};
 
 const CLIENT_INTERVAL: Duration = Duration::from_secs(10);
-/// How long the requests to `ottla console` share a measurement.
+/// How long `ottla console` reuses a measurement for later requests.
 const CLIENT_MAX_AGE: Duration = Duration::from_secs(1);
 
 /// The source of lag measurements, and their history.

@@ -1,4 +1,4 @@
-//! Resets a group's offsets, as `ottla group seek` does. A reset to the previous offsets undoes it.
+//! Resets a group's offsets, as `ottla group seek` does. To undo a reset, reset to the previous offsets.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -186,7 +186,8 @@ impl From<Seek> for PartitionReset {
     }
 }
 
-/// A commit can partially fail. The error then lists the previous offsets of the partitions that were reset.
+/// Commits the planned offsets. If only some partitions fail, the error lists the previous offsets of the partitions
+/// that were reset.
 async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> Result<()> {
     let changes: Vec<_> = plan.iter().filter_map(Seek::change).collect();
     let results = admin.alter_group_offsets(group, changes).await;

@@ -183,7 +183,7 @@ impl Streamer {
         }
         let key = self.scan.decode(&found.record, Field::Key).await;
         let value = self.scan.decode(&found.record, Field::Value).await;
-        // The line has the stored bytes in any case, so nothing is lost if decoding fails.
+        // Ignore decoding errors, because the exported line always includes the stored bytes too.
         let [key, value] = [key, value].map(|decoding| decoding?.result.ok().map(|(_, json)| json));
         json::write(&found.record, &Decoded { key, value }, &mut self.lines);
     }

@@ -99,7 +99,7 @@ impl Payload {
             },
         };
         if detail == Detail::Full && !payload.is_binary && !payload.is_truncated {
-            // Indentation can multiply the size of deeply nested JSON.
+            // Omit the indented form if it is too large. Indentation can multiply the size of deeply nested JSON.
             payload.pretty =
                 Json::parse(&payload.text).ok().map(|it| it.pretty()).filter(|it| it.len() <= 4 * FULL_BYTES);
         }

@@ -98,7 +98,7 @@ impl Api for ListConfigResourcesRequest {
     }
 }
 
-/// The two APIs that alter configs have the same layout, but separate types.
+/// Implements `Api` for the two APIs that alter configs. They have the same layout, but separate types.
 macro_rules! alter_configs_apis {
     ($($request:ident => $responses:ident,)*) => {
         $(impl Api for $request {

@@ -33,13 +33,13 @@ impl Api for FetchRequest {
         split,
     };
 
-    /// A new fetch session must receive all its partitions in one request.
+    /// Higher than the default limit, because a request that is split cannot create a fetch session.
     const STEP_LIMIT: usize = MAX_PARTITIONS_PER_FETCH;
 
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
         let error_code = error.code.code();
-        // As in Kafka, the response lists the requested partitions, except for a session error or in a version with
-        // topic ids.
+        // As in Kafka, return only a top-level error if it is a session error or if this version uses topic ids.
+        // Otherwise, set the error on each requested partition.
         let is_session_error =
             error.code == ErrorCode::FetchSessionIdNotFound && version >= FIRST_VERSION_WITH_SESSIONS;
         if is_session_error || version >= FIRST_VERSION_WITH_IDS {
@@ -57,7 +57,7 @@ impl Api for FetchRequest {
     }
 }
 
-/// Splits a request into sessionless parts, because a session is created in one step.
+/// Splits a request into parts. The parts use no fetch session, because creating a session cannot span several steps.
 fn split(mut request: FetchRequest, options: SplitOptions) -> Plan {
     if request.session_epoch > 0 {
         // The error makes the client fall back from an incremental fetch to a full fetch, which can be split.
@@ -98,8 +98,8 @@ impl Budget<FetchRequest> for Remaining {
         let is_used_up = self.bytes == 0;
         for data in response.responses.iter_mut().flat_map(|topic| &mut topic.partitions) {
             if is_used_up && data.records.is_some() {
-                // A Fetch returns its first batch even if it exceeds the limit. That exception applies once per
-                // request, not once per part.
+                // Drop the records. Each part returns its first batch even if that exceeds `max_bytes`, but the request
+                // as a whole may exceed the limit only once.
                 data.records = Some(Records::EMPTY);
             }
             let size_bytes = data.records.as_ref().map_or(0, |records| records.size_bytes() as u64);

@@ -46,8 +46,8 @@ impl Api for ListOffsetsRequest {
     }
 }
 
-/// If a partition is listed more than once, replaces its entries with two adjacent ones at the position of the first.
-/// The two entries stay in one part of the split request, so the handler sees the duplicate and returns a single error.
+/// Keeps exactly two entries for each duplicated partition, side by side, where the partition first appears. The two
+/// entries stay in one part of the split request, so the handler sees the duplicate and returns a single error.
 fn pair_duplicates(partitions: &mut Vec<ListOffsetsPartition>) {
     let mut times = BTreeMap::<i32, u32>::new();
     for partition in &*partitions {

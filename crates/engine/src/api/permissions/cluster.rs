@@ -33,7 +33,8 @@ macro_rules! open_to_all {
 
 open_to_all!(ApiVersionsRequest, SaslAuthenticateRequest, SaslHandshakeRequest);
 
-/// An administrator sends this request to abort a hanging transaction (KIP-1037).
+/// Accepts ALTER on the cluster in place of CLUSTER_ACTION, because administrators also send this request, to abort a
+/// hanging transaction (KIP-1037).
 impl Authorize for WriteTxnMarkersRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         if !check.guard.access.may_on_cluster(Operation::Alter) {

@@ -35,7 +35,8 @@ impl Authorize for JoinGroupRequest {
     }
 }
 
-/// The coordinator matches a regular expression only against the topics that the sender may describe.
+/// A regular expression subscription is not checked here. The coordinator matches the expression only against the
+/// topics that the sender may describe.
 impl Authorize for ConsumerGroupHeartbeatRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         check.guard.on_group(Read, &self.group_id)?;

@@ -33,7 +33,7 @@ impl<E> Denied<E> {
         self.0.is_empty()
     }
 
-    /// Inserts the results among those of the entries that were served.
+    /// Inserts the result of each denied entry into `results`, at the entry's original position.
     pub(super) fn merge_into(self, results: &mut Vec<E>) {
         if self.is_empty() {
             return;

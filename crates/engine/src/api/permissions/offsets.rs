@@ -55,7 +55,8 @@ impl Authorize for OffsetDeleteRequest {
     }
 }
 
-/// Builds the results for the partitions of a denied topic. The two forms of OffsetFetch have separate types.
+/// Builds the results for the partitions of a denied topic. This is a macro because the single-group and batched forms
+/// of OffsetFetch have separate types.
 macro_rules! failed_partitions {
     ($result:ident, $topic:ident, $code:ident) => {{
         let (error_code, metadata) = ($code.code(), Some(String::new()));

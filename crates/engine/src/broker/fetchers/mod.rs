@@ -151,7 +151,7 @@ impl Fetchers {
         }
     }
 
-    /// Makes a log's fetcher evaluate the replica again, and wakes the fetcher, which may have been waiting for it.
+    /// Marks a replica for re-evaluation and wakes its fetcher, which may have been waiting for this replica.
     pub(super) fn on_replica_changed(&mut self, log: LogId) {
         let Some(id) = self.followed.get(&log) else { return };
         if let Some(fetcher) = self.by_id.get_mut(id) {
@@ -180,7 +180,7 @@ impl Fetchers {
         self.followed.clear();
     }
 
-    /// Scans all followed replicas, and describes one whose fetcher has missed a change.
+    /// Checks that no fetcher has missed a change to one of its replicas. Returns a description of the first violation.
     pub(super) fn find_lost_wakeup(&self, replicas: &Replicas) -> Option<String> {
         self.by_id.values().find_map(|fetcher| fetcher.find_lost_wakeup(replicas))
     }

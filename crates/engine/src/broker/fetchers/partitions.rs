@@ -91,7 +91,8 @@ impl Fetcher {
         position
     }
 
-    /// Scans all partitions, and describes one that the next request would fetch at the wrong position or not at all.
+    /// Checks that the next request would not wrongly omit a partition or fetch it at the wrong position. Returns a
+    /// description of the first violation.
     pub(super) fn find_lost_wakeup(&self, replicas: &Replicas) -> Option<String> {
         let retried: BTreeSet<LogId> = self.retries.iter().map(|(_, log)| *log).collect();
         let logs = self.partitions.keys().copied().chain(self.session.logs());

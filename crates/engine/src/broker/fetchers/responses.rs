@@ -109,7 +109,8 @@ impl Broker {
         }
         let log_start_offset = offset(data.log_start_offset).unwrap_or_default();
         if replica.reset_if_unverifiable(log_start_offset, cx.effects) {
-            // The log is being reset, so this response's high watermark is not applied.
+            // The log is being reset, so this response's high watermark cannot be applied. Rejoin the session to make
+            // the leader send the high watermark again.
             return fetcher.session.rejoin(log);
         }
         let bytes: Bytes = data.records.as_ref().and_then(|records| records.in_memory().cloned()).unwrap_or_default();

@@ -18,13 +18,14 @@ use crate::replica::FetchPosition;
 /// The number of partition entries in each request that are reserved for partitions joining the session.
 const MIN_ADDITIONS: usize = MAX_PARTITIONS_PER_FETCH / 10;
 /// If the leader declines to create a session, the follower lists all partitions in each request. Such a request may be
-/// too large to create a session, so after this many declines the follower tries a smaller one again.
+/// too large to create a session, so after this many declines the follower tries again to create one with a smaller
+/// request.
 const DECLINES_PER_ATTEMPT: u32 = 32;
 
 /// A partition's new position, or `None` to remove the partition from the session.
 type Update = (LogId, Option<FetchPosition>);
 
-/// The session state that the leader has cached, and the changes that it has yet to receive.
+/// The session state that the leader has cached, and the changes that have not been sent to the leader yet.
 #[derive(Debug, Default)]
 pub(super) struct Session {
     /// The session id; 0 without a session.
@@ -126,8 +127,9 @@ impl Session {
         Some(request)
     }
 
-    /// Returns the updates for the next request, sorted by log id, and applies them to `sent`. Changes take priority,
-    /// because the leader keeps sending the records at a partition's old position.
+    /// Returns the updates for the next request, sorted by log id, and applies them to `sent`. `changes` take priority
+    /// over `additions`: until the leader learns a partition's new position, it keeps resending the records at the old
+    /// position.
     fn take_updates(&mut self) -> Vec<Update> {
         if self.epoch == 0 {
             let wanted: Vec<_> = self.sent.keys().filter_map(|log| Some((*log, self.next_position(*log)?))).collect();

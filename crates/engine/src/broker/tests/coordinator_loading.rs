@@ -1,4 +1,4 @@
-//! The leadership or ISR of a `__consumer_offsets` partition changes while its coordinator loads or writes.
+//! Tests in which the leader or ISR of a `__consumer_offsets` partition changes while its coordinator loads or writes.
 
 use alloc::format;
 use alloc::vec;
@@ -20,10 +20,10 @@ use crate::input::Input;
 use crate::metadata::OFFSETS_TOPIC;
 use crate::metadata::tests::driver::Disk;
 
-/// The log holds one batch per group, and each read returns one batch.
+/// The number of groups to load. The log holds one batch per group, and each read returns one batch.
 const GROUPS: i64 = 3;
 
-/// Node 1 leads the partition and has begun to load it.
+/// A cluster in which node 1 leads the partition and has begun to load it.
 struct Loading {
     cluster: Cluster,
     log: LogId,

@@ -37,7 +37,8 @@ fn every_node_counts_elections_but_only_the_leader_counts_isr_changes() {
     cluster.create("single", &[&[2]]);
     cluster.heartbeat(2, |request| request.want_fence = true);
     assert_eq!(changes(&cluster), PartitionChanges { elections: 1, isr_shrinks: 1, ..Default::default() });
-    // The only replica of `single` may have lost records in a crash.
+    // Restart broker 2 as if after a crash. It hosts the only replica of `single` and may have lost records, so its
+    // election counts as unclean.
     for _ in 0..10 {
         cluster.node.advance_with_ticks(1000);
         cluster.send_heartbeat(3);

@@ -1,4 +1,4 @@
-//! The ISR of a partition that is idle in its follower's fetch session. Node 1 leads, and broker 2 follows.
+//! Tests ISR changes for a partition that is idle in its follower's fetch session. Node 1 leads, and broker 2 follows.
 
 use alloc::vec::Vec;
 

@@ -75,7 +75,8 @@ fn a_log_start_offset_that_could_not_be_saved_is_retried() {
     assert!(f.has_advanced_start_to(5));
 }
 
-/// The leader no longer knows the epochs below its log start offset, so it cannot tell whether this log has diverged.
+/// The leader no longer knows the epochs below its log start offset, so it cannot tell whether the follower's log has
+/// diverged.
 #[test]
 fn records_that_the_leader_cannot_verify_are_never_committed() {
     let mut f = Fixture::new(&[2, 1]);

@@ -1,4 +1,4 @@
-//! A partition with a pending disk job does not hold up the other partitions of its leader.
+//! Tests that a partition with a pending disk job does not delay fetching other partitions from the same leader.
 
 use alloc::vec::Vec;
 

@@ -37,7 +37,7 @@ pub(super) enum ReplicaLog {
     /// The log is online.
     Online {
         end: LogEnd,
-        /// An earlier leader epoch that the controller has queried, and where that epoch ends in this log.
+        /// The result of a follow-up query, if any: an earlier leader epoch, and where that epoch ends in this log.
         prefix: Option<(LeaderEpoch, LogEnd)>,
     },
     /// The broker has restarted without the log directory.
@@ -105,8 +105,8 @@ fn best(candidates: &[Candidate]) -> Option<(Candidate, LogEnd)> {
     online.reduce(|best, next| if next.1.is_ahead_of(best.1) { next } else { best })
 }
 
-/// Returns whether `log` extends the log that ends at `base`, or `Err(epoch)` if that depends on where `epoch` ends in
-/// `log`.
+/// Returns whether `log` extends the log that ends at `base`. Returns `Err(epoch)` if the caller must first query where
+/// `epoch` ends in `log`.
 fn extends(log: ReplicaLog, base: LogEnd) -> Result<bool, LeaderEpoch> {
     let ReplicaLog::Online { end, prefix } = log else { return Ok(false) };
     if end.offset <= base.offset || !end.is_ahead_of(base) {

@@ -11,8 +11,8 @@
 //! | from at least half, including a member of the last known ELR | after `ottla.unclean.recovery.timeout.ms` |
 //! | fewer | none, until a replica returns or an operator requests an unclean election |
 //!
-//! The timeout does not run while the broker of a missing replica is starting. The reports are not persisted; a new
-//! controller queries again. See `docs/adr/0009-unclean-recovery.md`.
+//! The timeout does not run while a broker that has yet to report its replica is starting up. The reports are not
+//! persisted; a new controller queries again. See `docs/adr/0009-unclean-recovery.md`.
 
 mod choice;
 mod partition;
@@ -155,7 +155,7 @@ impl Controller {
         self.recoveries.due = run.deadlines.into_iter().min();
     }
 
-    /// Returns whether the recovery has ended.
+    /// Advances one partition's recovery. Returns whether the recovery has ended.
     fn advance_recovery(
         &mut self,
         topic: &Topic,

@@ -130,8 +130,8 @@ impl PartitionRecovery {
     }
 }
 
-/// Returns the last leader if it is an Apache Kafka broker and the ELR is empty. Such a broker does not report its log.
-/// So the controller elects it without comparing logs, as Apache Kafka's controller would.
+/// Returns the last leader if it is an Apache Kafka broker and the ELR is empty. Such a broker does not report its log,
+/// so the controller elects that broker without comparing logs, as Apache Kafka's controller would.
 fn unreported_last_leader(partition: &Partition, candidates: &[Candidate]) -> Option<NodeId> {
     let leader = *partition.last_known_elr.first().filter(|_| partition.eligible_leader_replicas.is_empty())?;
     candidates.iter().any(|it| it.node == leader && it.log == ReplicaLog::Unreported).then_some(leader)

@@ -49,7 +49,7 @@ pub(super) fn propose(
 fn replica_that_leaves_isr_below_min_isr_joins_elr() {
     let mut cluster = Cluster::new(&[4, 5, 6]);
     let id = cluster.create("lag", &[&[4, 5, 6]]);
-    // Each ISR in turn, with the ELR that Apache Kafka writes for it.
+    // Each step is an ISR to propose, and the ELR that Apache Kafka writes for that ISR.
     let steps: [(&[i32], &[i32]); 6] =
         [(&[4, 5], &[]), (&[4], &[5]), (&[4, 5], &[]), (&[4, 5, 6], &[]), (&[4], &[5, 6]), (&[4, 6], &[])];
     for (index, (isr, eligible)) in (1..).zip(steps) {

@@ -141,7 +141,7 @@ fn restarted_broker_registers_before_its_old_session_expires() {
     assert_eq!(cluster.state("orders", 0), (Some(3), vec![3], vec![]));
 }
 
-/// The brokers may be healthy but unreachable from this node.
+/// A failed probe would prove nothing, because the brokers may be healthy but unreachable from this node.
 #[test]
 fn new_controller_does_not_probe_or_fence_brokers_before_their_first_heartbeat() {
     let mut cluster = cluster();

@@ -45,8 +45,8 @@ impl Outage {
         Self { cluster, running: BTreeMap::new(), last_incarnation: 1000 }
     }
 
-    /// Returns four outages: `min.insync.replicas` is 1 or 2, and the brokers return either before or after their
-    /// sessions expire.
+    /// Returns one outage for each of four combinations: `min.insync.replicas` is 1 or 2, and the brokers return either
+    /// before or after their sessions expire.
     fn variants() -> impl Iterator<Item = Self> {
         [("1", 0), ("1", 10_000), ("2", 0), ("2", 10_000)].into_iter().map(|(min_insync_replicas, delay_ms)| {
             let mut outage = Self::new(min_insync_replicas);

@@ -5,12 +5,12 @@
 //! *kind*. Such partitions are interchangeable, so the algorithm tracks only the number of partitions of each kind in
 //! each cohort.
 //!
-//! The algorithm searches for cycles of moves. Cohort A gives a partition to cohort B, where it is local. B passes
-//! another partition to the next cohort without losing locality, and so on, until A receives a partition. A cycle may
-//! leave out one of its moves, provided that the balance does not get worse. The cohort that would have passed on a
-//! partition then ends up with one more, and the next cohort ends up with one fewer. Each cycle makes at least one more
-//! partition local, so the search terminates. If all members have the same subscription and the search stays within
-//! `MAX_STEPS`, the result is optimal.
+//! The algorithm searches for cycles of moves. Cohort A gives cohort B a partition that is local to B. B passes another
+//! partition to the next cohort without losing locality, and so on, until A receives a partition. A cycle may leave out
+//! one of its moves, provided that the balance does not get worse. The cohort that would have passed on a partition
+//! then ends up with one more, and the next cohort ends up with one fewer. Each cycle makes at least one more partition
+//! local, so the search terminates. If all members have the same subscription and the search stays within `MAX_STEPS`,
+//! the result is optimal.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec;

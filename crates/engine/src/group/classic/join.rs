@@ -223,7 +223,8 @@ impl ClassicGroup {
         let Some(member) = self.members.get_mut(key) else { return };
         let parked = Parked { request: caller.request, version: caller.version };
         if let Some(older) = member.join.replace(parked) {
-            // The client has abandoned the older request. REBALANCE_IN_PROGRESS lets the client keep its member id.
+            // Fail the older request, which the client has abandoned. Use REBALANCE_IN_PROGRESS, because that error
+            // lets the client keep its member id.
             out.reply(older.request, join_error_response(older.version, &member.id, ErrorCode::RebalanceInProgress));
         }
         member.restart_session_timer(&mut self.timers, now);

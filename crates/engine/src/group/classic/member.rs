@@ -37,7 +37,7 @@ pub(super) struct Member {
     pub(super) assignment: Bytes,
     pub(super) join: Option<Parked>,
     pub(super) sync: Option<Parked>,
-    /// The member has been sent a JoinGroup response and has not sent SyncGroup since.
+    /// Whether the coordinator has responded to the member's JoinGroup and is still waiting for its SyncGroup.
     pub(super) is_pending_sync: bool,
     /// The member has not completed a join yet.
     pub(super) is_new: bool,

@@ -172,7 +172,7 @@ pub struct ClassicGroup {
     pending: BTreeSet<String>,
     /// The approximate memory used by members and pending ids, in bytes.
     held_bytes: usize,
-    /// Where `have_all_joined` starts its next search: the member that was still missing in the previous call.
+    /// Where `have_all_joined` starts its next search: the member that had not yet rejoined at the previous call.
     last_missing: MemberKey,
     /// Set during the initial rebalance.
     initial: Option<InitialDelay>,

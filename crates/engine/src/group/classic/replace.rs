@@ -89,8 +89,8 @@ impl ClassicGroup {
             // The leader receives the member list, but must not compute a new assignment.
             response.skip_assignment = self.leader.as_deref() == Some(member_id);
         } else {
-            // Older clients cannot skip the assignment. Return the old leader id instead. If the new member replaced
-            // the leader, it then acts as a follower and computes no assignment.
+            // Older clients do not support `skip_assignment`, so return the old leader id instead. A member that has
+            // replaced the leader then considers itself a follower, and computes no assignment.
             response.leader = replacement.old_leader.unwrap_or_default();
             response.members = Vec::new();
         }

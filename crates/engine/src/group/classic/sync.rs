@@ -102,7 +102,7 @@ impl ClassicGroup {
         member.is_pending_sync = false;
         let parked = Parked { request: caller.request, version: caller.version };
         if let Some(older) = member.sync.replace(parked) {
-            // The client has abandoned the older request.
+            // Fail the older request, which the client has abandoned.
             out.reply(older.request, sync_error_response(ErrorCode::RebalanceInProgress));
         }
         member.restart_session_timer(&mut self.timers, now);

@@ -77,8 +77,8 @@ impl ConsumerGroup {
         Err(ApiError::new(ErrorCode::GroupMaxSizeReached, message))
     }
 
-    /// Admits the replacement of a static member. The old member must have left temporarily (KIP-848). This is not
-    /// required if the old member is a classic member, because the classic protocol has no temporary leave.
+    /// Admits the replacement of a static member. The old member must first have left temporarily (KIP-848). Classic
+    /// members are exempt from this rule, because the classic protocol has no temporary leave.
     fn replace_static(
         &self,
         holder: &Arc<str>,

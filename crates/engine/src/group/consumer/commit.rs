@@ -11,8 +11,8 @@ const COMMIT_WITH_EPOCHS: i16 = 9;
 impl ConsumerGroup {
     /// Validates an offset commit for `partitions`.
     ///
-    /// A member with a stale epoch may still commit a partition that it has owned since that epoch, even if the
-    /// partition is pending revocation (KIP-1251).
+    /// A member with a stale epoch may still commit an offset for a partition that it has owned since that epoch, even
+    /// if the partition is pending revocation (KIP-1251).
     ///
     /// # Errors
     ///

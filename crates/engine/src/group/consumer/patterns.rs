@@ -23,7 +23,7 @@ const COMPILE_COST_BYTES: usize = GROWTH_LIMIT_BYTES / 8;
 /// Scanning this many bytes of topic names costs as much as growing the DFA by one byte.
 const NAME_BYTES_PER_COST: usize = 4;
 
-/// The length of a pause in a round of matching. A round pauses when its cost in one step reaches `GROWTH_LIMIT_BYTES`.
+/// How long a round of matching pauses once its cost in one step has reached `GROWTH_LIMIT_BYTES`.
 const PAUSE_MS: i64 = 50;
 
 /// The state of matching a group's patterns against the topics.
@@ -42,7 +42,8 @@ impl Resolution {
         self.round.is_some()
     }
 
-    /// Called after the group's first pattern is added and matched. That match counts as a full round.
+    /// Records that a round has just run. Called after the group's first pattern is added, because matching the only
+    /// pattern amounts to a full round.
     pub(super) const fn begin(&mut self, cx: &Context<'_>) {
         (self.version, self.at) = (Some(cx.version), Some(cx.now.mono));
     }
@@ -139,10 +140,10 @@ impl ConsumerGroup {
         while let Some(pattern) = self.pattern_after(&round.last) {
             if cost_bytes >= GROWTH_LIMIT_BYTES {
                 round.next_at = cx.now.mono.plus_ms(PAUSE_MS);
-                // A round writes new matches as it goes, but the epoch is bumped only when the round ends. If the
-                // previous coordinator stopped during a pause, it may have written matches without bumping the epoch.
-                // This round would see no change in those matches. So if the first round after loading needs a pause,
-                // assume that matches changed.
+                // If the first round after loading needs a pause, assume that the matches have changed. A round writes
+                // new matches as it goes, but bumps the epoch only at its end. If the previous coordinator stopped
+                // during a pause, it may have written new matches without the bump, and this round would not see them
+                // as changes.
                 round.has_changed |= round.is_first;
                 self.patterns.round = Some(round);
                 return false;
@@ -152,7 +153,8 @@ impl ConsumerGroup {
                     cost_bytes += found.cost_bytes;
                     round.has_changed |= self.update_resolved(&pattern, &found.topics, cx, out);
                 }
-                // Keep the previous matches. Another coordinator with different limits may have accepted this pattern.
+                // The pattern is now rejected, for example because the coordinator that accepted it had different
+                // limits. Keep its previous matches.
                 Err(ApiError { message, .. }) => {
                     cost_bytes += GROWTH_LIMIT_BYTES;
                     out.changes.push(Change::PatternFailed { reason: message });

@@ -11,9 +11,9 @@ use crate::group::assign::Racks;
 use crate::metadata::image::{Partition, Topic};
 
 impl ConsumerGroup {
-    /// Returns whether a change to a member's rack requires a new assignment. That is the case if racks affect the
-    /// assignment now, or if they have just stopped affecting it. The metadata hash covers racks only while they affect
-    /// the assignment, so a changed hash reveals the second case.
+    /// Returns whether a change to a member's rack requires a new assignment. It does if racks affect the assignment
+    /// now, or if they affected it before the change. The second case shows up as a changed metadata hash, because the
+    /// hash includes racks only while they affect the assignment.
     pub(super) fn is_rack_aware(&self, cx: &Context<'_>) -> bool {
         !self.racks(&self.subscribed(cx), cx).is_empty() || self.metadata_hash(cx) != self.durable.metadata_hash
     }

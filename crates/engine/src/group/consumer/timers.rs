@@ -68,8 +68,8 @@ impl ConsumerGroup {
         }
     }
 
-    /// Starts or cancels the revocation timer according to the member's state. Classic members have none, because they
-    /// revoke partitions by rejoining.
+    /// Starts or cancels the revocation timer according to the member's state. Classic members have no revocation
+    /// timer, because they revoke partitions by rejoining.
     pub(super) fn update_revocation_timer(&mut self, member_id: &Arc<str>, cx: &Context<'_>) {
         let timer = Timer::Revocation(member_id.clone());
         match self.durable.members.get(member_id) {

@@ -116,7 +116,8 @@ impl Groups<'_> {
                 let consumer = if classic.generation() == 0 && classic.state() == crate::group::classic::State::Empty {
                     Ok(ConsumerGroup::new(id.to_string()))
                 } else if classic.is_writing() {
-                    // The classic group must receive the result of its pending write before it can be converted.
+                    // Make the client retry: the classic group cannot be converted until its pending write has
+                    // completed.
                     let error_code = ErrorCode::CoordinatorLoadInProgress.code();
                     Err(ConsumerGroupHeartbeatResponse { error_code, ..Default::default() })
                 } else {

@@ -39,7 +39,7 @@ impl Group {
         }
     }
 
-    /// Returns the members, or `None` if the group has been deleted and its tombstones are not committed yet.
+    /// Returns the members, or `None` for a deleted group that is kept only until its tombstones are committed.
     pub(super) fn existing_members(&self) -> Option<&Members> {
         Some(&self.members).filter(|members| !matches!(members, Members::Consumer(group) if group.is_dead()))
     }

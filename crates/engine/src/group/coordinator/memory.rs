@@ -101,7 +101,7 @@ impl MemberRequest<'_> {
         }
     }
 
-    /// Returns whether the sender may be a new member.
+    /// Returns whether the request is a join, which can add a new member to the group.
     const fn is_join(&self) -> bool {
         match self {
             Self::Join(_) => true,

@@ -46,7 +46,7 @@ use transactions::UnverifiedCommit;
 /// The state of all groups that this node coordinates.
 pub(crate) type GroupCoordinator = Runtime<GroupShard>;
 
-/// The groups of one shard, during an operation.
+/// The handle through which an operation accesses the groups of one shard.
 type Groups<'a> = ShardHandle<'a, GroupShard>;
 
 /// The state that is not specific to a shard.

@@ -39,9 +39,8 @@ impl GroupCoordinator {
             let offsets = |group: &_| coordinator.offsets_of(group, visibility, cx.image);
             offsets::fetch_response(body.clone(), request.version, cx.image, offsets).into()
         };
-        // The returned offsets always come from replicated records, but the rejection of a member may be based on
-        // records that are still in flight. The response therefore waits for pending writes only in the groups that
-        // reject the request.
+        // Wait for pending writes only in the groups that reject the request, because a rejection may be based on
+        // records that are still in flight. Returned offsets always come from replicated records.
         let rejected = body.groups.iter().filter(|group| self.offsets_of(group, Visibility::Latest, cx.image).is_err());
         let rejected: Vec<&str> = rejected.map(|group| group.group_id.as_str()).collect();
         self.respond_when_committed(request.id, rejected, build, cx);

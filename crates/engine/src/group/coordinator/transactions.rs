@@ -78,7 +78,8 @@ impl GroupCoordinator {
         self.shared.unverified.insert(request.id, UnverifiedCommit { request: request.clone(), body, log, guard });
     }
 
-    /// Continues a TxnOffsetCommit request. The member is validated only now, since it may have been fenced meanwhile.
+    /// Continues a TxnOffsetCommit request. The member is validated only now, since it may have been fenced while the
+    /// request waited for the transaction coordinator.
     pub(crate) fn on_verified(
         &mut self,
         request: RequestId,
@@ -97,7 +98,8 @@ impl GroupCoordinator {
                 }
                 code
             }
-            // Clients retry this error without looking up the group's coordinator again.
+            // Return COORDINATOR_LOAD_IN_PROGRESS, because clients retry it without looking up the group's coordinator
+            // again.
             Err(VerificationError::Unavailable(_)) => ErrorCode::CoordinatorLoadInProgress,
         };
         // No group state was read, so the response need not wait for a commit.

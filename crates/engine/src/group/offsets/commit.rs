@@ -54,8 +54,8 @@ pub fn admit(
             };
             let value = OffsetCommitValue {
                 offset: partition.committed_offset,
-                // The record version that stores an expiry timestamp has no leader epoch field. Nothing is lost,
-                // because no request version has both a retention time and a leader epoch.
+                // Drop the leader epoch if there is an expiry timestamp, since no record version stores both. Nothing
+                // is lost, because no request version has both a retention time and a leader epoch.
                 leader_epoch: if expire_timestamp == -1 { partition.committed_leader_epoch } else { -1 },
                 metadata,
                 commit_timestamp: now.get(),

@@ -52,7 +52,8 @@ fn describe(
         ApiVersionsResponse { api_keys: api_keys.collect(), finalized_features_epoch, ..Default::default() };
     for feature in &FEATURES {
         let name = feature.name;
-        // Clients that use versions below 4 cannot handle a minimum level of 0 (KAFKA-17492).
+        // Before version 4, omit features whose minimum level is 0, because older clients cannot handle them
+        // (KAFKA-17492).
         if version >= 4 || feature.min > 0 {
             response.supported_features.push(SupportedFeatureKey {
                 name: name.to_string(),

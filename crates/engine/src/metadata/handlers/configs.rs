@@ -59,7 +59,7 @@ fn entries(
     let resource = check(view, requested)?;
     let overrides = view.image.configs.get(&resource);
     let below = layers(view.image, view.config);
-    // Like null, an empty list selects all keys.
+    // An empty list selects all keys, as a null list does.
     let keys = requested.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
     let names: Option<BTreeSet<&str>> = keys.map(|keys| keys.iter().map(String::as_str).collect());
     let is_requested = |key: &ConfigKey| names.as_ref().is_none_or(|names| names.contains(key.name));

@@ -22,7 +22,7 @@ pub(crate) fn handle(view: View<'_>, request: &FindCoordinatorRequest) -> FindCo
     let found = find(view, request.key_type, &request.key);
     FindCoordinatorResponse {
         error_code: found.error_code,
-        // Kafka sends "NONE" on success, and clients that use the unbatched versions print it.
+        // Send "NONE" on success, as Kafka does, because clients that use the unbatched versions print the message.
         error_message: if found.error_code == 0 { Some("NONE".to_string()) } else { found.error_message },
         node_id: found.node_id,
         host: found.host,

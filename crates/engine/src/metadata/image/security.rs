@@ -17,7 +17,7 @@ use ottla_protocol::messages::{
 /// A user's credentials. Never empty.
 type Credentials = BTreeMap<ScramMechanism, ScramCredential>;
 
-/// The cluster's ACLs, credentials and quotas. Clones share each part until one of them modifies it.
+/// The cluster's ACLs, credentials and quotas. Each part is copy-on-write: clones share it until a clone modifies it.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct SecurityMetadata {
     acls: Arc<Acls>,
@@ -119,7 +119,7 @@ impl SecurityMetadata {
     }
 }
 
-/// Returns `None` if a code is unknown, or is valid only in filters.
+/// Converts a record to an ACL. Returns `None` if one of the record's codes is unknown or is valid only in filters.
 pub(crate) fn acl_of(r: &AccessControlEntryRecord) -> Option<Acl> {
     Some(Acl {
         resource_type: ResourceType::from_code(r.resource_type)?,

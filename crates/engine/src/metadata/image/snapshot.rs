@@ -11,7 +11,7 @@ use super::Image;
 pub(crate) const METADATA_VERSION: &str = "metadata.version";
 
 impl Image {
-    /// Returns records that rebuild this image when replayed in order, except for `end_offset`, `epoch` and
+    /// Returns records that rebuild this image when replayed in order. They do not restore `end_offset`, `epoch` or
     /// `kraft_version`.
     #[must_use]
     pub fn to_records(&self) -> Vec<MetadataRecord> {

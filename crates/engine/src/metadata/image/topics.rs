@@ -14,7 +14,7 @@ use super::PartitionCounts;
 pub(crate) const NO_LEADER: i32 = -1;
 /// The wire value for an unchanged leader in a `PartitionChangeRecord`.
 const NO_LEADER_CHANGE: i32 = -2;
-/// The directory id of a replica that its broker cannot use (KIP-858). Such a replica is never elected.
+/// The directory id that marks a replica as unusable on its broker (KIP-858). Such a replica is never elected.
 pub(crate) const LOST_DIRECTORY: Uuid = Uuid::from_u128(2);
 
 /// One partition's state.

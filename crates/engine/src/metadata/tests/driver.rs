@@ -51,8 +51,8 @@ pub(crate) struct Node {
     /// Delays metadata log flushes until [`Node::flush`].
     pub(crate) holds_flushes: bool,
     held_flushes: Vec<Offset>,
-    /// Delays the `Opened` reports of partition logs until [`Node::open_logs`]. `LoadRecords` jobs issued on those logs
-    /// meanwhile get no report.
+    /// Delays the `Opened` reports of partition logs until [`Node::open_logs`]. A `LoadRecords` job that is issued
+    /// during the delay gets no report.
     pub(crate) holds_logs: bool,
     held_logs: Vec<Input>,
     /// Delays the `Appended` reports of partition logs until [`Node::release_appends`].
@@ -154,7 +154,7 @@ impl Node {
     pub(crate) fn advance_with_ticks(&mut self, ms: u64) {
         let until = self.millis + ms;
         while let Some(at) = self.next_deadline().filter(|at| at.as_micros() <= until * 1000) {
-            // `step` itself advances the clock by 1 ms.
+            // Subtract 1 ms, because `step` itself advances the clock by 1 ms.
             self.millis = self.millis.max(at.as_micros().div_ceil(1000)) - 1;
             self.step(Input::Tick);
         }

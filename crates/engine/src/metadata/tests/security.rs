@@ -281,7 +281,7 @@ fn mutation_quota_rejects_new_clients_and_delays_old_ones() {
         (response.topics[0].error_code, (response.throttle_time_ms + 500) / 1000)
     };
     let exceeded = ErrorCode::ThrottlingQuotaExceeded.code();
-    // The burst is 11 partitions.
+    // The quota allows a burst of 11 partitions. The first request is admitted, and exceeds the burst by 10.
     assert_eq!(create_topic(7, create("a", 21)), (OK, 0));
     assert_eq!(create_topic(7, create("b", 5)), (exceeded, 10));
     assert_eq!(create_topic(7, CreateTopicsRequest { validate_only: true, ..create("b", 5) }), (exceeded, 10));

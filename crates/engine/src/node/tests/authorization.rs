@@ -20,7 +20,7 @@ use super::{produce, produced};
 use crate::config::STANDARD_AUTHORIZER;
 use crate::effect::Response;
 
-/// Returns a node with the topics `open` and `closed`, whose client may only write to `open`.
+/// Returns a node with the topics `open` and `closed`. The client's only permission is to write to `open`.
 fn node() -> TestNode {
     let mut m = TestNode::with(&[("authorizer.class.name", STANDARD_AUTHORIZER), ("super.users", "User:ANONYMOUS")]);
     m.create_topic("open", 1, &[]);

@@ -1,4 +1,4 @@
-//! Work whose cost grows with the metadata is left to the driver.
+//! Tests that the node leaves work to the driver if the cost of that work grows with the size of the metadata.
 
 use alloc::vec;
 use alloc::vec::Vec;

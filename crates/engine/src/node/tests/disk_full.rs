@@ -106,7 +106,8 @@ fn small_append_does_not_clear_disk_full_state() {
     assert_eq!(space_events(&mut m).iter().map(|(name, _)| *name).collect::<Vec<_>>(), ["logdir.full"]);
     m.request(9, large());
     assert_eq!(space_events(&mut m).iter().map(|(name, _)| *name).collect::<Vec<_>>(), ["logdir.writable"]);
-    // If the large append is never retried, any append clears the disk-full state after the next retention check.
+    // This time the large append is not retried. After the next retention check, a small append is enough to clear the
+    // disk-full state.
     m.disk.is_full = true;
     m.request(9, large());
     m.disk.is_full = false;

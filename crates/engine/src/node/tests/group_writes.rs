@@ -269,7 +269,7 @@ fn group_with_very_long_member_ids_survives_restart() {
     };
     for number in 0..50 {
         assert_eq!(send_heartbeat(&mut m, member(number)), ErrorCode::None);
-        // All members join within one session timeout.
+        // Keep the delay short, so that all members join before the first member's session expires.
         m.advance(800);
     }
     m.restart();

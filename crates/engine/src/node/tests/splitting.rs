@@ -349,8 +349,8 @@ fn create_topics_request_is_split() {
         let of = |name: &str| response.iter().find(|topic| topic.0 == name).unwrap().1;
         assert_eq!(["new-0", "new-3000", "orders"].map(of), [ErrorCode::InvalidRequest.code(); 3]);
         assert_eq!(of("new-1"), 0);
-        // Topic `wide` is not compared, because the limit on metadata records per request decides whether it is
-        // created. The test `create_topics_is_limited_across_parts` covers that limit.
+        // Skip topic `wide`: whether it is created depends on the per-request limit on metadata records. The test
+        // `create_topics_is_limited_across_parts` covers that limit.
         assert_eq!(
             response.into_iter().filter(|topic| topic.0 != "wide").collect::<Vec<_>>(),
             whole.into_iter().filter(|topic| topic.0 != "wide").collect::<Vec<_>>()

@@ -333,7 +333,7 @@ impl Cluster {
         let (calls, responses, deadline) = (raft.take_calls(), raft.take_responses(), raft.next_deadline());
         for effect in effects {
             let Effect::Disk(job) = effect else { panic!("{effect:?}") };
-            // Disk jobs for one log complete in order.
+            // Give each job a random delay, but keep the jobs in order, as the real storage does for one log.
             let is_stalled = self.stalls > 0 && self.random.next_u64().is_multiple_of(self.stalls);
             let delay = self.random_between(20, if is_stalled { 4_000_000 } else { 3000 });
             let member = self.members.get_mut(&id).unwrap();
@@ -408,7 +408,8 @@ impl Cluster {
             }
             RaftEvent::VotersChanged(number, outcome) => {
                 let error_code = outcome.map_or_else(|error| error.code.code(), |()| 0);
-                // A change that the test submitted directly has no requester.
+                // Respond only if a member requested the change. A change that the test submitted directly has no
+                // requester.
                 if self.requesters.contains_key(&RequestId(number)) {
                     let response = AddRaftVoterResponse { error_code, ..Default::default() };
                     self.reply(id, RequestId(number), response.into());

@@ -8,7 +8,7 @@ use super::disk::Disk;
 use super::member::{Member, batch, led_by, state};
 use crate::raft::messages::{self, FetchResult};
 
-/// Kafka leaders limit a response to the requested size, even in the middle of a batch.
+/// A Kafka leader truncates a response at the requested size, so the response can end in the middle of a batch.
 #[test]
 fn partial_trailing_batch_is_fetched_again() {
     let mut member = Member::new(Disk { quorum_state: state(4, Some(2), None), ..Disk::default() });

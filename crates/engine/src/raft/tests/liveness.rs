@@ -142,8 +142,8 @@ fn no_snapshot_is_due_without_committed_records() {
     }
 }
 
-/// While one voter is down and the other is downloading a snapshot, the leader may receive only FetchSnapshot requests
-/// for a long time. It must not resign.
+/// While one follower is down and the other is downloading a snapshot, the leader may receive only FetchSnapshot
+/// requests for a long time. The leader must not resign.
 #[test]
 fn fetch_snapshot_requests_count_for_check_quorum() {
     let mut member = leader(Disk::default());

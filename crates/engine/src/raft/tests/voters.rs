@@ -11,7 +11,7 @@ use crate::raft::peers::ReplicaKey;
 use crate::raft::voter_changes::VoterChange;
 use crate::time::Now;
 
-/// Returns a quorum of `size` voters that node 1 bootstrapped and the others auto-joined.
+/// Returns a quorum of `size` voters. Node 1 bootstraps the quorum, and the other nodes join through auto-join.
 pub(super) fn dynamic_quorum(seed: u64, size: i32) -> Cluster {
     let mut cluster = Cluster::bootstrapped(seed, size - 1);
     let all: Vec<i32> = (1..=size).collect();

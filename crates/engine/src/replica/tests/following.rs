@@ -176,7 +176,7 @@ fn batches_from_a_later_leader_epoch_are_dropped() {
     assert_eq!(b.appends(), [(0, batches[0].clone())]);
 }
 
-/// The first advance commits only part of an append, and the second commits the rest.
+/// The high watermark advances twice: first to the middle of an append, and then to its end.
 #[test]
 fn every_high_watermark_advance_wakes_consumers_of_a_follower() {
     let mut b = follower(empty_log());
@@ -223,7 +223,8 @@ fn former_leader_truncates_unreplicated_records() {
     assert!(converge(&[5, 5], vec![]).is_empty());
 }
 
-/// Generates the logs of successive leaders. Each starts with a prefix of an earlier log and appends in its own epoch.
+/// Generates the logs of successive leaders. Each leader starts with a prefix of an earlier log and appends in its own
+/// epoch.
 fn histories() -> impl Strategy<Value = Vec<Vec<i32>>> {
     proptest::collection::vec((any::<prop::sample::Index>(), any::<prop::sample::Index>(), 0..4_usize), 1..9).prop_map(
         |elections| {

@@ -50,7 +50,8 @@ impl ConsumerApp {
             }
             ConsumerEvent::Revoked { partitions, is_lost } => {
                 let partitions = numbers(&partitions);
-                // A background thread is unaware of rebalances and keeps its queued records.
+                // Drop the unprocessed records of the revoked partitions, except in `Background` mode: a background
+                // thread is unaware of rebalances and keeps its queued records.
                 if self.mode != CommitMode::Background {
                     self.unprocessed.retain(|it| !partitions.contains(&it.part.partition));
                 }
@@ -70,8 +71,8 @@ impl ConsumerApp {
                 cx.observer.joined(self.id(), member_id);
                 None
             }
-            // The state shows the member as removed, but its heartbeat succeeded, so it is still in the group. The
-            // coordinator that removed it was replaced before the removal was committed.
+            // The state shows the member as removed, but its heartbeat succeeded, so it is still in the group. This
+            // happens if the coordinator that removed the member was replaced before the removal was committed.
             ConsumerEvent::HeartbeatAcked
                 if cx.recording.state().group(&group)?.member(&member)?.state == MemberState::Out =>
             {

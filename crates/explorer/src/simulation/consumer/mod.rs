@@ -59,7 +59,7 @@ pub(super) struct ConsumerApp {
     /// The consumer's group metadata when the last records were polled. The group coordinator checks it in a
     /// transactional commit, and fences the consumer if it has lost its partitions since that poll.
     polled_as: Option<GroupMetadata>,
-    /// The offsets that an aborted transaction rewinds to.
+    /// The offsets to which the consumer rewinds if the transaction aborts.
     uncommitted_from: BTreeMap<TopicPartition, Offset>,
     /// The offsets of the transaction that is being committed.
     committing: Vec<PartitionOffset>,
@@ -221,7 +221,8 @@ impl ConsumerApp {
         let is_busy = has_work && self.deserialize(cx);
         self.busy_since = is_busy.then(|| self.busy_since.unwrap_or(now));
         if has_work && !is_busy && self.after_stop.is_some() {
-            // Do not let an unavailable registry delay the stop.
+            // The deserializer is waiting for the registry. Exit now, so that an unavailable registry cannot delay the
+            // requested stop.
             self.fail();
         } else if self.busy_since.take_if(|since| now >= *since + process_us).is_some() {
             self.process(cx);
@@ -237,7 +238,8 @@ impl ConsumerApp {
         } else {
             let (capacity, wants) = (self.capacity(now), self.consumer.wants_poll());
             if self.is_polling && !wants.rebalance && !(wants.records && capacity > 0) {
-                // A fetch that returns only markers moves the position without ending the poll.
+                // The poll is still blocked, but check whether a commit is needed: a fetch that returns only
+                // transaction markers moves the position without ending the poll.
                 return self.finish_poll(false, cx);
             }
             self.poll(capacity, cx);

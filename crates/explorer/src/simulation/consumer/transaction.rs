@@ -1,7 +1,8 @@
 //! The consume-transform-produce loop with transactions (KIP-98, KIP-447).
 //!
 //! A transaction begins with the first processed record. It commits the output together with the offsets of the
-//! processed records. If it aborts, the consumer returns to where the transaction's input began.
+//! processed records. If the transaction aborts, the consumer seeks back to the transaction's first input record in
+//! each partition.
 
 use ottla_client_core::{Now, Producer, SeekTo, TransactionEvent, TransactionState};
 

@@ -64,12 +64,13 @@ impl RegistryClient {
         self.reply = Some((reply, arrives_us));
     }
 
-    /// Returns when the reply arrives, unless it has arrived already.
+    /// Returns the arrival time of the reply, if that time is still in the future.
     pub(in crate::simulation) fn next_deadline(&self, now_us: u64) -> Option<u64> {
         self.reply.as_ref().map(|(_, at)| *at).filter(|at| *at > now_us)
     }
 
-    /// Sends the call `wanted`, unless a call is in flight. On success, its result is in the caches.
+    /// Sends the call `wanted`, unless a call is already in flight. Returns `Ready(Ok(()))` once the result of `wanted`
+    /// is cached.
     fn resolve(&mut self, wanted: Call, node: &Id, cx: &mut Context<'_>) -> Poll<Result<(), SerdeError>> {
         if let Some((reply, _)) = self.reply.take_if(|(_, at)| *at <= cx.now.mono_us)
             && let Some(call) = self.call.take()

@@ -48,7 +48,8 @@ struct Instance {
     /// Whether a fetch has reached the high watermark since the first pending call arrived, or since the last append.
     is_caught_up: bool,
     is_in_flight: bool,
-    /// The number of calls that have left the queue. It ties a broker's response to the call that needed it.
+    /// The number of calls that have left the queue. This number identifies the call that a broker's response belongs
+    /// to.
     call_number: u64,
     retry_at_us: u64,
 }

@@ -1,5 +1,5 @@
-//! Reads factual claims out of English sentences and checks them against a state. It knows nothing about the steps'
-//! preconditions, so it can find the ones that are missing.
+//! Reads factual claims out of English sentences and checks them against a state. The check is independent of the
+//! preconditions that narration steps declare, so it can detect a missing precondition.
 
 use crate::contract::{Broker, Group, Partition, State};
 

@@ -79,8 +79,8 @@ impl Lists {
 
     /// Returns whether a move has a throttle that should end with it.
     pub(super) fn has_temporary_throttle(&self, it: &Move) -> bool {
-        // Also trust the move's own record of its throttle. If the move ended right after the lists were set, the
-        // broker may not report them yet.
+        // Check `throttle_bytes_per_second` as well as the lists. If the move ended right after the lists were set, the
+        // broker may not report the new lists yet.
         let is_expected = |side| it.throttle_bytes_per_second.is_some() && !self.is_wildcard(it, side);
         Side::BOTH.into_iter().any(|side| self.listed(it, side).is_some() || is_expected(side))
     }
@@ -96,8 +96,8 @@ impl Lists {
         moves.collect()
     }
 
-    /// Replaces the entries of the partitions of `moves` with the replicas that `brokers` returns. Returns the changes
-    /// that store the affected lists.
+    /// For each move, sets its partition's throttled replicas to the result of `brokers`. Returns the config changes
+    /// needed to store the updated lists.
     pub(super) fn replace(&mut self, moves: &[&Move], brokers: impl Fn(Side, &Move) -> Vec<i32>) -> Changes {
         let mut changed = BTreeSet::new();
         for (it, side) in moves.iter().flat_map(|it| Side::BOTH.map(|side| (*it, side))) {

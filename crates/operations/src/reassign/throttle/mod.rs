@@ -58,7 +58,7 @@ pub async fn remove_all(admin: &Admin, topics: &[String]) -> Result<usize> {
     remove(admin, &mut lists, &Vec::from_iter(&listed), &others).await
 }
 
-/// Removes the throttles of `moves`. A broker keeps its rates while they apply to one of `others`.
+/// Removes the throttles of `moves`. A broker keeps its rate configs if it still throttles a move in `others`.
 async fn remove(admin: &Admin, lists: &mut Lists, moves: &[&Move], others: &[Move]) -> Result<usize> {
     if moves.is_empty() {
         return Ok(0);

@@ -54,7 +54,8 @@ struct Operand {
     is_null: bool,
 }
 
-/// Integers are compared exactly, because neighbouring 64-bit ids have the same floating-point value.
+/// A number in a comparison. Integers are compared exactly, because adjacent 64-bit ids can round to the same
+/// floating-point value.
 #[derive(Debug, Clone, Copy)]
 struct Number {
     integer: Option<i128>,
@@ -71,7 +72,8 @@ impl Filter {
         })
     }
 
-    /// `key` and `value` are the JSON of the fields that have been decoded with a schema.
+    /// Returns whether `record` meets all conditions. `key` and `value` each hold that field's JSON, if the field was
+    /// decoded with a schema.
     pub(super) fn matches(&self, record: &Record<'_>, key: Option<&str>, value: Option<&str>) -> bool {
         for condition in &self.0 {
             let is_met = match &condition.subject {
@@ -127,7 +129,7 @@ impl Condition {
         self.is_equality() && is_literal && text.find(json).is_none() && memchr::memchr(b'\\', json).is_none()
     }
 
-    /// `data` is `None` if the subject is null or absent.
+    /// Applies the operator to `data`, which is `None` if the tested part of the record is null or absent.
     fn test(&self, data: Option<&[u8]>) -> bool {
         let Some(data) = data else { return self.operand.is_null && self.is_equality() };
         match self.operator {

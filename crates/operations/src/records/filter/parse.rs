@@ -116,7 +116,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Returns `None` unless a quote comes next.
+    /// Parses a quoted string. Returns `None` if the remaining text does not start with a quote.
     fn string(&mut self) -> Result<Option<String>, &'static str> {
         if !self.0.trim_start().starts_with('"') {
             return Ok(None);

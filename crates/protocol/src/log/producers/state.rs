@@ -173,7 +173,7 @@ impl ProducerState {
         self.current_txn_first_offset.take()
     }
 
-    /// Sequences restart in each epoch, so an epoch change clears the batch history.
+    /// Sets the producer epoch. Sequences restart in each epoch, so an epoch change clears the batch history.
     fn update_epoch(&mut self, epoch: ProducerEpoch) {
         if self.epoch != epoch {
             self.epoch = epoch;

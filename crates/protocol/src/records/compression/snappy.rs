@@ -72,7 +72,8 @@ pub(super) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub(super) fn new(body: &'a [u8]) -> Self {
-        // The Java library cannot read a version below 1. Such a body fails here too, as an invalid raw block.
+        // Reject framing versions below 1, as the Java library does. Such a body is treated as a raw block, which then
+        // fails to decompress.
         let is_readable =
             |rest: &&[u8]| rest.first_chunk().is_some_and(|version| i32::from_be_bytes(*version) >= VERSION);
         let framed = body.strip_prefix(&MAGIC).filter(is_readable).and_then(|rest| rest.get(8..));

@@ -128,7 +128,8 @@ impl Matching {
         let mut claims: HashMap<usize, (usize, Option<usize>)> = HashMap::new();
         while let Some(claim) = queue.pop_front() {
             for partner in (self.next..self.owners.len()).chain(0..self.next) {
-                // `fits` comes first because it charges the budget.
+                // Call `fits` even for a partner that is already claimed, so that every iteration is charged to the
+                // budget.
                 if !fits(claim.0, partner)? || claims.contains_key(&partner) {
                     continue;
                 }

@@ -53,12 +53,14 @@ struct Checker<'a> {
     budget: &'a mut Budget,
     level: usize,
     path: Vec<Segment<'a>>,
-    /// Whether only a verdict is needed, as for a branch that may have a better match.
+    /// Whether to compute only a verdict and report no violations, for example while trying a branch against several
+    /// candidates.
     is_probing: bool,
     /// Grows with every violation, including those that are not reported.
     violations: usize,
     found: Vec<Incompatibility>,
-    /// A pair that is still being compared counts as compatible, which ends recursion.
+    /// Whether each visited pair is compatible. A pair that is still being compared counts as compatible, so that the
+    /// comparison of recursive schemas terminates.
     verdicts: HashMap<Pair, bool>,
     /// The pairs with a positive verdict, in order. Each may rely on earlier ones that are still being compared.
     assumed: Vec<Pair>,
@@ -151,7 +153,8 @@ impl<'a> Checker<'a> {
         Ok(is_compatible)
     }
 
-    /// Records a negative verdict, and forgets the positive ones from index `assumed` on, which may have relied on it.
+    /// Marks `pair` as incompatible. Also discards the verdicts of the pairs in `self.assumed[assumed..]`, because they
+    /// may have relied on `pair` being compatible.
     fn reject(&mut self, pair: Pair, assumed: usize) {
         for dependent in self.assumed.drain(assumed..) {
             self.verdicts.remove(&dependent);

@@ -98,7 +98,8 @@ fn order(a: &Number, b: &Number) -> Option<Ordering> {
 /// Returns whether one positive number divides another. It computes in decimal, so that 0.1 divides 0.3.
 fn divides(divisor: &Number, multiple: &Number) -> bool {
     let (Some((divisor, low)), Some((multiple, high))) = (decimal(divisor), decimal(multiple)) else { return false };
-    // The divisor has fewer than 64 factors of 2 or 5, so further powers of ten change nothing.
+    // Multiply by 10 at most 64 times. The divisor has fewer than 64 factors of 2 or 5, so further powers of ten change
+    // nothing.
     high >= low && (0..(high - low).min(64)).fold(multiple % divisor, |rest, _| rest * 10 % divisor) == 0
 }
 

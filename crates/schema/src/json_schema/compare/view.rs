@@ -90,7 +90,7 @@ impl<'a> View<'a> {
     }
 }
 
-/// Returns the shapes that a value must all match. Without `type`, the other keywords imply the type.
+/// Splits a subschema into shapes. A value must match all of them. Without `type`, the other keywords imply the type.
 fn parts(node: &Node) -> impl Iterator<Item = Shape> {
     let types = Type::ALL.into_iter().filter(|&kind| match node.types.as_slice() {
         [] => node.constrains(kind),

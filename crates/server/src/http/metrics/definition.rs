@@ -1,4 +1,4 @@
-//! The definition of a metric, from which both its samples and its entry in the reference are produced.
+//! Metric definitions. Each one produces both the metric's samples and its entry in the reference documentation.
 
 use super::page::Page;
 use super::scrape::Scrape;
@@ -66,7 +66,8 @@ impl Metric {
         Self { jmx: Some(name), ..self }
     }
 
-    /// Returns whether `ottla.metrics.max.series` applies, which it does if clients control the number of series.
+    /// Returns whether `ottla.metrics.max.series` applies. It applies to metrics whose number of series clients
+    /// control.
     pub(super) fn is_limited(&self) -> bool {
         self.labels.iter().any(|label| matches!(*label, "topic" | "group"))
     }

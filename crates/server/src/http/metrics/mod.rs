@@ -32,7 +32,7 @@ use scrape::Scrape;
 pub use definition::{Metric, MetricType};
 pub(super) use scrape::Sources;
 
-/// All metrics by subject, in the order of the page.
+/// All metrics by subject, in the order in which `/metrics` lists them.
 pub const METRICS: &[(&str, &[Metric])] = &[
     ("Node and process", node::METRICS),
     ("Core lock and threads", threads::METRICS),
@@ -61,7 +61,7 @@ const OMITTED_SERIES: Metric = gauge(
 #[derive(Debug, Clone)]
 pub(super) struct Exporter {
     sources: Arc<Sources>,
-    /// Held during a scrape, so that concurrent scrapes do not multiply its memory and threads.
+    /// Allows only one scrape at a time, which bounds the memory and threads that scrapes use.
     scraping: Arc<Mutex<()>>,
 }
 

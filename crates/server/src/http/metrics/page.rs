@@ -63,7 +63,7 @@ impl Page {
         }
     }
 
-    /// Adds one sample for each limited metric so far: the number of its series that were omitted.
+    /// For each earlier metric that is subject to the series limit, adds a sample with the number of omitted series.
     pub(super) fn omitted_series(&mut self) {
         let limited = self.families.iter().filter(|family| family.metric.is_limited());
         for (name, count) in limited.map(|family| (family.metric.name, family.omitted)).collect::<Vec<_>>() {

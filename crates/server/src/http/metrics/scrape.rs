@@ -65,8 +65,8 @@ pub(super) struct TopicUsage {
 }
 
 impl Scrape {
-    /// Reads the node's state. This blocks for a time that grows with the number of replicas, but holds the core lock
-    /// for only a bounded number of them at once.
+    /// Reads the node's state. This blocks for a time that grows with the number of replicas, but it reads only a
+    /// bounded number of replicas each time that it takes the core lock.
     pub(super) fn read(node: Arc<Sources>) -> Self {
         let mut replicas = node.driver.replicas();
         let replication = ReplicationReport::of(&replicas);

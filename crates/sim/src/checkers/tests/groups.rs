@@ -38,10 +38,10 @@ fn a9_record_is_skipped() {
     assert_eq!(codes_of(vec![poll(0, 1, vec![last()], 3)]), ["A9"]);
     assert_eq!(codes_of(vec![poll(0, 0, vec![first()], 3), poll(9, 2, vec![last()], 3)]), ["A9"]);
     assert_eq!(codes_of(vec![poll(0, 0, vec![first(), record(1, 2)], 3), poll(9, 2, vec![last()], 3)]), [""; 0]);
-    // The partition was reassigned between the polls.
+    // The gap is allowed, because the partition was reassigned between the polls.
     let parts = vec![own(0, 6), poll(0, 0, vec![first()], 3), own(8, 20), poll(9, 2, vec![last()], 3)];
     assert_eq!(codes_of(parts), [""; 0]);
-    // The skipped offset is not in the final log.
+    // The gap is allowed, because the skipped offset is not in the final log.
     let sent = send(0, Outcome::Unknown, &[1, 2, 3], None);
     let gone = vec![sent, poll(0, 0, vec![first(), last()], 3)];
     assert_eq!(codes(&history(gone, vec![first(), last()])), [""; 0]);
@@ -79,7 +79,7 @@ fn a10_record_is_redelivered() {
     };
     assert_eq!(twice(rejected("NOT_LEADER_OR_FOLLOWER")), ["A10"]);
     assert_eq!(twice(rejected("OFFSET_OUT_OF_RANGE")), [""; 0]);
-    // A member starts over only if it has switched to another topic of the same name in between.
+    // A member may also reread an offset if it switched to another topic of the same name between the two polls.
     let fetched = |id| {
         let kind = OpKind::Committed { group: group(), tp: Tp { id: Some(id), ..tp(0) }, offset: None };
         twice(op(9, Outcome::Fail, kind)).contains(&"A10")
@@ -105,7 +105,7 @@ fn a19_a_commit_is_lost() {
     // A commit with an unknown outcome may be applied at any later time; a rejected commit must not be applied.
     assert_eq!(check(&[commit(10, Outcome::Unknown, 1), two], 1), [""; 0]);
     assert_eq!(check(&[one, commit(20, Outcome::Fail, 2)], 2), ["A19"]);
-    // The commit was still in flight when the fetch was sent.
+    // OffsetFetch may miss a commit only if the commit was still in flight when the OffsetFetch was sent.
     assert_eq!(check(&[commit(46, Outcome::Ok, 2)], -1), [""; 0]);
     assert_eq!(check(&[commit(44, Outcome::Ok, 2)], -1), ["A19"]);
 }
@@ -182,10 +182,10 @@ fn i32_epoch_decreases() {
     };
     assert_eq!(codes_of(vec![heartbeat(0, 3), heartbeat(10, 2)]), ["I32"]);
     assert_eq!(codes_of(vec![heartbeat(0, 3), heartbeat(10, 3)]), [""; 0]);
-    // The requests were concurrent.
+    // The requests were concurrent, so the lower epoch is not a regression.
     assert_eq!(codes_of(vec![heartbeat(0, 3), heartbeat(4, 2)]), [""; 0]);
     assert_eq!(codes_of(vec![heartbeat(0, 3), describe(10, 4, 2)]), ["I32"]);
     assert_eq!(codes_of(vec![describe(0, 4, 3), describe(10, 3, 3)]), ["I32"]);
-    // A static member has left temporarily.
+    // Epoch -2 is not a regression: it means that a static member has left temporarily.
     assert_eq!(codes_of(vec![describe(0, 4, 3), describe(10, 4, -2)]), [""; 0]);
 }

@@ -13,8 +13,8 @@ pub(crate) const SESSION_MS: u32 = 1_500;
 /// The rebalance timeout. It exceeds the session timeout, so a silent member loses its partitions by session expiry.
 pub(crate) const REBALANCE_MS: u32 = 3_000;
 
-/// The minimum API versions for every member. Fetch supports every codec from v10, and JoinGroup has a rebalance
-/// timeout from v1.
+/// The minimum API versions for every member. Fetch needs v10 to support every codec, and JoinGroup needs v1 for the
+/// rebalance timeout.
 const MIN_VERSIONS: &[(ApiKey, i16)] = &[
     (ApiKey::FindCoordinator, 0),
     (ApiKey::JoinGroup, 1),
@@ -39,7 +39,8 @@ const MIN_VERSIONS_STATIC: &[(ApiKey, i16)] = &[
 const MIN_VERSIONS_CONSUMER_PROTOCOL: &[(ApiKey, i16)] = &[(ApiKey::Metadata, 10), (ApiKey::OffsetCommit, 9)];
 const MIN_VERSIONS_TOPIC_IDS: &[(ApiKey, i16)] =
     &[(ApiKey::Metadata, 10), (ApiKey::Fetch, 13), (ApiKey::OffsetCommit, 10), (ApiKey::OffsetFetch, 10)];
-/// OffsetFetch can wait for pending transactional commits from v7 (KIP-447).
+/// The minimum API versions for `read_committed` members. OffsetFetch needs v7 to wait for pending transactional
+/// commits (KIP-447).
 const MIN_VERSIONS_READ_COMMITTED: &[(ApiKey, i16)] = &[(ApiKey::ListOffsets, 2), (ApiKey::OffsetFetch, 7)];
 
 /// The settings that a member keeps across restarts.

@@ -252,7 +252,8 @@ impl Process {
     }
 }
 
-/// Topics are not re-created in a simulation with transactions, so the name determines the topic id.
+/// Returns the partition with its topic id. Topics are not re-created in a simulation with transactions, so the name
+/// determines the topic id.
 fn tp_of(partition: &TopicPartition, io: &ClientIo<'_>) -> Tp {
     let id = Some(io.topic_id(&partition.topic));
     Tp { topic: Arc::clone(&partition.topic), partition: partition.partition.get(), id }

@@ -16,8 +16,8 @@ use crate::history::{OpKind, Outcome, ProducerIdentity, Transaction, Transaction
 /// The longest `transaction.timeout.ms` of any producer.
 pub(crate) const TRANSACTION_TIMEOUT_MS_MAX: u32 = 4_000;
 
-/// The minimum API versions for every producer. InitProducerId can bump the epoch from v3 (KIP-360), and
-/// TxnOffsetCommit names the group member from v3 (KIP-447).
+/// The minimum API versions for every producer. InitProducerId needs v3 to bump the epoch (KIP-360), and
+/// TxnOffsetCommit needs v3 to name the group member (KIP-447).
 const MIN_VERSIONS: &[(ApiKey, i16)] = &[
     (ApiKey::FindCoordinator, 1),
     (ApiKey::InitProducerId, 3),
@@ -45,7 +45,7 @@ pub(crate) struct SessionSetup {
 struct OpenTransaction {
     invoked: u64,
     transaction: Transaction,
-    /// The number of EndTxn requests that were sent to commit it.
+    /// The number of EndTxn requests that were sent to commit the transaction.
     commit_requests: u32,
 }
 

@@ -267,7 +267,7 @@ impl Machine {
         self.detect_fsync_losses();
     }
 
-    /// Fails every `operation` on paths that contain `path`, until the next restart or the drain phase heals the disk.
+    /// Fails every `operation` on paths that contain `path`. The fault lasts until the next restart or the drain phase.
     pub(crate) fn break_disk(&mut self, now: u64, operation: Operation, path: &str) {
         self.log_fault(now, format_args!("{operation:?} of {path} fails"));
         self.disk_faults.failing = vec![(operation, path.to_owned())];
@@ -511,8 +511,8 @@ impl Machine {
             Effect::Fatal(why) => {
                 self.events.push(serde_json::json!({ "fatal": why }).to_string());
                 self.observe([Observation::Failed(self.at, why)]);
-                // Treat this as a crash of the plan's kind, because an operator would take the machine down to repair
-                // its disk.
+                // Treat this as a crash, with the plan's `CrashKind`, because an operator would take the machine down
+                // to repair its disk.
                 self.terminate(self.plan.crash);
                 self.became_stopped = true;
             }

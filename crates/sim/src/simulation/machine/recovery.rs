@@ -179,8 +179,8 @@ mod tests {
 
     use super::*;
 
-    /// Recovers one log repeatedly, given as (first offset lost in the crash, recovered log end offset). Returns the
-    /// first offset that the last recovery was allowed to lose.
+    /// Recovers one log several times. Each recovery is given as (first offset lost in the crash, recovered log end
+    /// offset). Returns the first offset that the last recovery was allowed to lose.
     fn excused_from(recoveries: &[(Option<i64>, i64)]) -> Option<i64> {
         let log = LogId { topic_id: Uuid::from_u128(1), partition: PartitionId::new(0) };
         let mut history = LogHistory::default();

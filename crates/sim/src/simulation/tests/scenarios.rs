@@ -403,8 +403,8 @@ fn reassignment_completes_while_nodes_crash() {
     }
 }
 
-/// On an idle partition the leader sends its log start offset to a new follower only once, in the same response as the
-/// batch that contains that offset.
+/// On an idle partition, a new follower gets only one chance to learn the log start offset: the leader sends it in the
+/// same response as the batch that contains that offset.
 #[test]
 fn records_deleted_inside_a_batch_stay_deleted_on_a_new_replica() {
     for seed in 0..3 {

@@ -355,7 +355,8 @@ impl DiskFile for MemFile {
     fn sync_data(&self) -> io::Result<()> {
         let mut state = self.state.lock();
         if let Err(error) = state.injector.check(Operation::Sync, &self.path) {
-            // If the process has crashed, the sync was never issued, so the kernel can still write the dirty pages.
+            // Do not record a failed sync if the error comes from a simulated crash. In that case the sync was never
+            // issued, so the kernel can still write the dirty pages.
             if !state.injector.is_stopped() {
                 state.inode(self.inode).fail_sync();
             }

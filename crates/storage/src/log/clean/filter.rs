@@ -67,7 +67,8 @@ impl RecordFilter {
             return Ok(FilterResult::Unchanged);
         }
         if kind != BatchKind::Committed {
-            // Filtering validates only committed batches, so verify the CRC of all other batches here.
+            // Committed batches are validated below, when their records are filtered. Verify the CRC of all other
+            // batches here.
             BatchView::parse(batch).and_then(|view| view.check_crc()).map_err(|error| error.to_string())?;
         }
         let is_needed = || self.is_needed(log, header, is_end);
@@ -83,7 +84,8 @@ impl RecordFilter {
                 Ok(FilterResult::Dropped)
             }
             // If an expired marker is still needed, Apache Kafka keeps only its header. Keep the whole marker instead:
-            // its record is small, and a replica that has the transaction open needs the record to end it.
+            // its control record is small, and a replica on which the transaction is still open needs that record to
+            // end the transaction.
             (BatchKind::Marker(_) | BatchKind::MarkerWithoutData | BatchKind::OtherControl, _) => {
                 Ok(FilterResult::Unchanged)
             }

@@ -142,7 +142,7 @@ impl Log {
             return Ok(paused.pause(Round::Rewriting(rewriting)));
         }
         save(rewriting.stats.first_dirty_offset)?;
-        // Request another round, because a full offset map may have ended this one early.
+        // Request another round, because this round may have stopped early when its offset map filled up.
         Ok(CleanReport { cleaned: Some(rewriting.stats), next_check_at: Some(job.now), ..CleanReport::default() })
     }
 

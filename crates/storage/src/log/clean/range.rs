@@ -44,7 +44,8 @@ impl Log {
         Ok(CleanDecision::Due(sealed))
     }
 
-    /// Returns the cleanable segments, oldest first, and the time at which more may become cleanable without a roll.
+    /// Returns the cleanable segments, oldest first, and the time at which more segments may become cleanable even if
+    /// the log does not roll.
     fn cleanable(
         &self,
         first_dirty: Offset,

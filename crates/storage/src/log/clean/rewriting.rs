@@ -86,8 +86,8 @@ impl Rewriting {
                 }
                 let batch = scan.load(log, &cursor, &found, budget)?;
                 let corrupt = |reason: String| corrupt_batch(&sealed.segment, &found, &reason);
-                // Batches beyond the offset map are not filtered, but they still need their index entries
-                // (KAFKA-13727).
+                // Batches beyond the offset map are not filtered, but they must still be classified, so that aborted
+                // transactions keep their index entries (KAFKA-13727).
                 let kind = scan.transactions.classify(&found.header, &batch).map_err(corrupt)?;
                 let is_end = scan.segment + 1 == group.len() && found.end() == cursor.state.size_bytes;
                 let result = filter.filter_batch(log, &found.header, &batch, kind, is_end).map_err(corrupt)?;

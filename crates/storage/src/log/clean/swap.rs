@@ -57,8 +57,8 @@ impl Log {
         let from = segments.partition_point(|segment| segment.base < base);
         let to = segments.partition_point(|segment| segment.base < next_base);
         segments.splice(from..to, [segment.into()]);
-        // The new segment is installed even if the disk is too full for its indexes, because its sources are already
-        // deleted.
+        // The new segment is installed even if the disk is too full for its indexes, because the source segments are
+        // already deleted.
         indexed
     }
 
@@ -128,7 +128,7 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
         if kind == FileKind::TransactionIndex {
             install(disk, dir, kind, base)?;
         } else {
-            // Recovery rebuilds this index.
+            // Delete this index instead of installing it, because recovery rebuilds it.
             remove_if_exists(disk, &append_suffix(&kind.path(dir, base), SWAP))?;
         }
     }

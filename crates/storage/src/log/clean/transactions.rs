@@ -1,7 +1,7 @@
 //! Tracks transactions while compaction scans the log (KIP-98).
 //!
-//! A round covers only transactions that have ended. The scan can therefore look up in the transaction indexes whether
-//! a batch is aborted, without waiting to reach its marker.
+//! A round covers only transactions that have ended. The scan can therefore use the transaction indexes to find out
+//! whether a batch is aborted, before it reaches the transaction's marker.
 
 use std::collections::BTreeMap;
 
@@ -41,7 +41,8 @@ pub(super) struct TransactionTracker {
     /// The producers that have written a transactional batch since their last marker, each with its transaction's
     /// outcome: `Abort` if a transaction index lists the transaction, and `Commit` otherwise.
     ///
-    /// Empty batches count too. They open a transaction on a replica that replays them, so they need their marker.
+    /// Empty batches count too. A replica that replays an empty transactional batch opens a transaction, so the marker
+    /// that ends the transaction must be retained.
     ongoing: BTreeMap<ProducerId, TransactionResult>,
 }
 

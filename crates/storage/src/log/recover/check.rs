@@ -104,7 +104,8 @@ impl Recovery<'_> {
             if end >= recovery_point.max(self.producers_at) {
                 return Ok(end);
             }
-            // Flushed batches were lost, so the indexes and the producer state are ahead of the log.
+            // Flushed batches were lost, so the indexes and the producer state are ahead of the log. Rebuild the
+            // indexes now, and set `producers_at` beyond the log end so that `check` rebuilds the producer state.
             self.producers_at = Offset::new(i64::MAX);
             return self.check_from_start(segment, end);
         }

@@ -20,9 +20,10 @@ impl Recovery<'_> {
             let is_indexed = is_indexed || (is_unwritten && self.recovery_point() == Offset::ZERO);
             segments.push(segment);
             if !is_indexed && self.recovery_point() > *base {
-                // A missing transaction index does not prove a loss, because a segment without aborts has none. So
-                // rebuild it whenever another index is missing. Rebuild it before the other indexes: otherwise, after a
-                // second crash, recovery could find those present and trust an incomplete transaction index.
+                // Rebuild the transaction index whenever another index is missing. A lost transaction index cannot be
+                // detected directly, because a segment without aborts has no such file. Rebuild it first: otherwise,
+                // after a second crash, recovery could find the other indexes complete and trust an incomplete
+                // transaction index.
                 let end = next.map_or(self.recovery_point(), |next| next.min(self.recovery_point()));
                 self.rebuild_txn_index(&segments, end, &mut replayed)?;
             }

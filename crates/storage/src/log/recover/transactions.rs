@@ -25,8 +25,8 @@ pub(super) struct Replayed {
 }
 
 impl Recovery<'_> {
-    /// Finds the transactions whose marker is at or above the high watermark but below the loaded snapshot. They still
-    /// hold back the last stable offset, and a snapshot omits them.
+    /// Finds the transactions whose marker is at or above the high watermark but below the loaded snapshot. Snapshots
+    /// omit these completed transactions, although they still hold back the last stable offset.
     pub(super) fn restore_unreplicated(
         &mut self,
         segments: &[Segment],
@@ -49,7 +49,7 @@ impl Recovery<'_> {
     }
 
     /// Returns the offset and producer state at which to start a replay. The producers in `ids` may have transactions
-    /// open at `offset`. The replay must start early enough to see the first batch of each one.
+    /// open at `offset`. The replay must start early enough to see the first batch of each such transaction.
     ///
     /// The last snapshot at or below `offset` is always early enough, but may be a whole segment away. So first search
     /// backwards from `offset` until the searched range contains a marker of every producer in `ids`. The start of that

@@ -129,7 +129,7 @@ impl Model {
     }
 }
 
-/// Builds a log with several segments, producers and leader epochs that is partially flushed and checkpointed.
+/// Builds a partially flushed and checkpointed log with several segments, producers and leader epochs.
 fn populated_model(seed: u64) -> Model {
     let by = |producer, value_bytes| Spec { producer: Some(producer), ..plain(&[7, 9, 3], value_bytes) };
     let mut model = Model::new(seed);

@@ -27,7 +27,7 @@ enum Step {
     Replicate {
         lag: usize,
     },
-    /// Runs a cleaning round. `crash` stops the disk after a number of mutations.
+    /// Runs a cleaning round. If `crash` is set, the node crashes after the given number of disk mutations.
     Clean {
         elapsed_ms: i64,
         buffer_bytes: u64,
@@ -216,7 +216,8 @@ impl Model {
         cleaned.retain(|offset, record| *offset < end && record.contains('='));
         let mut expected = latest_values(&self.committed(end));
         if end < intact_from {
-            // The round that crashed may have removed values that are superseded only above `end`.
+            // The round that crashed may have got further than `end`. Tolerate a missing value if that round could have
+            // seen a newer record for its key.
             let still_latest = latest_values(&self.committed(intact_from));
             expected.retain(|offset, _| cleaned.contains_key(offset) || still_latest.contains_key(offset));
         }

@@ -47,7 +47,7 @@ pub(in crate::producer) struct TransactionManager {
     protocol: TransactionProtocol,
     identity: Option<ProducerIdAndEpoch>,
     /// Whether InitProducerId must complete before any other request. An epoch bump does not change `state`, so the
-    /// application can already fill the next transaction.
+    /// application can add records to the next transaction in the meantime.
     needs_init: bool,
     current: Transaction,
     coordinator: Coordinator,
@@ -104,8 +104,8 @@ impl TransactionManager {
         self.protocol.limit(call)
     }
 
-    /// Keeps the next transaction from using the current epoch. A failed batch may have left a sequence gap, and a
-    /// request without a response may still be in transit.
+    /// Makes the next transaction use a new epoch. This is needed after a failed batch, which may have left a sequence
+    /// gap, and after a request that got no response, which may still be in transit.
     pub(in crate::producer) const fn require_new_epoch(&mut self) {
         self.current.needs_new_epoch = true;
     }

@@ -20,8 +20,8 @@ impl ConsumerGroup {
     /// group's tombstones and the classic group's record to `out`. It also returns that record. Afterwards this group
     /// [`is_dead`](Self::is_dead).
     ///
-    /// The classic group must rebalance, because the partitions of the departed members have no owner. Its record
-    /// therefore names no leader. A coordinator starts a rebalance when it loads a record without a leader.
+    /// The record names no leader, which makes a coordinator start a rebalance when it loads the record. The rebalance
+    /// is needed because the partitions of the departed members have no owner.
     pub fn downgrade(&mut self, cx: &Context<'_>, out: &mut Outcome) -> Option<GroupMetadataValue> {
         let is_due = !self.is_empty()
             && self.durable.classic_members == self.len()

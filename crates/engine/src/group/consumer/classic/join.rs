@@ -57,8 +57,9 @@ impl ConsumerGroup {
         }
         let sender = self.classic_sender(member_id, generated_id.is_some(), request).map_err(join_error)?;
         if matches!(sender, Sender::New(_)) && !subscription.owned_partitions.is_empty() {
-            // An unknown member that claims partitions was removed from the group, for example because its session
-            // expired. Those partitions may have new owners, and this error makes the client give them up.
+            // If an unknown member claims to own partitions, it must have been removed from the group, for example
+            // because its session expired. Those partitions may have new owners, and this error makes the client give
+            // them up.
             return Err(join_error(ErrorCode::UnknownMemberId));
         }
         let before = self.previous_member_state(&sender);

@@ -1,4 +1,4 @@
-//! Rejected heartbeats return Kafka's error codes and messages, and never change the group.
+//! Tests that rejected heartbeats return Kafka's error codes and messages, and never change the group.
 
 use alloc::string::{String, ToString};
 use alloc::vec;

@@ -86,7 +86,7 @@ fn a_commit_that_timed_out_still_takes_effect() {
     producer.write(&mut m, &[0]);
     m.hold(is_state_append);
     let end = m.send(5, producer.end_request(true));
-    // The transaction's own timeout also passes while its prepare record is pending.
+    // Advance far enough that the transaction's own timeout also expires while its prepare record is pending.
     m.advance(11_000);
     assert_eq!(outcome(m.response(end)), Err(ErrorCode::CoordinatorNotAvailable));
     m.release();
