@@ -35,7 +35,7 @@ use super::Broker;
 use super::lifecycle::BrokerState;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
-use crate::peer::{Call, CallId, Endpoint, FetcherId, Link};
+use crate::peer::{Call, CallId, FetcherId, Link};
 use crate::replica::{FetchPosition, Replicas, Throttle};
 use crate::time::Mono;
 
@@ -223,8 +223,8 @@ impl Broker {
             return;
         }
         let backoff = fetcher.backoff.until;
-        let endpoint = leader_endpoint(id.leader, cx).filter(|_| backoff <= cx.now.mono);
-        let Some(to) = endpoint else {
+        let leader = cx.image.brokers.get(&id.leader).filter(|_| backoff <= cx.now.mono);
+        let Some(listener) = leader.and_then(|it| it.listener_for_brokers(&cx.config.replication.listener)) else {
             // The fetcher is backing off, or the leader was unregistered before its partitions got a new leader.
             let retry_at = if backoff <= cx.now.mono {
                 cx.now.mono.plus_ms(cx.config.replication.fetch_backoff_ms)
@@ -246,7 +246,7 @@ impl Broker {
             None => InFlight::Fetch(call),
         });
         let timeout_ms = cx.config.replication.socket_timeout_ms;
-        cx.effects.push(Effect::Call(Call { id: call, to, timeout_ms, body }.into()));
+        cx.effects.push(Effect::Call(Call { id: call, to: listener.to_peer(), timeout_ms, body }.into()));
     }
 }
 
@@ -267,11 +267,6 @@ impl BoundQuery {
         };
         Some(ListOffsetsRequest { replica_id: follower.get(), topics: Vec::from([topic]), ..Default::default() }.into())
     }
-}
-
-/// Returns the leader's inter-broker endpoint.
-fn leader_endpoint(leader: NodeId, cx: &Context<'_>) -> Option<Endpoint> {
-    cx.image.brokers.get(&leader)?.endpoint_for_brokers(&cx.config.replication.listener)
 }
 
 /// Decodes an optional offset; negative values mean none.

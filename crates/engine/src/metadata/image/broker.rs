@@ -22,7 +22,7 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
-    fn to_peer(&self) -> peer::Endpoint {
+    pub(crate) fn to_peer(&self) -> peer::Endpoint {
         peer::Endpoint { host: self.host.clone(), port: self.port }
     }
 }
@@ -60,9 +60,14 @@ impl Broker {
     /// Returns the endpoint for inter-broker connections. `listener` is the local `inter.broker.listener.name`.
     #[must_use]
     pub fn endpoint_for_brokers(&self, listener: &str) -> Option<peer::Endpoint> {
+        self.listener_for_brokers(listener).map(Endpoint::to_peer)
+    }
+
+    /// Like [`Self::endpoint_for_brokers`], but without copying the host name.
+    pub(crate) fn listener_for_brokers(&self, listener: &str) -> Option<&Endpoint> {
         // Fall back to any PLAINTEXT listener, because the broker may use different listener names.
         let plain = || self.endpoints.values().find(|endpoint| endpoint.security_protocol == 0);
-        self.endpoint_at(listener).or_else(|| plain().map(Endpoint::to_peer))
+        self.endpoints.get(listener).or_else(plain)
     }
 
     /// Returns the endpoint of the named listener.
