@@ -50,7 +50,7 @@ impl Controller {
         // Retry elections for leaderless partitions, because this node's `unclean.leader.election.enable` may differ
         // from the previous controller's setting, or may have changed while there was no active controller.
         self.elect_missing_leaders(None);
-        self.scan_for_imbalance();
+        self.has_imbalance = self.image.topics.partition_counts().leader_not_preferred > 0;
         self.find_recoveries();
         append(self, raft)?;
         self.wait_for_commit(base_offset, Err(Cause::Node), raft);

@@ -53,11 +53,6 @@ impl Controller {
         self.has_imbalance |= partition.is_some_and(is_imbalanced);
     }
 
-    /// Scans the whole image for imbalanced partitions, to cover records written by earlier controllers.
-    pub(super) fn scan_for_imbalance(&mut self) {
-        self.has_imbalance = self.image.topics.iter().flat_map(|topic| &topic.partitions).any(is_imbalanced);
-    }
-
     /// Schedules [`Self::rebalance_leaders`] if a partition is imbalanced and automatic rebalancing is enabled.
     pub(super) fn maybe_schedule_rebalance(&mut self, now: Mono) {
         let RebalanceConfig { is_enabled, check_interval_ms } = self.config.leader_rebalance;

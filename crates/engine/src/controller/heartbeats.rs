@@ -106,11 +106,12 @@ impl Controller {
                 _ => BrokerControlState::Unfenced,
             };
         }
+        let is_leader = self.image.topics.has_leader_on(node);
         if broker.is_in_controlled_shutdown {
             let is_active = |other| other != node && self.image.is_active(other);
             let must_wait = self.sessions.is_shutdown_propagating(node, is_active)
                 || self.must_wait_for_other_shutdowns(node)
-                || self.leads_any(node);
+                || is_leader;
             return if must_wait { BrokerControlState::ControlledShutdown } else { BrokerControlState::ShutdownNow };
         }
         match (request.want_fence, request.want_shut_down) {
@@ -118,7 +119,7 @@ impl Controller {
             (true, false) => BrokerControlState::Fenced,
             // The broker on the controller's node uses a controlled shutdown even if it leads nothing. The active
             // controller stops with this node, so the ISR changes must reach the other brokers first.
-            (false, true) if self.leads_any(node) || node == self.node() => BrokerControlState::ControlledShutdown,
+            (false, true) if is_leader || node == self.node() => BrokerControlState::ControlledShutdown,
             (_, true) => BrokerControlState::ShutdownNow,
         }
     }

@@ -8,7 +8,7 @@ use ottla_protocol::messages::PartitionChangeRecord;
 use super::Controller;
 use super::partition_change::{Preference, Rules, change};
 use crate::config::{ConfigMap, ElectionConfig};
-use crate::metadata::{ConfigResource, Image, LOST_DIRECTORY, Partition, Topic};
+use crate::metadata::{ConfigResource, Image, LOST_DIRECTORY, Partition, PartitionEntry, Topic};
 
 /// The directory id of a replica that its broker has not assigned to a log directory yet (KIP-858).
 pub(super) const UNASSIGNED_DIRECTORY: Uuid = Uuid::from_u128(1);
@@ -30,7 +30,7 @@ impl Controller {
     ///
     /// With `is_unclean`, the broker may have lost acknowledged records, so it also leaves every ELR.
     pub(super) fn remove_from_isrs(&mut self, node: NodeId, is_unclean: bool) {
-        self.change_partitions(Excluded { node: Some(node), is_unclean }, |partition| {
+        self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean }, |partition| {
             let is_affected = partition.isr.contains(&node) || (is_unclean && is_eligible(node, partition));
             is_affected.then(|| without_isr_member(partition, node))
         });
@@ -49,7 +49,7 @@ impl Controller {
         if unconfirmed.is_empty() || !self.has_eligible_leader_replicas() {
             return;
         }
-        self.change_partitions(Excluded { node: Some(node), is_unclean }, |partition| {
+        self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean }, |partition| {
             let isr = &partition.isr;
             let is_affected = isr.len() == 2 && isr.contains(&node) && isr.iter().any(|it| unconfirmed.contains(it));
             is_affected.then(|| Partition { isr: Vec::new(), ..partition.clone() })
@@ -59,7 +59,7 @@ impl Controller {
     /// Like [`Self::remove_from_isrs`], but only for the broker's replicas in failed log directories. Those replicas
     /// may have lost unflushed records, so they also leave the ELR.
     pub(super) fn remove_from_isrs_in_log_dirs(&mut self, node: NodeId, has_failed: impl Fn(Uuid) -> bool) {
-        self.change_partitions(Excluded { node: Some(node), is_unclean: true }, |partition| {
+        self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean: true }, |partition| {
             let is_affected = partition.isr.contains(&node) || is_eligible(node, partition);
             let is_lost = is_affected && log_dir_of(node, partition).is_some_and(&has_failed);
             is_lost.then(|| without_isr_member(partition, node))
@@ -69,15 +69,10 @@ impl Controller {
     /// Elects leaders for the leaderless partitions that have a replica on `node`, or for all leaderless partitions if
     /// `node` is `None`.
     pub(super) fn elect_missing_leaders(&mut self, node: Option<NodeId>) {
-        self.change_partitions(Excluded::default(), |partition| {
-            let is_affected = node.is_none_or(|node| partition.replicas.contains(&node));
-            (partition.leader.is_none() && is_affected).then(|| partition.clone())
-        });
-    }
-
-    /// Returns whether a broker leads any partition.
-    pub(super) fn leads_any(&self, node: NodeId) -> bool {
-        self.image.topics.iter().flat_map(|topic| &topic.partitions).any(|partition| partition.leader == Some(node))
+        if self.image.topics.partition_counts().leaderless > 0 {
+            let edit = |partition: &Partition| partition.leader.is_none().then(|| partition.clone());
+            self.change_partitions(node, Excluded::default(), edit);
+        }
     }
 
     /// Re-evaluates partitions after a change of `min.insync.replicas` or `unclean.leader.election.enable`, for one
@@ -92,17 +87,25 @@ impl Controller {
             let is_affected = partition.leader.is_none() || has_candidates;
             is_affected.then(|| partition.clone())
         };
-        let Some(name) = topic else { return self.change_partitions(Excluded::default(), edit) };
+        let Some(name) = topic else { return self.change_partitions(None, Excluded::default(), edit) };
         let topic = self.image.topics.by_name(name);
-        let changes = topic.map(|topic| self.plan_changes(topic, &mut None, Excluded::default(), &edit));
+        let changes = topic.map(|topic| self.plan_changes(topic.entries(), Excluded::default(), edit));
         self.emit_all(changes.unwrap_or_default());
     }
 
-    /// Emits a change for every partition for which `edit` returns a new state.
-    fn change_partitions(&mut self, excluded: Excluded, edit: impl Fn(&Partition) -> Option<Partition>) {
-        let mut shared = None;
-        let topics = self.image.topics.iter();
-        let changes: Vec<_> = topics.flat_map(|it| self.plan_changes(it, &mut shared, excluded, &edit)).collect();
+    /// Emits a change for every partition for which `edit` returns a new state. Visits the partitions that have a
+    /// replica on `node`, or all partitions if `node` is `None`.
+    fn change_partitions(
+        &mut self,
+        node: Option<NodeId>,
+        excluded: Excluded,
+        edit: impl Fn(&Partition) -> Option<Partition>,
+    ) {
+        let topics = &self.image.topics;
+        let changes = match node {
+            Some(node) => self.plan_changes(topics.partitions_on(node), excluded, edit),
+            None => self.plan_changes(topics.iter().flat_map(|topic| topic.entries()), excluded, edit),
+        };
         self.has_unshared_topics |= !changes.is_empty();
         self.emit_all(changes);
     }
@@ -113,19 +116,19 @@ impl Controller {
         }
     }
 
-    fn plan_changes(
+    fn plan_changes<'a>(
         &self,
-        topic: &Topic,
-        shared: &mut Option<ElectionConfig>,
+        partitions: impl Iterator<Item = PartitionEntry<'a>>,
         excluded: Excluded,
-        edit: &impl Fn(&Partition) -> Option<Partition>,
+        edit: impl Fn(&Partition) -> Option<Partition>,
     ) -> Vec<PartitionChangeRecord> {
-        let edited = topic.iter().filter_map(|(id, partition)| Some((id, edit(partition)?)));
-        let plan = |(id, next)| {
-            let config = self.election_config(topic, shared);
+        let mut shared = None;
+        let plan = |(topic, id, partition)| {
+            let next = edit(partition)?;
+            let config = self.election_config(topic, &mut shared);
             self.plan_change(topic, id, next, config, Preference::Leader, excluded)
         };
-        edited.filter_map(plan).collect()
+        partitions.filter_map(plan).collect()
     }
 
     /// Returns the record that moves a partition to `next`, with any resulting election, or `None` if nothing changes.

@@ -71,22 +71,14 @@ impl Controller {
         })
     }
 
-    /// Counts the replicas in each uncordoned log directory. Skips the count if no broker has more than one such
-    /// directory.
+    /// Returns the number of replicas in each uncordoned log directory.
     pub(super) fn log_dir_load(&self) -> LogDirLoad {
         let mut load = LogDirLoad { counts: BTreeMap::new() };
         for (id, broker) in &self.image.brokers {
             let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
             let log_dirs = broker.log_dirs.iter().filter(|dir| !cordoned.contains(dir));
-            load.counts.insert(*id, log_dirs.map(|log_dir| (*log_dir, 0)).collect());
-        }
-        if load.counts.values().all(|log_dirs| log_dirs.len() < 2) {
-            return load;
-        }
-        for topic in self.image.topics.iter() {
-            for (node, log_dir) in topic.partitions.iter().flat_map(|p| p.replicas.iter().zip(&p.directories)) {
-                load.add(*node, *log_dir);
-            }
+            let counts = log_dirs.map(|log_dir| (*log_dir, self.image.topics.replica_count(*id, *log_dir)));
+            load.counts.insert(*id, counts.collect());
         }
         load
     }
@@ -95,17 +87,10 @@ impl Controller {
 /// The number of replicas in each log directory.
 #[derive(Debug)]
 pub(super) struct LogDirLoad {
-    counts: BTreeMap<NodeId, Vec<(Uuid, u32)>>,
+    counts: BTreeMap<NodeId, Vec<(Uuid, usize)>>,
 }
 
 impl LogDirLoad {
-    fn add(&mut self, node: NodeId, log_dir: Uuid) {
-        let log_dirs = self.counts.get_mut(&node);
-        if let Some((_, count)) = log_dirs.and_then(|log_dirs| log_dirs.iter_mut().find(|(id, _)| *id == log_dir)) {
-            *count += 1;
-        }
-    }
-
     /// Picks the broker's least loaded log directory and counts the new replica. Returns `UNASSIGNED_DIRECTORY` if the
     /// broker has no usable directory. The broker then reports the replica's directory later.
     pub(super) fn pick(&mut self, node: NodeId) -> Uuid {

@@ -33,7 +33,7 @@ pub(crate) use handlers::acls::{acl_filter, require_authorizer};
 pub(crate) use handlers::metadata::topics_by_name;
 pub(crate) use handlers::{View, handle_controller_read_request, handle_read_request};
 pub use image::{Broker, ConfigResource, Image, Partition, PartitionCounts, ReplayError, ResourceType, Topic};
-pub(crate) use image::{LOST_DIRECTORY, NO_LEADER, node_ids_to_wire};
+pub(crate) use image::{LOST_DIRECTORY, NO_LEADER, PartitionEntry, node_ids_to_wire};
 pub(crate) use leader_hint::LeaderHint;
 pub(crate) use locate::{TopicIds, TopicRef, coordinator_log, locate};
 pub(crate) use names::is_internal;

@@ -4,6 +4,7 @@
 //! caller sets `end_offset`, `epoch` and `kraft_version`.
 
 mod broker;
+mod broker_index;
 mod configs;
 mod partition_counts;
 mod replay;
@@ -27,7 +28,7 @@ pub(in crate::metadata) use replay::type_name;
 pub use security::SecurityMetadata;
 pub(crate) use security::{acl_of, credential_record, entity_of, quota_record};
 pub(crate) use snapshot::METADATA_VERSION;
-pub(crate) use topics::{LOST_DIRECTORY, NO_LEADER, node_ids_to_wire};
+pub(crate) use topics::{LOST_DIRECTORY, NO_LEADER, PartitionEntry, node_ids_to_wire};
 pub use topics::{Partition, Topic, Topics};
 
 /// The cluster's metadata at one offset of its log.

@@ -9,6 +9,7 @@ use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Topi
 use ottla_protocol::messages::{PartitionChangeRecord, PartitionRecord};
 
 use super::PartitionCounts;
+use super::broker_index::BrokerIndex;
 
 /// The wire value for a partition without a leader.
 pub(crate) const NO_LEADER: i32 = -1;
@@ -141,6 +142,9 @@ fn nodes(ids: &[i32]) -> Vec<NodeId> {
     ids.iter().map(|id| NodeId::new(*id)).collect()
 }
 
+/// A partition with its topic and id.
+pub(crate) type PartitionEntry<'a> = (&'a Topic, PartitionId, &'a Partition);
+
 /// A topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Topic {
@@ -163,6 +167,11 @@ impl Topic {
     pub fn iter(&self) -> impl Iterator<Item = (PartitionId, &Partition)> {
         (0..).map(PartitionId::new).zip(&self.partitions)
     }
+
+    /// Like [`Self::iter`], but each item also refers to this topic.
+    pub(crate) fn entries(&self) -> impl Iterator<Item = PartitionEntry<'_>> {
+        self.iter().map(move |(id, partition)| (self, id, partition))
+    }
 }
 
 /// Replaces `.` with `_` for collision checks. Returns `None` if the name has neither character and so cannot collide.
@@ -170,7 +179,7 @@ fn normalize(name: &str) -> Option<String> {
     name.contains(['.', '_']).then(|| name.replace('.', "_"))
 }
 
-/// All topics, indexed by name and by id.
+/// All topics, indexed by name, by id and by broker.
 ///
 /// Besides the committed image, the active controller keeps a second image that also includes uncommitted records. The
 /// two images differ in only a few topics at any time, so they share topics through `Arc`.
@@ -180,6 +189,7 @@ pub struct Topics {
     by_id: BTreeMap<TopicId, Arc<Topic>>,
     /// The normalized name (`.` replaced with `_`) and id of each topic whose name contains `.` or `_`.
     normalized: BTreeSet<(String, TopicId)>,
+    by_broker: BrokerIndex,
     partition_count: usize,
     counts: PartitionCounts,
 }
@@ -206,6 +216,24 @@ impl Topics {
     pub fn iter_from(&self, name: &str) -> impl Iterator<Item = &Arc<Topic>> {
         let from = core::ops::Bound::Included(name);
         self.by_name.range::<str, _>((from, core::ops::Bound::Unbounded)).filter_map(|(_, id)| self.by_id.get(id))
+    }
+
+    /// Iterates over the partitions that have a replica on `node`, ordered by topic name and partition id.
+    pub(crate) fn partitions_on(&self, node: NodeId) -> impl Iterator<Item = PartitionEntry<'_>> {
+        self.by_broker.replicas(node).flat_map(|(name, ids)| {
+            let topic: &Topic = self.by_name(name).expect("an indexed topic exists");
+            ids.iter().map(move |id| (topic, *id, topic.partition(*id).expect("an indexed partition exists")))
+        })
+    }
+
+    /// Returns whether `node` leads any partition.
+    pub(crate) fn has_leader_on(&self, node: NodeId) -> bool {
+        self.by_broker.has_leader_on(node)
+    }
+
+    /// Returns the number of replicas that are assigned to one log directory of `node`.
+    pub(crate) fn replica_count(&self, node: NodeId, log_dir: Uuid) -> usize {
+        self.by_broker.replica_count(node, log_dir)
     }
 
     /// Returns the number of topics.
@@ -260,25 +288,37 @@ impl Topics {
             self.normalized.remove(&(normalized, id));
         }
         self.partition_count -= topic.partitions.len();
-        topic.partitions.iter().for_each(|partition| self.counts.remove(partition));
+        // Remove the highest id first, so that the index does not have to shift the remaining ids.
+        let partitions: Vec<_> = topic.iter().collect();
+        for (id, partition) in partitions.into_iter().rev() {
+            self.counts.remove(partition);
+            self.by_broker.remove_replicas(&topic.name, id, partition);
+            self.by_broker.move_leadership(partition.leader, None);
+        }
         Some(topic)
     }
 
     /// Adds or replaces a partition. Returns `false` if the topic does not exist or `id` would leave a gap.
     pub(super) fn set_partition(&mut self, topic_id: TopicId, id: i32, partition: Partition) -> bool {
         let (Some(topic), Ok(index)) = (self.by_id.get_mut(&topic_id), usize::try_from(id)) else { return false };
-        let partitions = &mut Arc::make_mut(topic).partitions;
+        let Topic { name, partitions, .. } = Arc::make_mut(topic);
         if index > partitions.len() {
             return false;
         }
-        self.counts.add(&partition);
-        if index == partitions.len() {
+        let id = PartitionId::new(id);
+        if let Some(replaced) = partitions.get_mut(index) {
+            self.counts.remove(replaced);
+            self.by_broker.remove_replicas(name, id, replaced);
+            self.by_broker.move_leadership(replaced.leader, None);
+            *replaced = partition;
+        } else {
             partitions.push(partition);
             self.partition_count += 1;
-        } else {
-            self.counts.remove(&partitions[index]);
-            partitions[index] = partition;
         }
+        let partition = &partitions[index];
+        self.counts.add(partition);
+        self.by_broker.add_replicas(name, id, partition);
+        self.by_broker.move_leadership(None, partition.leader);
         true
     }
 
@@ -306,10 +346,18 @@ impl Topics {
 
     /// Applies a change record. Returns `None` if the partition does not exist.
     pub(super) fn change_partition(&mut self, record: &PartitionChangeRecord) -> Option<()> {
-        let topic = self.by_id.get_mut(&record.topic_id)?;
-        let partition = Arc::make_mut(topic).partitions.get_mut(usize::try_from(record.partition_id).ok()?)?;
+        let Topic { name, partitions, .. } = Arc::make_mut(self.by_id.get_mut(&record.topic_id)?);
+        let partition = partitions.get_mut(usize::try_from(record.partition_id).ok()?)?;
+        let (id, previous_leader) = (PartitionId::new(record.partition_id), partition.leader);
         self.counts.remove(partition);
-        partition.change(record);
+        if record.replicas.is_some() || record.directories.is_some() {
+            self.by_broker.remove_replicas(name, id, partition);
+            partition.change(record);
+            self.by_broker.add_replicas(name, id, partition);
+        } else {
+            partition.change(record);
+        }
+        self.by_broker.move_leadership(previous_leader, partition.leader);
         self.counts.add(partition);
         Some(())
     }
