@@ -94,7 +94,7 @@ class Producer:
         return {**own, **overrides}
 
     def wrong_identities(self):
-        """Returns {label: overrides}. Each set of overrides makes a request invalid in any state."""
+        """Returns {label: overrides}. Each set of overrides replaces one part of the producer's identity."""
         return {
             "empty transactional id": {"transactionalId": ""},
             "unknown transactional id": {"transactionalId": "wire.absent"},

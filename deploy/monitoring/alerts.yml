@@ -170,7 +170,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The core of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time"
+          summary: "The core lock of {{ $labels.instance }} is held {{ $value | humanizePercentage }} of the time"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlacoresaturated
       - alert: OttlaRequestMemoryExhausted
         expr: ottla_connections_waiting_for_memory > 0

@@ -92,7 +92,7 @@ test("a new partition owner resumes at the last commit, and a new group obeys au
   await expectPresentable(page);
 });
 
-test("twelve consumers fit a low window", async ({ page }) => {
+test("twelve consumers fit in a short viewport", async ({ page }) => {
   await page.setViewportSize({ width: 1366, height: 650 });
   await open(page, SCENE);
   await choose(page, "Consumers", "12 consumers");

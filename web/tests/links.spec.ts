@@ -25,7 +25,7 @@ async function exported(page: Page, item: string): Promise<string> {
   return download.path();
 }
 
-test("a link and a run file restore the position, and the run exports as test, picture and events", async ({
+test("links and run files restore the position, and a run can be exported as a test, an image or events", async ({
   page,
   browser,
 }) => {
@@ -88,7 +88,7 @@ test("reload and Back restore a changed sandbox, and Start over resets it", asyn
   await expect(entity(page, /^P0 on Broker/)).toHaveCount(3);
 });
 
-test("a playing run resumes at its time after a reload, but not after Start over", async ({ page }) => {
+test("playback resumes where it left off after a reload, but not after Start over", async ({ page }) => {
   const seconds = async () => parseFloat(await clock(page).innerText());
   await open(page, "explore/sandbox?t=40");
   await choose(page, /^Pace/, "×0.1");

@@ -83,7 +83,7 @@ test("a record is not drawn as replicating to an unreachable follower", async ({
   await expect(page.getByTestId(/^replicating-to/)).toHaveCount(2);
 });
 
-test("killing the leader's process says how Kafka differs", async ({ page }) => {
+test("when the leader's process is killed, the narration explains how Kafka differs", async ({ page }) => {
   await choose(page, "Break something", "Kill the process of Broker 1");
   await stepUntil(page, "Ottla fenced Broker 1 when its socket closed. Kafka waits up to 9 s.");
 });

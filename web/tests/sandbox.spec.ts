@@ -78,7 +78,7 @@ test("the narration stays true at rate 0, with empty brokers, and without a cont
   await expect(narration(page)).toContainText(/Broker 2 has crashed.*No controller is active/);
 });
 
-test("killing a broker says how Ottla differs from Kafka, in the menu and in the narration", async ({ page }) => {
+test("the menu and the narration explain how Ottla and Kafka differ when a broker is killed", async ({ page }) => {
   await open(page, "explore/sandbox?t=1");
   await page.getByRole("button", { name: "Break something" }).click();
   await page.getByRole("menuitem", { name: /^Kill the process.*Kafka would wait/ }).click();

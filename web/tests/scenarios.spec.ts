@@ -76,7 +76,7 @@ test("keyboard only: open a scenario, change its variant, select, inject a fault
   await expect(page.getByRole("dialog")).toContainText("Play or pause");
 });
 
-test("a quiz repeats the guess at its answer, and the history seeks to an earlier step", async ({ page }) => {
+test("a quiz shows the user's guess with the answer, and clicking an earlier step returns to it", async ({ page }) => {
   const steps = specOf("many-groups").steps!.filter(({ text, only }) => text && (!only || only.includes("latest")));
   const { id, quiz } = steps.find((step) => step.quiz)!;
   const guess = quiz!.choices[0]!;
@@ -94,7 +94,7 @@ test("a quiz repeats the guess at its answer, and the history seeks to an earlie
   await expect(narration(page)).toHaveText(asked);
 });
 
-test("with Broker 2 crashed at once, Kafka 101 derives its narration and never claims three replicas", async ({
+test("if Broker 2 crashes at the start, the Kafka 101 narration adapts and never claims three replicas", async ({
   page,
 }) => {
   await open(page, "explore/run/kafka-101?t=0");

@@ -40,10 +40,10 @@ class Client:
         threading.Thread(target=feed, daemon=True).start()
         try:
             yield
-            wait_until(lambda: len(sent) >= MIN_RECORDS, lambda: "the producer accepts no records")
+            wait_until(lambda: len(sent) >= MIN_RECORDS, lambda: "the producer accepted too few records")
         finally:
             stopping.set()
         expect(producer.wait(TIMEOUT) == 0, "the producer failed; see producer.log")
         stored = self.run("consume", TOPIC, "--exit-at-end").split()
-        expect(sorted(stored) == sorted(sent), f"sent {len(sent)} records, but read {len(stored)} or different ones")
+        expect(sorted(stored) == sorted(sent), f"the {len(stored)} records read differ from the {len(sent)} sent")
         print(f"     {len(sent)} records were each stored once", flush=True)

@@ -83,7 +83,7 @@ class Copier(Application):
         pairs = {(self.coordinator(TRANSACTION_KEY, self.ids[s]), self.leader(s)) for s in STREAMS}
         description = ", ".join(sorted(f"{coordinator} coordinates for {leader}" for coordinator, leader in pairs))
         if pairs != {(self.next_node(node), node) for node in self.nodes}:
-            raise ClusterFailure(f"not every broker coordinates for another one: {description}")
+            raise ClusterFailure(f"unexpected placement of transaction coordinators: {description}")
         self.runner.log(description)
 
     def next_node(self, node):

@@ -37,7 +37,7 @@ def parse_args():
     parser = argparse.ArgumentParser(prog="conformance/security", description=DESCRIPTION)
     reporting.add_options(parser)
     parser.add_argument(
-        "--clients", metavar="NAMES", help=f"run only the client cases, with these of {','.join(clients.NAMES)}"
+        "--clients", metavar="NAMES", help=f"run only the client cases, for a subset of {','.join(clients.NAMES)}"
     )
     parser.add_argument(
         "--broker",

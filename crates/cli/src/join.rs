@@ -20,7 +20,7 @@ const FLAG: Origin = Origin::Flag("--join");
 /// How long a restarting node waits for each `--join` node before it falls back to its local state.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(1);
 /// Logged while no `--join` node is available.
-const NO_NODE_ADVICE: &str = "Check --join; a node responds once a majority of its cluster's controllers is running";
+const NO_NODE_ADVICE: &str = "Check --join; that node responds only when a majority of the controllers is running";
 
 /// Queries the `--join` nodes and returns the configuration for a member of their cluster.
 ///
@@ -121,8 +121,9 @@ fn apply_cluster_settings(
     if let Some(LogDirOwner { log_dir, cluster_id, .. }) = owner.filter(|owner| owner.cluster_id != *id) {
         bail!(
             "log directory {} belongs to cluster {cluster_id}, but --join points to cluster {id}. If the --join node \
-             lost its disk and formed a new cluster, stop it, start this node, and then start that node on an empty \
-             directory with --join. To join cluster {id} as a new node, pass a different directory with --data",
+             lost its disk and formed a new cluster, stop it and start this node first. Then rejoin the stopped node \
+             with --join and an empty directory. To join cluster {id} as a new node, pass a different directory with \
+             --data",
             log_dir.display()
         );
     }

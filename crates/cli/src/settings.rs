@@ -23,7 +23,7 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     read_environment(&mut sources);
     for (position, setting) in (1..).zip(&args.settings) {
         // Keep the text out of the error: it may be a password that was separated from its key.
-        let malformed = || vec![format!("--set number {position} has no '='; expected KEY=VALUE")];
+        let malformed = || vec![format!("--set argument {position} has no '='; expected KEY=VALUE")];
         let (key, value) = setting.split_once('=').ok_or_else(malformed)?;
         sources.put(key.trim(), value.trim(), Origin::Set);
     }

@@ -112,7 +112,7 @@ impl Error {
     /// Returns whether the same call may succeed later. Sending a record again can duplicate it, because the failed
     /// attempt may have been stored.
     #[must_use]
-    #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors are the caller's, or are permanent")]
+    #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors are usage errors or are permanent")]
     pub const fn is_retriable(&self) -> bool {
         match self {
             Self::Connection(error) => !error.is_rejection(),
@@ -160,7 +160,7 @@ impl Error {
 
     /// Returns why a record or a transaction failed.
     #[must_use]
-    #[allow(clippy::wildcard_enum_match_arm, reason = "only these variants have such a cause")]
+    #[allow(clippy::wildcard_enum_match_arm, reason = "only these variants contain a `ProduceError`")]
     pub const fn produce_error(&self) -> Option<ProduceError> {
         match self {
             Self::Produce { cause, .. }

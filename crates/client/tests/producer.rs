@@ -80,7 +80,7 @@ async fn every_clone_reports_a_failure_once() {
 }
 
 #[tokio::test]
-async fn records_that_were_never_written_fail_flush_and_close_without_acks() {
+async fn flush_and_close_fail_if_acks_0_records_were_never_written() {
     let value = vec![0; 1_000_000];
     for (fault, closes) in [Fault::Disconnect, Fault::StopReading].into_iter().flat_map(|it| [(it, false), (it, true)])
     {
@@ -96,7 +96,7 @@ async fn records_that_were_never_written_fail_flush_and_close_without_acks() {
 }
 
 #[tokio::test]
-async fn unreachable_broker_does_not_count_as_lost_records_without_acks() {
+async fn acks_0_producer_without_records_closes_cleanly_if_the_broker_is_unreachable() {
     let producer =
         Producer::builder("127.0.0.1:1").acks(Acks::None).max_block(Duration::from_millis(50)).build().unwrap();
     producer.partition_count("t").await.unwrap_err();
@@ -104,7 +104,7 @@ async fn unreachable_broker_does_not_count_as_lost_records_without_acks() {
 }
 
 #[tokio::test]
-async fn send_waits_behind_one_that_lacks_memory_but_not_metadata() {
+async fn waiting_for_memory_blocks_later_sends_but_waiting_for_metadata_does_not() {
     let producer = producer(Fault::StopReading, |it| it.buffer_memory(1_000)).await;
     let large = || producer.send(Record::new("t").value(&[0; 600]));
     let mut unknown = pin!(producer.send(Record::new("unknown")));

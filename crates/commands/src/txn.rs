@@ -143,7 +143,7 @@ async fn abort_hanging(cx: &Context, partition: &TopicPartition, offset: i64, ar
     cx.print(&open_transactions(std::slice::from_ref(&transaction)))?;
     if !args.force && transaction.idle_ms.is_none_or(|ms| Duration::from_millis(ms) < MAX_TRANSACTION_TIMEOUT) {
         return Err(Error::new(Exit::Unsafe, "the producer has written to the partition in the last 15 minutes")
-            .why("the transaction may be live: a coordinator omits the ids that this client may not describe")
+            .why("the transaction may still be active, under an id that this client is not authorized to describe")
             .hint("wait, or add --force if the producer has stopped"));
     }
     if !args.confirm.ask(cx, "Abort this transaction?")? {
@@ -177,7 +177,7 @@ async fn find_hanging(admin: &Admin, partition: &TopicPartition, offset: i64) ->
         }
         _ => {
             let why = open.warnings.first().map_or("it has just ended", String::as_str);
-            Err(Error::new(Exit::Failure, "cannot confirm that the transaction hangs").why(why))
+            Err(Error::new(Exit::Failure, "cannot confirm that the transaction is hanging").why(why))
         }
     }
 }

@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_seek_backwards_starts_over() {
+    fn seeking_backwards_resets_the_trend() {
         let mut commits = Commits::default();
         for (second, committed) in [(0, 10), (5, 20), (10, 30), (15, 0)] {
             commits.record(Some(Offset::new(committed)), Offset::new(100), second * 1000);

@@ -125,7 +125,7 @@ fn unknown_lag_is_never_zero() {
 }
 
 #[test]
-fn an_empty_partition_needs_no_commit() {
+fn an_empty_partition_without_a_commit_has_no_lag() {
     let mut harness = Harness::new(&[100]);
     harness.cluster.logs[1] = online(5, 5);
     assert_eq!(summary(&harness.after(1)), (Some(0), Some(0), Some(Verdict::CaughtUp)));
@@ -191,7 +191,7 @@ fn an_open_transaction_blocks_a_group_that_has_not_committed_past_a_marker() {
 }
 
 #[test]
-fn only_commits_that_fall_behind_make_a_group_slower_than_producers() {
+fn a_group_is_slower_than_producers_only_if_its_commits_fall_behind() {
     // 100 records arrive per second. The group commits every 7 s, so each measurement finds a different lag.
     for (consumed_per_second, expected) in [(100, Verdict::CatchingUp), (40, Verdict::SlowerThanProducers)] {
         let mut harness = Harness::new(&[]);

@@ -113,7 +113,7 @@ impl Worker {
     pub async fn control(&self, name: &str, action: Action, timeout: Duration) -> Result<(), Error> {
         // Reject names that would make the URL path point to another resource.
         if matches!(name, "" | "." | "..") {
-            return Err(self.error(Failure::Invalid, format!("cannot address a connector named \"{name}\"")));
+            return Err(self.error(Failure::Invalid, format!("invalid connector name \"{name}\"")));
         }
         let (method, path) = match action {
             Action::Pause => (Method::PUT, "pause".to_owned()),

@@ -60,7 +60,7 @@ impl<T> Listing<(NodeId, T)> {
         for (broker, list) in lists {
             match list {
                 Ok(list) => listing.items.extend(list.into_iter().map(|item| (broker, item))),
-                Err(error) => listing.warnings.push(format!("the list lacks the entries of broker {broker}: {error}")),
+                Err(error) => listing.warnings.push(format!("the list omits results from broker {broker}: {error}")),
             }
         }
         if metadata.topic(internal_topic).is_some_and(|topic| topic.partitions.iter().any(|it| it.leader.is_none())) {

@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_disagree_about_the_same_key() {
+    fn client_partitioners_can_map_one_key_to_different_partitions() {
         let three = NonZeroU32::new(3).unwrap();
         let choices = partitions_of(b"user-42", three).map(|it| (it.hash, it.partition));
         assert_eq!(choices, [(1_459_644_460, Some(1)), (2_097_592_435, Some(1)), (39_875_499, Some(0))]);

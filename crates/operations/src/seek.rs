@@ -72,10 +72,10 @@ pub struct Trim {
 #[non_exhaustive]
 pub enum PositionError {
     /// A seek by a number of records needs a committed offset to start from.
-    #[error("the group has no committed offset for {0} to count from")]
+    #[error("cannot seek by a number of records: the group has no committed offset for {0}")]
     NoCommittedOffset(TopicPartition),
     /// The trim position is beyond the end of the log. This is probably a mistake, and would delete every record.
-    #[error("offset {offset} is beyond the end of {partition}, which is {end}")]
+    #[error("offset {offset} is beyond the end of {partition} (end offset {end})")]
     BeyondEnd {
         /// The partition.
         partition: TopicPartition,
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn trim_never_guesses_beyond_the_end() {
+    fn trim_clamps_to_the_log_start_but_rejects_an_offset_beyond_the_end() {
         let trim = |position| plan_trim(&target(position)).map(|it| (it[0].deleted_records, it[0].kept_records));
         assert_eq!(trim(Position::Shift(-30)), Ok((60, 30)));
         assert_eq!(trim(Position::Shift(-500)), Ok((0, 90)));

@@ -37,7 +37,7 @@ impl Reading {
         let (specs, at) = (Vec::from_iter(online.map(|(name, _)| (name, OffsetSpec::Latest))), Instant::now());
         let ends = admin.limited_to(DETAIL_TIMEOUT).list_offsets(specs, IsolationLevel::ReadUncommitted).await;
         let error = ends.values().find_map(|end| end.as_ref().err());
-        let warnings = Vec::from_iter(error.map(|error| format!("the rates lack some partitions: {error}")));
+        let warnings = Vec::from_iter(error.map(|error| format!("the rates omit some partitions: {error}")));
         let values = ends.into_iter().filter_map(|(name, end)| Some((name, end.ok()??.get().try_into().ok()?)));
         let mut reading = Self { offsets: Counters { at, values: values.collect() }, sizes: None, warnings };
         if with_sizes {

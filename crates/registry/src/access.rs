@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn results_omit_other_subjects() {
+    fn results_omit_unauthorized_subjects() {
         let mut state = state();
         let mut get = |path: &str| send(&mut state, Some(&Owner), "GET", path, "");
         for path in ["/subjects", "/schemas", "/schemas/ids/1", "/schemas/ids/1/subjects", "/schemas/ids/1/versions"] {

@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_spelling_of_a_schema_is_accepted() {
+    fn schema_record_with_reordered_missing_or_extra_fields_is_accepted() {
         let key = r#"{"magic":0,"version":2,"subject":"s","keytype":"SCHEMA","seq":9}"#;
         let value = r#"{"schema":"\"int\"","id":7,"references":null,"metadata":null}"#;
         let update = decode(key, Some(value)).unwrap().unwrap();

@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn subjects_are_split_and_survive_printing() {
+    fn subjects_split_into_context_and_name_and_round_trip() {
         for (text, context, name, printed) in [
             ("s", ".", "s", "s"),
             (":.:s", ".", "s", "s"),

@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_is_counted_and_leaves_no_debt() {
+    fn suppressed_lines_are_counted_but_not_charged_to_the_rate_limit() {
         let mut limit = LineLimit::new(10.0, 20.0);
         assert_eq!((0..1000).filter_map(|line| limit.admit(line, Mono::from_micros(0))).count(), 200);
         assert_eq!(limit.admit("later", Mono::from_micros(1_000_000)), Some(800));

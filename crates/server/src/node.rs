@@ -60,7 +60,7 @@ pub enum NodeError {
     Join(#[from] JoinError),
     /// The voters of a static quorum require a configured cluster id.
     #[error(
-        "all controllers in controller.quorum.voters must first start with the same cluster id. Set it on each of \
+        "all controllers in controller.quorum.voters need the same cluster id at first startup. Set it on each of \
          them, for example with --set ottla.cluster.id={0}"
     )]
     NoClusterId(Uuid),

@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn huge_page_advice_accepts_any_start() {
+    fn huge_page_advice_accepts_any_start_offset() {
         let map = MmapMut::map_anon(1 << 16).unwrap();
         for advise in [platform::advise_huge_pages, portable::advise_huge_pages] {
             [0, map.len(), map.len() + 1].into_iter().for_each(|from| advise(&map, from));

@@ -12,7 +12,7 @@ pub(crate) fn encode(tag: u8, content: &[u8]) -> Vec<u8> {
         Ok(short @ ..0x80) => vec![short],
         _ => {
             let digits: Vec<u8> = content.len().to_be_bytes().into_iter().skip_while(|byte| *byte == 0).collect();
-            let count = u8::try_from(digits.len()).expect("a usize has few bytes");
+            let count = u8::try_from(digits.len()).expect("a usize has at most 8 bytes");
             [vec![0x80 | count], digits].concat()
         }
     };

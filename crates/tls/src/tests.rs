@@ -90,7 +90,7 @@ fn inline(issued: &Issued) -> [(&str, &str); 2] {
 }
 
 #[test]
-fn every_key_store_format_serves() {
+fn handshake_succeeds_with_every_key_store_format() {
     let (key, chain) = (text("ec.key").replace('\n', ""), (text("ec.pem") + &text("ca.pem")).replace('\n', " "));
     let stores: [Pairs<'_>; 8] = [
         RSA,
@@ -108,7 +108,7 @@ fn every_key_store_format_serves() {
 }
 
 #[test]
-fn pkcs12_trust_stores_follow_java() {
+fn pkcs12_trust_stores_behave_as_in_java() {
     let trusting = |file| client(&[&[(TRUSTSTORE_LOCATION, file)], PASSWORDS]);
     assert_eq!(principal(trusting("openssl-trust.p12"), &server(&[RSA])), Ok(None));
     let keytool = trusting("keytool.p12");
@@ -210,7 +210,7 @@ fn a_trusted_leaf_expires_and_cannot_issue_certificates() {
 }
 
 #[test]
-fn the_server_chooses_the_suite_and_never_resumes() {
+fn the_server_chooses_the_cipher_suite_and_never_resumes_a_session() {
     let chacha: Pairs<'_> = &[(CIPHER_SUITES, "TLS_UNKNOWN, TLS_CHACHA20_POLY1305_SHA256, TLS_AES_128_GCM_SHA256")];
     let tls12: Pairs<'_> = &[(PROTOCOL, "TLSv1.2")];
     for (client_settings, server_settings, suite) in [

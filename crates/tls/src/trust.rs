@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn common_name_needs_a_private_chain_without_name_constraints() {
+    fn common_name_is_accepted_only_from_a_private_ca_without_name_constraints() {
         let provider = crate::protocols::provider(&[].into()).unwrap();
         let trust = |domain| Trust::new(vec![authority(domain)], &provider).unwrap();
         assert!(trust(None).accepts_common_name(&[authority(None)]));

@@ -24,7 +24,7 @@ const LOAD_TOOLS: &[Tool] = &[CC, GO, JAVA, MAVEN, PYTHON];
 const SIMULATOR_TESTS: [&str; 4] = [
     "detected_by_expected_check",
     "tests::builtin_scenarios::scenarios_pass_with_another_seed",
-    "tests::narration::claims_hold_under_random_interference",
+    "tests::narration::narration_stays_true_under_random_commands",
     "tests::random::",
 ];
 

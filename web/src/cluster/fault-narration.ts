@@ -90,7 +90,7 @@ function effectOnQuorum(id: number, fault: Fault, { controller: { active, voters
   if (fault === "slow") return "Metadata changes, such as leader elections, take longer.";
   return voters.length > 1
     ? "Metadata cannot change until a reachable majority has a leader."
-    : "Metadata cannot change until the brokers reach it again.";
+    : "Metadata cannot change until the brokers can reach the controller.";
 }
 
 function effectOnProducer({ source }: Producer, fault: Fault): string {
@@ -105,7 +105,7 @@ function effectOnProducer({ source }: Producer, fault: Fault): string {
 
 function effectOnConsumer(group: Group, member: Member, fault: Fault, { transactions }: State): string {
   const open = transactions.find(({ owner, state }) => owner === memberId(group, member) && state === "Ongoing");
-  if (fault === "slow") return "It keeps sending heartbeats, but takes longer for each record.";
+  if (fault === "slow") return "It keeps sending heartbeats, but processes each record more slowly.";
   if (fault === "stop" && !group.is_static)
     return "A clean shutdown leaves the group without waiting for a session timeout.";
   if (open) return "Its open transaction holds back the LSO until the coordinator aborts it.";

@@ -208,7 +208,7 @@ function narratePartition(event: Event, state: State): Narration | null {
 }
 
 function explainElection({ d }: EventOf<"leader.elected">, state: State): string {
-  if (!d.clean) return "It was an unclean election: any records that it lacked are lost.";
+  if (!d.clean) return "The election was unclean: any records the new leader lacked are lost.";
   const former = state.brokers.find(({ id }) => id === d.from);
   return former?.faults.some(({ fault }) => fault === "kill" || fault === "wipe")
     ? `Ottla detects a killed broker at once. Kafka would wait up to ${duration(former.session_us)}.`
@@ -270,7 +270,7 @@ function narrateGroup(event: Event, state: State): Narration | null {
         `A transaction of ${group.id} failed with ${event.d.code}.`,
         event.d.is_fatal
           ? "The error is fatal, so the application restarts its producer."
-          : "The application aborts it and rewinds to its committed offsets.",
+          : "The application aborts and rewinds to its committed offsets.",
       );
     default:
       return null;
@@ -283,7 +283,7 @@ function narrateSchema(event: Event, state: State): Narration | null {
       return makeNarration(
         "registry",
         `Schema Registry stored version ${event.d.version} of ${event.d.subject}.`,
-        `Records that are written with it carry the schema id ${event.d.id}.`,
+        `Records that use this version carry the schema id ${event.d.id}.`,
       );
     case "schema.rejected":
       return makeNarration(

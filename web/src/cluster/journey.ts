@@ -62,7 +62,7 @@ export function narrateRecord(tracked: Event[], state: State): NarrationText | n
         `Broker ${last.d.broker} appends ${name} at offset ${number(last.d.base + last.recs.indexOf(rec))}.`,
         pendingReplicas(journey, state).length > 0
           ? "Consumers cannot read it until the in-sync followers replicate it."
-          : "No follower is in the ISR, so only the leader has it.",
+          : "No follower is in the ISR, so only the leader has the record.",
       ];
     case "log.copied":
       return narrateReplication(capitalize(name), journey, state);
@@ -155,5 +155,5 @@ function narrateReplication(name: string, journey: Journey, state: State): Narra
   }
   return log.partition.isr.length < Math.min(log.topic.min_isr, all)
     ? [where, "The ISR is below min.insync.replicas, so the high watermark waits."]
-    : [where, "Every in-sync replica has it, so the high watermark can advance past it."];
+    : [where, "Every in-sync replica has the record, so the high watermark can advance."];
 }

@@ -60,13 +60,17 @@ function narrateUnavailability(state: State): Narration | null {
 
 function narrateRecovery(state: State): Narration | null {
   if (state.controller.active === null)
-    return makeNarration(null, "No KRaft controller is active.", "No partition leader can be elected until one is.");
+    return makeNarration(
+      null,
+      "No KRaft controller is active.",
+      "Without an active controller, no partition leader can be elected.",
+    );
   const fenced = state.brokers.find(({ is_fenced }) => is_fenced);
   if (fenced)
     return makeNarration(
       `broker:${fenced.id}`,
       `Broker ${fenced.id} is fenced.`,
-      "The controller unfences it once it has caught up with the metadata log.",
+      "The broker is unfenced once it has caught up with the metadata log.",
     );
   const under = partitionsOf(state).filter(({ partition }) => partition.isr.length < partition.replicas.length);
   if (under.length === 0) return null;
@@ -109,14 +113,14 @@ export function narrateConsumerError(group: Group, state: State): Narration | nu
   return makeNarration(
     `group:${group.id}`,
     `${groupTitle(group)} cannot deserialize offset ${number(stuck.poisoned)} of ${partTitle(state, `${group.topic}/${stuck.id}`)}.`,
-    "It is a poison pill: the consumer crashes on it after every restart.",
+    "The record is a poison pill: it crashes the consumer after every restart.",
   );
 }
 
 const SERIALIZER_ERRORS: Record<string, NarrationText> = {
   INCOMPATIBLE_SCHEMA: [
     "has an incompatible schema",
-    "Schema Registry rejected it, so no record with it reaches a broker.",
+    "Schema Registry rejected the schema, so sends that use it fail.",
   ],
   REGISTRY_UNAVAILABLE: [
     "could not reach Schema Registry",
@@ -177,7 +181,7 @@ function narrateCompaction({ id, partitions }: Topic, { producers, groups }: Sta
   if (producers.some(({ topic, keys, rate }) => topic === id && rate > 0 && keys.dist === "none"))
     return [
       `Topic ${id} rejects records without a key.`,
-      "It is compacted, and compaction needs a key for every record.",
+      "The topic is compacted, and compaction needs a key for every record.",
     ];
   const explanation = "The latest record of each key is kept, at its original offset.";
   // Give no count of removed records for a group's output topic, where transaction markers also take up offsets.

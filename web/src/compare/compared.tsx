@@ -42,7 +42,8 @@ export async function toggleComparison(player: Player) {
   const [first] = comparisonVariantsOf(player.setup);
   if (first) await player.compare(player.view.value?.comparison ? null : first.id);
   else
-    player.notice.value = "Change a setting or inject a fault first. You can then compare the run with and without it.";
+    player.notice.value =
+      "Change a setting or inject a fault first. Then compare the run with and without that change.";
 }
 
 interface TwoStagesProps {

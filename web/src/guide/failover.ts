@@ -9,7 +9,7 @@ export function failover({ partition: id, leader }: { partition: number; leader:
     {
       until: { kinds: ["heartbeat.received"], d: { from: broker } },
       highlight: leaderReplica,
-      text: `Broker ${leader} is the leader of P${id}. Each ring shows the time left in a broker’s session, and a heartbeat refills it.`,
+      text: `Broker ${leader} is the leader of P${id}. Each ring shows the time left in a broker’s session. Heartbeats refill the ring.`,
     },
     {
       do: [fault("crash", broker)],

@@ -52,13 +52,13 @@ const isrOfOne = (minInSync: string): Script => ({
       highlight: "rec:8",
       text: ({ event }) =>
         event.kind === "producer.failed"
-          ? `The leader rejects the next record with ${event.d.code}, so the application knows that it is not stored.`
+          ? `The leader rejects the next record with ${event.d.code}, so the application knows that the write failed.`
           : "The leader acknowledges the next record under acks=all, although no other replica has it.",
     },
     {
       do: leaderCrashes,
       until: 100_000,
-      text: "The leader crashes and never returns. This topic allows unclean elections, so that it can recover.",
+      text: "The leader crashes and never returns. Unclean elections are enabled so that the partition can recover.",
     },
     { until: 12_000_000, text: outcome },
   ],
@@ -129,7 +129,7 @@ const storm = (strategy: string): Script => ({
     },
   }),
   narrationSteps: [
-    { until: 2_000_000, text: "Three consumers keep up with four partitions. Then a deployment replaces one." },
+    { until: 2_000_000, text: "Three consumers keep up with four partitions. Then a deployment replaces a consumer." },
     {
       do: [fault("crash", "cons:billing/C3"), { type: "add", what: "member", group: "billing" }],
       until: 3_500_000,

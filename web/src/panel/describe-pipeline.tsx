@@ -73,7 +73,7 @@ export function describeTransaction(transaction: Transaction, t_us: number): Des
       { name: "Committed", value: committed },
       { name: "Aborted", value: aborted },
     ],
-    more: "Ottla aborts a timed-out transaction at its deadline. Kafka looks for them every 10 s.",
+    more: "Ottla aborts a timed-out transaction at its deadline. Kafka checks for timeouts every 10 s.",
   };
 }
 
@@ -84,7 +84,7 @@ export function summarizeRole({ role, topic, output, external, is_transactional 
   const guarantee = is_transactional
     ? "Its output and offsets commit in one transaction."
     : "It does not use transactions.";
-  return `A stand-in for Kafka Streams or Flink. It consumes ${topic}${output ? ` and writes one record to ${output} for each` : ""}. ${guarantee}`;
+  return `A stand-in for Kafka Streams or Flink. It consumes ${topic}${output ? ` and writes one record to ${output} per input record` : ""}. ${guarantee}`;
 }
 
 /** Returns the extra facts for a group that deserializes with a schema or writes to an external system. */

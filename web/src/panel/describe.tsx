@@ -61,7 +61,7 @@ function describePartition({ part, topic, partition }: TopicPartition, state: St
   const own = partition.replicas.find(({ id }) => id === broker?.id);
   const roles = {
     leader: `The leader, in epoch ${partition.epoch}. It handles all writes to ${name}, and by default all reads.`,
-    follower: "An in-sync follower. It fetches from the leader and can replace it, but rejects writes.",
+    follower: "An in-sync follower. It fetches from the leader and can be elected, but rejects writes.",
     "out of sync": "A follower outside the ISR. Writes do not wait for it until it has caught up.",
     offline: `${name} is offline: without a leader, it can be neither written nor read.`,
   };
@@ -216,7 +216,7 @@ function describeMember(group: Group, member: Member, t_us: number): Description
     title: `${member.id} of ${group.id}`,
     what:
       condition === "idle"
-        ? "An idle consumer: no partition is assigned to it. A rebalance can give it one."
+        ? "An idle consumer. It has no partition, but may get one in a rebalance."
         : `A consumer${condition && ` (${condition})`}. The committed offset is where reading resumes after a restart.`,
     facts: [
       ...offsets.map(({ id, committed, lag }) => ({

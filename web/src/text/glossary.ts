@@ -151,7 +151,7 @@ const TERMS = {
   },
   "Log end offset (LEO)": { meaning: "The offset that the next record in a replica will get.", chapter: "offsets" },
   "High watermark": {
-    meaning: "All in-sync replicas have the records below it. Consumers read no further.",
+    meaning: "The offset up to which the ISR has replicated. Consumers read no further.",
     chapter: "replication",
     also: ["committed records"],
   },

@@ -11,7 +11,7 @@ test("a group shows one owner per partition, and its lag in records and time", a
   await expect(page.getByRole("dialog")).toContainText("The group has 3 members. Stop its consumers first");
 });
 
-test("a stopped group is explained, replays its last ten minutes, and the reset is undone", async ({
+test("a stopped group is diagnosed, and its offsets can be rewound ten minutes and restored", async ({
   page,
   cluster,
 }) => {

@@ -15,7 +15,7 @@ test.use({
   },
 });
 
-test("the console operates Apache Kafka", async ({ page }) => {
+test("the console works with an Apache Kafka cluster", async ({ page }) => {
   const [topic, group] = [`smoke-${Date.now()}`, `readers-${Date.now()}`];
   await page.goto("./");
   await expect(page.getByText("Healthy", { exact: true })).toBeVisible();

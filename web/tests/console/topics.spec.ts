@@ -32,7 +32,7 @@ test("a topic is created, extended and deleted, each time with the equivalent co
   await expect(page.getByRole("alert")).toContainText("payments.eu");
 });
 
-test("retention is changed after a diff", async ({ page, cluster }) => {
+test("a retention change is shown as a diff before it is applied", async ({ page, cluster }) => {
   const dialog = page.getByRole("dialog");
   await cluster.ottla(["topic", "create", "retained"]);
   await page.goto("topics/retained/config");

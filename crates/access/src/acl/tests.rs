@@ -41,7 +41,7 @@ fn is_allowed_by_scan(acls: &[Acl], allows_if_no_acl_found: bool, name: &str, op
 
 proptest! {
     #[test]
-    fn index_decides_like_a_scan(
+    fn index_and_linear_scan_reach_the_same_decision(
         list in prop::collection::vec(any_acl(), 0..12),
         removed in 0..4_usize,
         allows_if_no_acl_found: bool,

@@ -102,7 +102,7 @@ mod tests {
                 sent += 16_384.0;
                 *due += 1000 * u64::from(TokenBucket::delay_ms(throttler.record(&limit, 16_384.0, *due), limit.rate));
             }
-            assert!((110e6..110.2e6).contains(&sent), "{sent} bytes: the burst plus 100 s at the rate");
+            assert!((110e6..110.2e6).contains(&sent), "{sent} bytes, expected the burst plus 100 s of quota");
         }
     }
 

@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn joined_node_also_protects_the_last_user() {
+    fn joined_node_also_prevents_deletion_of_the_last_user() {
         let (mut sources, authority) = (enabled(&[]).unwrap(), Authority::new("test").unwrap());
         let credentials = Credentials { authority, node_password: "n".into(), admin_password: None };
         add_credentials(&mut sources, Path::new("/security"), &credentials);

@@ -3,7 +3,7 @@
 use crate::harness::{Cluster, Signal, eventually};
 
 #[test]
-fn benchmarks_count_their_records_and_order_their_percentiles() {
+fn benchmarks_report_record_counts_and_ascending_percentiles() {
     let cluster = Cluster::start();
     let topic = cluster.create_topic(3);
     let bench = |verb: &str, args: &[&str]| {

@@ -92,7 +92,7 @@ fn schemas_are_compared_and_checked() {
 }
 
 #[test]
-fn rebound_host_names_and_remote_changes_are_rejected() {
+fn dns_rebinding_and_remote_changes_are_rejected() {
     let cluster = Cluster::start();
     let (_running, console) = start(&cluster);
     let status = |host| console.send("topics", &[host], None).0;
@@ -108,7 +108,7 @@ fn unreachable_cluster_is_reported_at_the_start() {
 }
 
 #[test]
-fn group_is_reset_only_while_empty_and_the_reset_is_undone() {
+fn group_is_reset_only_while_empty_and_the_reset_can_be_undone() {
     let (cluster, group) = (Cluster::start(), unique("group"));
     let ((_running, console), topic) = (start(&cluster), cluster.create_topic(1));
     let (path, reset) = (format!("group?id={group}"), format!("groups/reset?confirm={group}"));

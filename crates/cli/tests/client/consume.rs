@@ -142,7 +142,7 @@ fn bad_input_is_explained() {
 }
 
 #[test]
-fn timeout_limits_stopping_after_the_cluster_is_lost() {
+fn shutdown_is_bounded_by_the_timeout_if_the_cluster_is_down() {
     let exit_code = |stop: fn(&mut Running)| {
         let cluster = Cluster::own(1);
         let topic = cluster.create_topic(1);

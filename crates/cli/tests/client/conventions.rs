@@ -85,7 +85,7 @@ fn move_prints_the_command_that_reverses_it() {
 }
 
 #[test]
-fn not_confirmed_is_reported_only_if_confirmation_would_help() {
+fn missing_confirmation_is_reported_only_if_confirming_would_help() {
     let cluster = Cluster::own(1);
     let topic = cluster.create_topic(1);
     let error_code = |line: &str| {

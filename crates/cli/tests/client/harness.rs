@@ -314,7 +314,7 @@ impl Running {
         }
         let (status, stderr) = (self.process.0.wait().unwrap(), self.stderr.join().unwrap());
         let stopped_by = status.signal().filter(|raw| [Signal::INT, Signal::TERM].map(Signal::as_raw).contains(raw));
-        assert!(status.code().is_none_or(|code| code < 128), "a shell would continue its script after {status}");
+        assert!(status.code().is_none_or(|code| code < 128), "must die from the signal, not exit with {status}");
         let code = status.code().or(stopped_by.map(|raw| 128 + raw));
         let code = code.unwrap_or_else(|| panic!("the command timed out or crashed ({status}): {stderr}"));
         Outcome { code, stdout, stderr }

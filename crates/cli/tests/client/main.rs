@@ -12,7 +12,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a test failure")]
 
 #[path = "../node/client.rs"]
-#[allow(dead_code, reason = "the tests of the node use the rest")]
+#[allow(dead_code, reason = "the node tests use the rest of this module")]
 mod client;
 mod harness;
 #[path = "../node/help.rs"]
@@ -20,7 +20,7 @@ mod help;
 #[path = "../node/ports.rs"]
 mod ports;
 #[path = "../node/process.rs"]
-#[allow(dead_code, reason = "the tests of the node use the rest")]
+#[allow(dead_code, reason = "the node tests use the rest of this module")]
 mod process;
 mod proxy;
 

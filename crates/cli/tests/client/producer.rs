@@ -87,7 +87,7 @@ async fn records_arrive_unchanged_with_every_codec_and_acks_setting() {
 }
 
 #[tokio::test]
-async fn metadata_has_the_partition_of_the_java_producer_and_the_log_append_time() {
+async fn keys_are_partitioned_as_in_java_and_log_append_time_is_returned() {
     let cluster = Cluster::start();
     let topic = create(&cluster, |it| it.partitions(3).config("message.timestamp.type", "LogAppendTime")).await;
     let producer = builder(&cluster).build().unwrap();
@@ -125,7 +125,7 @@ async fn full_buffer_makes_concurrent_senders_wait_and_keeps_their_order() {
 }
 
 #[tokio::test]
-async fn rejected_record_fails_its_delivery_and_one_flush() {
+async fn rejected_record_fails_its_delivery_and_only_the_next_flush() {
     let cluster = Cluster::start();
     let topic = create(&cluster, |it| it.config("max.message.bytes", "1000")).await;
     let producer = builder(&cluster).build().unwrap();

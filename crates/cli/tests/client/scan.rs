@@ -79,7 +79,7 @@ async fn pages_are_merged_by_time_without_gaps_or_duplicates() {
 }
 
 #[tokio::test]
-async fn a_time_divides_the_records_between_the_two_orders() {
+async fn scan_from_a_timestamp_returns_later_or_earlier_records_depending_on_the_order() {
     let cluster = Cluster::start();
     let topic = cluster.create_topic(2);
     let position = Position::Time(write(&cluster, &topic, 2, 0..6).await + 3);
@@ -154,7 +154,7 @@ async fn gaps_from_compaction_are_crossed() {
 }
 
 #[tokio::test]
-async fn records_that_are_deleted_during_a_scan_are_passed() {
+async fn records_that_are_deleted_during_a_scan_are_skipped() {
     let cluster = Cluster::start();
     let topic = cluster.create_topic(1);
     write(&cluster, &topic, 1, 0..10).await;

@@ -92,7 +92,7 @@ fn check_and_register_explain_an_incompatibility() {
 }
 
 #[test]
-fn diff_shows_the_lines_and_both_directions() {
+fn diff_shows_changed_lines_and_compatibility_in_both_directions() {
     let it = Fixture::new();
     it.run("schema register ./order.avsc -s s").success();
     let with_file = it.item("schema diff s ./wider.avsc");
@@ -164,7 +164,7 @@ fn references_keys_and_headers_are_decoded_and_copies_stay_exact() {
 }
 
 #[test]
-fn undecodable_data_is_a_warning_or_an_error_that_commits_nothing_unprinted() {
+fn undecodable_data_causes_a_warning_or_an_error_and_only_printed_records_are_committed() {
     let it = Fixture::new();
     it.run(&format!("produce t --schema ./order.avsc {ORDER}")).success();
     let unknown_ids = "\0\0\0\0a\n\0\0\0\0b\n";

@@ -64,7 +64,7 @@ fn only_the_current_password_of_an_existing_user_is_accepted() {
 }
 
 #[test]
-fn check_agrees_with_the_broker_and_its_commands_grant_access() {
+fn acl_check_agrees_with_the_broker_and_suggests_commands_that_grant_access() {
     let it = Secured::start();
     let produce = || it.run("PLAIN", "bob", "bob-secret", "produce orders a");
     let check = || it.admin("acl check --principal bob --topic orders --operation write");

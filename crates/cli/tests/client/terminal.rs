@@ -107,14 +107,14 @@ fn demo_banner_follows_the_log_lines_about_its_topics() {
 }
 
 #[test]
-fn consume_says_why_it_waits_for_a_short_partition() {
+fn consume_explains_its_wait_for_an_offset_beyond_the_log_end() {
     let cluster = Cluster::start();
     let topic = cluster.create_topic(1);
     Terminal::spawn(&cluster, &["consume", &topic, "--to", "2"], &[]).wait_for("--exit-at-end");
 }
 
 #[test]
-fn slow_stop_mentions_the_second_signal() {
+fn slow_shutdown_suggests_a_second_ctrl_c() {
     let cluster = Cluster::own(1);
     let topic = cluster.create_topic(1);
     cluster.ottla(&["produce", &topic, "printed"]).success();

@@ -74,22 +74,22 @@ fn no_acknowledged_record_is_lost(damage: Damage) {
 }
 
 #[test]
-fn the_last_leader_returns_without_its_log_tail() {
+fn records_survive_if_the_last_leader_returns_without_its_log_tail() {
     no_acknowledged_record_is_lost(Damage::LosesLogTail);
 }
 
 #[test]
-fn the_last_leader_returns_with_an_empty_disk() {
+fn records_survive_if_the_last_leader_returns_with_an_empty_disk() {
     no_acknowledged_record_is_lost(Damage::LosesDisk);
 }
 
 #[test]
-fn the_last_leader_never_returns() {
+fn records_survive_if_the_last_leader_never_returns() {
     no_acknowledged_record_is_lost(Damage::NeverReturns);
 }
 
 #[test]
-fn the_last_leader_loses_its_log_after_a_clean_shutdown() {
+fn records_survive_if_the_last_leader_loses_its_log_after_a_clean_shutdown() {
     for removes_directory in [false, true] {
         let dir = TempDir::new("outage-clean");
         let controller = start_controller(&dir, 600_000);

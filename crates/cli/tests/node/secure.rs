@@ -128,7 +128,7 @@ fn in_process_cluster_replicates() {
 }
 
 #[test]
-fn existing_data_is_secured_only_without_peers_and_a_foreign_profile_is_kept() {
+fn existing_node_can_be_secured_only_without_peers_and_an_unrelated_profile_is_kept() {
     let home = Home::new();
     let open = home.start("data", &[]);
     home.success(&["produce", "orders", "hello", "--create", "-b", &open.kafka.to_string()]);

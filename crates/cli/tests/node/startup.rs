@@ -10,7 +10,7 @@ use super::cluster::{create_topic, join, join_as, start_first_node, voters};
 use super::process::{KillOnDrop, Node, TempDir, command, read_log, spawn};
 
 #[test]
-fn broker_restarts_using_voters_added_after_it_joined_while_its_join_node_is_down() {
+fn broker_restarts_using_newer_voters_if_its_join_node_is_down() {
     let dir = TempDir::new("join-node-down");
     let first = start_first_node(&dir);
     let broker = join(&first, &dir, "4");

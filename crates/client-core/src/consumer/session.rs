@@ -127,7 +127,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn broker_that_applies_each_plan_knows_the_wanted_partitions(
+        fn plans_keep_the_broker_cache_equal_to_the_wanted_partitions(
             rounds in prop::collection::vec((prop::collection::btree_map(0..6, 0..2_i64, 0..6), any::<bool>()), 1..9),
         ) {
             let (mut session, mut cached) = (FetchSession::default(), BTreeMap::new());

@@ -50,7 +50,7 @@ fn full_batch_requests_a_step_unless_its_leader_is_busy() {
 }
 
 #[test]
-fn lingering_batches_share_a_request_if_combined() {
+fn lingering_batches_share_a_request_if_combining_is_enabled() {
     for (is_combined, expected) in [(false, vec![1, 1, 1]), (true, vec![3])] {
         let mut it = producer(&[]);
         if is_combined {
@@ -147,7 +147,7 @@ fn idle_topic_is_forgotten_until_its_next_record() {
     append(&mut it, 1).unwrap();
     assert!(is_known_after(&mut it, 5));
     respond(&mut it, Ok(0));
-    assert!(is_known_after(&mut it, 994), "a record counts as a use");
+    assert!(is_known_after(&mut it, 994), "appending a record resets the topic's idle time");
     append(&mut it, 1).unwrap();
     assert!(is_known_after(&mut it, 2_000), "a batch is in flight");
     respond(&mut it, Ok(1));

@@ -133,7 +133,7 @@ fn write_next(it: &mut It) -> Vec<String> {
 }
 
 #[test]
-fn original_protocol_adds_before_it_writes_and_keeps_its_epoch() {
+fn original_protocol_adds_partitions_before_writing_and_keeps_the_epoch() {
     let mut it = begun(Original, &[("linger.ms", "1000")]);
     send(&mut it, 0);
     send_offsets(&mut it).unwrap();

@@ -55,7 +55,7 @@ pub enum Rebalance {
 #[non_exhaustive]
 pub enum ConsumeError {
     /// The coordinator rejects the consumer, for example because it shares no assignor with the other members.
-    #[error("the coordinator of group {group} rejects the consumer: {}", code.name())]
+    #[error("the coordinator of group {group} rejected the consumer: {}", code.name())]
     Group {
         /// The group's id.
         group: String,

@@ -133,7 +133,7 @@ async fn connect_with_system_roots(address: &Address) -> Result<Sender, Failure>
     let tls = blocking(|| ClientTls::from_properties(&[].into()).map_err(|error| error.message)).await;
     connect(address, Some(&tls.map_err(Failure::permanent)?)).await.map_err(|error| {
         // Replace the usual TLS hint, which names `ssl.*` properties that do not apply here.
-        let hint = "the server is verified with the system's root certificates, which SSL_CERT_FILE replaces";
+        let hint = "the server is verified with the system's root certificates; set SSL_CERT_FILE to use others";
         let hint = (error.failure == ConnectionFailure::Tls).then_some(hint);
         error.with_hint(hint).into()
     })

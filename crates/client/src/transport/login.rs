@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn token_is_reused_until_it_ages_or_must_extend_a_session() {
+    async fn token_is_reused_until_it_nears_expiry_or_a_newer_one_is_required() {
         let properties = [
             ("sasl.mechanism", "PLAIN"),
             (

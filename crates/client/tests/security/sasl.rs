@@ -87,7 +87,7 @@ async fn client_without_sasl_learns_that_the_listener_requires_it() {
 }
 
 #[tokio::test]
-async fn reauthentication_follows_a_request_in_flight_and_holds_back_the_next() {
+async fn reauthentication_starts_with_a_request_in_flight_and_delays_the_next_request() {
     let broker = Broker::bind().await;
     let admin = plain(&broker).build().unwrap();
     let mut peer = broker.accept().await;

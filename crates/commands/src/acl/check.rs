@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn fixes_remove_every_denial_and_then_grant() {
+    fn suggested_fixes_remove_every_deny_acl_and_then_grant_access() {
         let denials = ["--principal * --topic or --prefix", "--principal * --topic *"];
         let acls = denials.iter().flat_map(|flags| added(&format!("{flags} --operation all --deny"))).collect();
         let expected = [
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn acls_with_a_host_are_exceptions_but_protect_their_resource() {
+    fn host_specific_acls_are_listed_as_exceptions_and_still_exclude_other_hosts() {
         let acls = added("--principal a --topic t --operation read,write --host 0.0.0.0/0");
         let (principal, effective) = (Principal::user("a"), for_other_hosts(&acls));
         let action = write(&principal, "t");

@@ -174,7 +174,7 @@ async fn remove(args: &RemoveArgs, cx: &Context) -> Result<()> {
     acls.retain(|acl| filters.iter().any(|filter| filter.matches(acl)));
     if acls.is_empty() {
         return Err(Error::new(Exit::NotFound, "no ACL matches")
-            .hint("`ottla acl list` shows them; add --deny for an ACL that denies, and --prefix for a prefixed one"));
+            .hint("`ottla acl list` shows all ACLs; add --deny to match a deny ACL, or --prefix for a prefixed ACL"));
     }
     cx.print(&report(&acls))?;
     if !args.confirm.ask(cx, format!("Remove {}?", plural(acls.len(), "ACL")))? {

@@ -95,7 +95,7 @@ impl Operations {
         let (flag, valid) = (spelling(kind.name()), kind.operations());
         let message = match operations.iter().find(|it| **it != All && !valid.contains(it)) {
             Some(operation) => format!("the operation {} does not apply to --{flag}", spelling(operation.name())),
-            None if operations.is_empty() => format!("the role has no operation on --{flag}"),
+            None if operations.is_empty() => format!("the selected role does not apply to --{flag}"),
             None => return Ok(operations),
         };
         Err(Error::usage(message).hint(format!("--{flag} takes --operation with {}", spellings(valid))))

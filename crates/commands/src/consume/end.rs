@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn log_end_is_fixed_by_the_first_record() {
+    fn log_end_is_captured_when_the_first_record_arrives() {
         let mut ends = ends(Bounds { log_end: true, ..Bounds::default() });
         let mut place = |offset, log_end| {
             ends.place(&ConsumerRecord { offset: Offset::new(offset), ..record() }, || Some(Offset::new(log_end)))
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn quiet_partition_finishes_only_when_its_bound_cannot_be_reached_by_a_record() {
+    fn idle_partition_finishes_only_when_no_new_record_can_be_in_range() {
         let mut by_time = ends(Bounds { time_ms: Some(100), ..Bounds::default() });
         by_time.expire(100);
         assert_eq!(by_time.first_unread(), Some(&record().partition));

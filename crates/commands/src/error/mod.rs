@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_closed_pipe_is_a_successful_end_of_the_output() {
+    fn closed_pipe_is_the_only_output_error_with_exit_code_0() {
         let exit_code = |kind: io::ErrorKind| Error::output(kind.into()).exit_code();
         assert_eq!([io::ErrorKind::BrokenPipe, io::ErrorKind::StorageFull].map(exit_code), [0, 1]);
     }

@@ -74,7 +74,7 @@ pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {
 /// Measures a group that the user named.
 pub(super) async fn measure(cx: &Context, monitor: &mut LagMonitor, id: &str) -> Result<GroupLag> {
     let (mut groups, _) = measure_groups(cx, monitor, &[id.to_owned()]).await?;
-    Ok(groups.pop().expect("a named group is measured or fails the call"))
+    Ok(groups.pop().expect("`measure_groups` returns every named group or an error"))
 }
 
 /// Measures the named groups. If `named` is empty, measures all groups, and returns a warning for each group that
@@ -161,9 +161,7 @@ fn member_row(member: &Member) -> [Cell; 5] {
 
 fn with_pending_note(report: Report, groups: &[GroupLag]) -> Report {
     match groups.iter().find(|it| !it.is_conclusive()) {
-        Some(it) => {
-            report.text(format!("A missing verdict needs more observation: `ottla group explain {}`.", it.group))
-        }
+        Some(it) => report.text(format!("Some verdicts need more time; run `ottla group explain {}`.", it.group)),
         None => report,
     }
 }

@@ -63,7 +63,7 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
     }
     let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
     let plan = plan_seek(&targets(&args, &committed, &admin, cx).await?, &committed)
-        .map_err(|error| Error::new(Exit::Conflict, error.to_string()).hint("give --to an offset or a time"))?;
+        .map_err(|error| Error::new(Exit::Conflict, error.to_string()).hint("use an offset or a time for --to"))?;
     cx.print(
         &preview(&plan)
             .with_warnings(active.map(|_| format!("group {id} is active; stop its consumers before you seek"))),

@@ -67,7 +67,7 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
     let rows = items.clone().map(|it| [it.topic.into(), it.partition.into(), it.leader.into(), it.new_leader.into()]);
     let skipped: Vec<_> = skipped.into_iter().map(|(name, _)| name).collect();
     let warning =
-        (!skipped.is_empty()).then(|| format!("the preferred leader is not in sync in {}", abbreviate(&skipped)));
+        (!skipped.is_empty()).then(|| format!("the preferred leader is out of sync for {}", abbreviate(&skipped)));
     let report = Report::new("Election", items).table(Table::new(["TOPIC", "PARTITION", "LEADER", "NEW-LEADER"], rows));
     cx.print(&report.with_warnings(warning).if_empty(if args.unclean {
         "No partition is offline."
@@ -77,7 +77,7 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
     let count = plural(planned.len(), "leader");
     let election = match args.unclean {
         _ if planned.is_empty() => return Ok(()),
-        true if args.confirm.ask(cx, format!("Elect {count} out of sync, and lose acknowledged records?"))? => {
+        true if args.confirm.ask(cx, format!("Elect {count} from outside the ISR and risk data loss?"))? => {
             Election::Unclean
         }
         false if !args.confirm.dry_run.stops(cx) => Election::Preferred,

@@ -10,7 +10,7 @@ use crate::error::{Error, Result};
 use crate::help::examples;
 use crate::units::{format_bytes, parse_bytes, plural};
 
-pub(super) const REMOVE_HINT: &str = "once the moves are complete, run `ottla partition throttle off`";
+pub(super) const REMOVE_HINT: &str = "run `ottla partition throttle off` after the moves complete";
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&["ottla partition throttle 100MiB", "ottla partition throttle off --topic orders"]))]
@@ -59,7 +59,7 @@ async fn remove_all(cx: &Context, mut topics: Vec<String>) -> Result<()> {
     }
     let removed = throttle::remove_all(&admin, &topics).await;
     match removed.map_err(|error| Error::from(error).context("cannot remove the throttles"))? {
-        0 => cx.note("No partition has the throttle of a move."),
+        0 => cx.note("There are no reassignment throttles to remove."),
         count => note_removed(cx, count),
     }
     Ok(())
@@ -81,7 +81,7 @@ pub(super) async fn remove_ended(cx: &Context, moves: &[Move]) {
     match removed {
         Ok(0) => {}
         Ok(count) => note_removed(cx, count),
-        Err(error) => cx.warn(format!("cannot remove throttles: {error}; if there are any, {REMOVE_HINT}")),
+        Err(error) => cx.warn(format!("cannot remove throttles: {error}; if any remain, {REMOVE_HINT}")),
     }
 }
 

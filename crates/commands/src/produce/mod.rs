@@ -226,9 +226,9 @@ async fn end_transaction(producer: &Producer, sent: Result<()>, started_at: Inst
                 Err(error)
                     if matches!(error.code(), Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch)) =>
                 {
-                    cx.note("The producer was fenced, which has already aborted the transaction.");
+                    cx.note("The producer was fenced, so the transaction has already been aborted.");
                 }
-                Err(error) => cx.warn(format!("cannot abort the transaction, so it ends when it times out: {error}")),
+                Err(error) => cx.warn(format!("cannot abort the transaction, so it is left to time out: {error}")),
             }
             Err(error)
         }

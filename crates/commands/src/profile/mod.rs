@@ -80,7 +80,7 @@ pub(crate) fn run(args: ProfileArgs, cx: &Context) -> Result<()> {
         Verb::Set { name, unset } => {
             set(&profiles, &name, cx.connection_args().explicit()?.into_properties(), &unset)?;
             let profile = load(&profiles, &name)?;
-            let advice = format!(" Use it with --profile {name}, or by default after `ottla profile use {name}`.");
+            let advice = format!(" Pass --profile {name}, or make it the default: `ottla profile use {name}`.");
             let advice = if profile.is_current { "" } else { &advice };
             Report::new("Profile", [&profile]).text(format!("Saved profile \"{name}\".{advice}"))
         }

@@ -91,7 +91,7 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
         }
         Err(_) => {
             let error = Error::new(Exit::Conflict, format!("topic \"{name}\" already exists"));
-            return Err(error.kafka(ErrorCode::TopicAlreadyExists).hint("add --if-not-exists to accept that"));
+            return Err(error.kafka(ErrorCode::TopicAlreadyExists).hint("add --if-not-exists to ignore this error"));
         }
     };
     let partitions = created.partitions.or(args.partitions);

@@ -148,7 +148,7 @@ async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
     let acls = crate::acl::load(cx, Some(&principal)).await.unwrap_or_default();
     let remaining = (!acls.is_empty()).then(|| {
         let (count, flag) = (plural(acls.len(), "ACL"), shell_flag("principal", principal.as_str()));
-        format!("a new user of this name would inherit {count}; to remove them: ottla acl remove {flag}")
+        format!("a new user with this name would inherit {count}; to remove them: ottla acl remove {flag}")
     });
     cx.print(&report(std::slice::from_ref(&user)).with_warnings(remaining))?;
     if !confirm.ask(cx, format!("Delete user {name}?"))? {

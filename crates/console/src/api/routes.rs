@@ -169,7 +169,7 @@ async fn read(body: Body, large_bodies: &Semaphore) -> Result<Bytes> {
     tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, MAX_BODY_BYTES))
         .await
         .map_err(|_| ApiError::invalid("the request body did not arrive in time"))?
-        .map_err(|error| ApiError::invalid(format!("cannot read a body of at most {MAX_BODY_BYTES} bytes: {error}")))
+        .map_err(|error| ApiError::invalid(format!("cannot read the body (limit {MAX_BODY_BYTES} bytes): {error}")))
 }
 
 fn parse_query<Q: DeserializeOwned>(query: &str) -> Result<Q> {

@@ -9,7 +9,7 @@ use crate::input::Request;
 /// Returns whether a request on a broker listener claims to come from another broker. Client quotas do not apply to
 /// such a request, unless it [is denied](is_inter_node_denial).
 #[must_use]
-#[expect(clippy::wildcard_enum_match_arm, reason = "clients send all other requests too")]
+#[expect(clippy::wildcard_enum_match_arm, reason = "no other request is specific to brokers")]
 pub const fn is_inter_broker_request(request: &Request) -> bool {
     match &request.body {
         RequestBody::Fetch(fetch) if request.version >= 15 => fetch.replica_state.replica_id >= 0,

@@ -17,7 +17,7 @@ use crate::metadata::{self, Cause, DeferredResponse, Image, View};
 use crate::query::{self, LogDirsRequest};
 use crate::replica::Replica;
 
-const SAME_ROUTE: &str = "the API table defines both a request's route and that route's requests";
+const SAME_ROUTE: &str = "the API table routes a request only to a handler that accepts it";
 
 impl Broker {
     /// Passes a request from a broker listener to the handler of its route.

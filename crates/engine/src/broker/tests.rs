@@ -299,7 +299,7 @@ fn replica_added_by_reassignment_leaves_isr_when_it_lags() {
 }
 
 #[test]
-fn replica_that_is_added_again_waits_for_its_own_log() {
+fn re_added_replica_opens_a_new_log_after_the_old_one_is_deleted() {
     let mut cluster = Cluster::new(&[2, 3]);
     let log = LogId { topic_id: cluster.create("orders", &[&[2, 3]]), partition: PartitionId::new(0) };
     (cluster.node.holds_logs, cluster.node.holds_deletions) = (true, true);

@@ -199,7 +199,7 @@ fn advertised_listeners_make_default_listener_bind_all_interfaces() {
 }
 
 #[test]
-fn extreme_values_keep_their_meaning() {
+fn extreme_values_are_clamped_or_replaced_by_the_default() {
     let node = |name, value| NodeConfig::from_properties(properties(&[(name, value)])).unwrap();
     assert_eq!(node("default.replication.factor", "40000").default_replication_factor, i16::MAX);
     for unlimited in ["0", "-1"] {

@@ -53,8 +53,8 @@ pub const KEYS: &[ConfigKey] = &[
         OneOf(COMPRESSION_TYPES),
         Supported,
         &[same("compression.type")],
-        "Codec used to store record batches. The value producer keeps the codec that the producer used; any other \
-         value makes the broker recompress as needed.",
+        "Codec used to store record batches. If set to producer, batches keep their original codec; any other value \
+         makes the broker recompress as needed.",
     ),
     key(
         "compression.zstd.level",

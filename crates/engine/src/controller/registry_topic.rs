@@ -13,14 +13,14 @@ use crate::config::ConfigMap;
 use crate::metadata::ConfigResource;
 
 impl Controller {
-    /// Rejects `action` with `code` if `topic` is the registry's topic. `action` completes the phrase "it is not
+    /// Rejects `action` with `code` if `topic` is the registry's topic. `action` completes the phrase "you are not
     /// allowed to".
     pub(super) fn protect_registry_topic(&self, topic: &str, action: &str, code: ErrorCode) -> Result<(), ApiError> {
         if !self.config.registry.is_enabled || self.config.registry.topic != topic {
             return Ok(());
         }
         let message = format!(
-            "Topic {topic} holds the schema registry's schemas, so it is not allowed to {action}. To do so anyway, \
+            "Topic {topic} holds the schema registry's schemas, so you are not allowed to {action}. To do so anyway, \
              restart the controllers with --no-registry (ottla.registry.enable=false)."
         );
         Err(ApiError::new(code, message))

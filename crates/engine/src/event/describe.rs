@@ -54,7 +54,7 @@ const CONTROLLED_SHUTDOWN_FAILED: &str =
     "the controller did not respond; partitions led by this broker have no leader until the controller fences it";
 const UNDER_MIN_ISR: &str =
     "the ISR is smaller than min.insync.replicas; writes with acks=all are rejected until more replicas catch up";
-const RECOVERY_WAITING: &str = "an unavailable replica may have committed records that the others lack. Start its \
+const RECOVERY_WAITING: &str = "an unavailable replica may hold committed records that the others lack. Start its \
      broker, and check that the controller can reach its inter-broker listener. If at least half of the replicas have \
      reported and one of them was in sync, the best log is elected after ottla.unclean.recovery.timeout.ms. To elect \
      it now and accept data loss, run kafka-leader-election --election-type unclean";
@@ -62,7 +62,7 @@ const NO_ACTIVE_CONTROLLER: &str = "a majority of the controllers is down or unr
      running, but topics and ISRs cannot change and failed leaders are not replaced. Start the missing voters; a \
      new cluster needs all of controller.quorum.voters for its first election";
 const LISTENERS_MISSING: &str =
-    "clients of these listeners cannot reach this broker's partitions; add them to the listeners setting";
+    "clients of these listeners cannot reach this broker's partitions; add each listener to the listeners setting";
 const NO_CONTROLLER_LISTENER: &str =
     "this node is the controller, but the other brokers cannot reach it; start it with --controller-port";
 

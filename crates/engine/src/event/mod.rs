@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn event_reported_with_cause_node_gets_the_default_cause_of_the_step() {
+    fn node_cause_is_replaced_by_the_default_cause_of_the_step() {
         let now = Now { mono: Mono::from_micros(5), wall: Timestamp::new(1) };
         let (mut last_seq, mut observed): (u64, Vec<Event>) = (0, Vec::new());
         let kind = || EventKind::InvariantViolated { name: "I6", detail: "test".into() };

@@ -13,7 +13,7 @@ use super::{Caller, Level};
 const FENCED: &str = "another producer initialized the same transactional.id. This is expected after a failover; \
     otherwise give each running producer its own id";
 const TIMED_OUT: &str =
-    "the transaction was open for longer than the producer's transaction.timeout.ms, and is aborted";
+    "aborting the transaction, which was open for longer than the producer's transaction.timeout.ms";
 
 /// A change in the state of a transactional id.
 #[derive(Debug, Clone, PartialEq, Eq)]

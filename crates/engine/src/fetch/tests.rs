@@ -123,7 +123,7 @@ fn closed_session_leaves_no_idle_partitions_behind() {
 }
 
 #[test]
-fn requests_take_turns_if_too_many_partitions_are_active() {
+fn active_partitions_take_turns_if_they_do_not_fit_in_one_request() {
     let mut cache = SessionCache::new(10, 1);
     let limit = i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap();
     let mut round = |request| {

@@ -42,7 +42,7 @@ pub(super) fn check(level: i16) -> Result<(), String> {
             "Start Apache Kafka {newest} on this directory, run kafka-features --bootstrap-server HOST:PORT upgrade"
         )
     } else if level > METADATA.max {
-        String::from("Using the Kafka version that wrote it, run kafka-features --bootstrap-server HOST:PORT downgrade")
+        String::from("On the Kafka release that set it, run kafka-features --bootstrap-server HOST:PORT downgrade")
     } else {
         return Ok(());
     };

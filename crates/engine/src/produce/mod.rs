@@ -140,7 +140,7 @@ impl Produces {
     ) {
         let Some(pending) = self.pending.get_mut(&id) else { return };
         let Stage::Verifying(results) = core::mem::replace(&mut pending.stage, Stage::Checking) else {
-            unreachable!("a request is verified once, and cannot complete before that")
+            unreachable!("a request stays in the Verifying stage until its verdicts arrive")
         };
         pending.apply_verdicts(verdicts, replicas, cx);
         let connection = pending.connection;

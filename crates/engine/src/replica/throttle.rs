@@ -119,11 +119,11 @@ mod tests {
             }
             now = throttle.available_at(now);
         }
-        assert!((100_900_000..=101_300_000).contains(&sent), "{sent} bytes: the burst plus 100 s at the rate");
+        assert!((100_900_000..=101_300_000).contains(&sent), "{sent} bytes, expected the burst plus 100 s of quota");
     }
 
     #[test]
-    fn only_a_changed_rate_forgives_debt() {
+    fn setting_the_rate_resets_the_throttle_only_if_the_rate_changes() {
         let mut throttle = throttle(1000.0);
         throttle.record(START, 1_000_000);
         throttle.set_rate(1000.0);

@@ -123,7 +123,7 @@ impl Transactions<'_> {
                     self.shared.respond(operation.reply, Err(code), cx);
                 }
                 (Ok(Transition::Unchanged), current) => {
-                    let current = current.expect("a request for an unknown id writes or fails");
+                    let current = current.expect("only an existing transactional id can be left unchanged");
                     self.shared.respond_unchanged(operation.reply, current, cx);
                 }
                 (Ok(Transition::Write(next)), _) => {

@@ -50,7 +50,7 @@ fn an_epoch_of_the_new_id_is_not_valid_with_the_old_id() {
 }
 
 #[test]
-fn ending_the_last_epoch_marks_the_old_id_and_continues_with_a_new_one() {
+fn commit_at_the_last_epoch_uses_the_old_producer_id_for_markers_and_then_switches_to_a_new_id() {
     let prepared = next(with_env(2, |env| open_at_last_epoch().end_with_bump(LAST, Commit, env)));
     assert_eq!((prepared.producer, prepared.next_producer()), (ProducerIdAndEpoch::new(7, i16::MAX), REPLACEMENT));
     assert_eq!(prepared.check_writer(REPLACEMENT), Err(ErrorCode::ConcurrentTransactions));
@@ -61,7 +61,7 @@ fn ending_the_last_epoch_marks_the_old_id_and_continues_with_a_new_one() {
 }
 
 #[test]
-fn no_producer_gets_the_epoch_that_fences_the_last_one() {
+fn maximum_epoch_is_reserved_for_fencing() {
     for (version, own) in [(0, None), (0, Some(LAST)), (2, None), (2, Some(LAST))] {
         let fenced = next(with_env(version, |env| open_at_last_epoch().init(own, 500, env)));
         assert_eq!(fenced.producer, ProducerIdAndEpoch::new(7, i16::MAX));
@@ -72,7 +72,7 @@ fn no_producer_gets_the_epoch_that_fences_the_last_one() {
 }
 
 #[test]
-fn records_keep_the_fields_of_their_version() {
+fn records_round_trip_the_fields_that_their_version_supports() {
     let prepared = next(with_env(2, |env| open_at_last_epoch().end_with_bump(LAST, Commit, env)));
     for transaction in [idle_at_last_epoch(), open_at_last_epoch(), prepared.complete(NOW), prepared] {
         let flexible = Transaction { last_producer: None, ..transaction.clone() };

@@ -116,7 +116,7 @@ impl ClusterSpec {
     fn check(&self) -> Result<(), RequestError> {
         check_range("The number of brokers", self.brokers, 1..=LIMITS.brokers)?;
         if !matches!(self.controllers, 1 | 3) {
-            return Err(Code::Limit.error("A simulation must have 1 controller or 3."));
+            return Err(Code::Limit.error("A simulation must have 1 or 3 controllers."));
         }
         self.racks.iter().try_for_each(|rack| check_name(rack))?;
         for (key, value) in &self.config {

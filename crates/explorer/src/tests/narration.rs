@@ -18,7 +18,7 @@ fn narrated(text: &str, requires: &[&str]) -> Player {
 }
 
 #[test]
-fn numbers_follow_the_state_in_both_directions() {
+fn narrated_numbers_match_the_state_after_advancing_and_rewinding() {
     let mut player = narrated("{groups.billing.members.length|consumer} of {then.groups.billing.members.length}", &[]);
     player.run_for(SECOND);
     player.execute_slowly([set("group:billing", "members", 1)]);
@@ -80,7 +80,7 @@ fn interference(state: &State, random: &mut Random) -> Value {
 }
 
 #[test]
-fn claims_hold_under_random_interference() {
+fn narration_stays_true_under_random_commands() {
     let (mut checked, mut false_claims) = (0, std::collections::BTreeSet::new());
     for (slug, spec) in scenarios::all() {
         for seed in seeds(3) {

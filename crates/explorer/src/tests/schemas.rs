@@ -67,7 +67,7 @@ fn only_clients_without_a_cached_schema_need_the_registry() {
 }
 
 #[test]
-fn schemas_survive_the_loss_of_their_leader() {
+fn schemas_survive_the_loss_of_the_schemas_topic_leader() {
     let mut player = player(spec_with_schemas());
     player.execute_slowly([send(1)]);
     let leader = format!("broker:{}", registry(&player).leader.unwrap());
@@ -78,7 +78,7 @@ fn schemas_survive_the_loss_of_their_leader() {
 }
 
 #[test]
-fn error_policy_decides_what_a_poison_pill_costs() {
+fn error_policy_determines_how_a_poison_pill_is_handled() {
     for (policy, processed, lag, dead_letters) in [("crash", 1, 2, 0), ("skip", 2, 0, 0), ("dead_letter", 2, 0, 1)] {
         let mut player = player(spec_with_schemas());
         player.execute_slowly([set("group:billing", "on_error", policy)]);

@@ -73,7 +73,7 @@ fn command_after_rewinding_discards_later_commands_only_if_it_is_accepted() {
 }
 
 #[test]
-fn a_run_ends_at_its_limit() {
+fn a_run_ends_at_the_event_limit() {
     let flood = json!({ "at_us": 1, "cmd": { "type": "send", "prod": "shop", "count": 500 } });
     let mut player = player(spec_with("/script", vec![flood; 1000]));
     assert_eq!(player.move_until_done(&Move { t_us: u64::MAX, ..Move::default() }), StopReason::Limit);

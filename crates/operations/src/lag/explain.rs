@@ -95,19 +95,19 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
         .map(|offset| offset.map_or_else(|| "none".to_owned(), |offset| offset.to_string()));
     let (cause, advice): (String, String) = match partition.verdict {
         Some(Verdict::CaughtUp) => return ("No records are left to consume.".into(), None),
-        Some(Verdict::CatchingUp) => return ("The owner commits, and the lag is not growing.".into(), None),
+        Some(Verdict::CatchingUp) => return ("The owner is committing, and the lag is not growing.".into(), None),
         Some(Verdict::OpenTransaction) => return describe_transaction(partition),
         None => (
-            "The owner has not committed twice yet, so it is not known whether it keeps up.".into(),
+            "The owner may or may not be keeping up: fewer than two commits have been observed.".into(),
             "Observe the group for longer.".into(),
         ),
         Some(Verdict::Unknown) => (
             format!("The leader of {name} did not return its offsets."),
-            "Retry. If it persists, check the brokers with `ottla cluster health`.".into(),
+            "Retry. If the error persists, check the brokers with `ottla cluster health`.".into(),
         ),
         Some(Verdict::PartitionOffline) => (
             format!("{name} has no leader, or its log directory has failed."),
-            format!("Start a broker that has a replica; `ottla topic describe {}` lists them.", partition.topic),
+            format!("Start a broker that has a replica; see `ottla topic describe {}`.", partition.topic),
         ),
         Some(Verdict::OffsetBeyondEnd) => (
             format!(
@@ -122,7 +122,7 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
         ),
         Some(Verdict::Rebalancing) => (
             format!("The group is rebalancing; its state is {}.", lag.state),
-            format!("If it persists, look for a member that keeps leaving: `ottla group describe {group} --watch`."),
+            format!("If this persists, look for a member that keeps leaving: `ottla group describe {group} --watch`."),
         ),
         Some(Verdict::NoOwner) => (
             format!("{name} is not assigned to any member."),
@@ -141,10 +141,10 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
         ),
         Some(Verdict::Stalled | Verdict::NotFetching | Verdict::NotCommitting) => (
             "The owner has not committed for 30 s, although records are waiting.".into(),
-            "Check whether it is busy, paused or hung, and whether its commits fail.".into(),
+            "Check whether the consumer is busy, paused or hung, and whether its commits fail.".into(),
         ),
         Some(Verdict::SlowerThanProducers) => (
-            "The owner commits, but records arrive faster than it consumes them.".into(),
+            "The owner is committing, but records arrive faster than it consumes them.".into(),
             scaling_advice(lag, partition),
         ),
     };
@@ -159,7 +159,7 @@ fn scaling_advice(lag: &GroupLag, partition: &PartitionLag) -> String {
         format!("Add members: the owner of {} consumes {owned} partitions.", partition.name())
     } else {
         format!(
-            "Make the consumer faster, or spread the keys over more partitions: {} has a member to itself.",
+            "Make the consumer faster, or spread the keys over more partitions: the owner consumes only {}.",
             partition.name()
         )
     }
@@ -174,7 +174,7 @@ fn describe_transaction(partition: &PartitionLag) -> (String, Option<String>) {
     let (cause, advice) = match &open.status {
         TransactionStatus::Open(id) => (
             format!("The open transaction of {id} {blocks}."),
-            format!("This is normal while it runs. If it lasts, see `ottla txn describe {id}`."),
+            format!("This is normal. If the transaction stays open, see `ottla txn describe {id}`."),
         ),
         TransactionStatus::Hanging => (
             format!("A hanging transaction of producer {} {blocks}. No timeout will end it.", open.producer_id),
@@ -185,7 +185,7 @@ fn describe_transaction(partition: &PartitionLag) -> (String, Option<String>) {
         ),
         TransactionStatus::Unknown => (
             format!("A transaction of producer {} {blocks}.", open.producer_id),
-            "If it lasts, see `ottla txn list --hanging`.".into(),
+            "If the transaction stays open, see `ottla txn list --hanging`.".into(),
         ),
     };
     (cause, Some(advice))

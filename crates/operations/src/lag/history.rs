@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn members_of_the_first_measurement_have_not_just_joined() {
+    fn no_join_is_recorded_for_members_in_the_first_measurement() {
         let mut history = History::default();
         for (time_ms, member) in [(1, "a"), (2, "a"), (3, "b")] {
             history.record(&group("t", member), time_ms);

@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_move_that_is_no_longer_running_is_complete_only_with_its_new_replicas() {
+    fn a_move_that_has_ended_is_complete_only_if_the_partition_has_its_target_replicas() {
         let moves = [0, 1, 2].map(|partition| Move {
             topic: "t".into(),
             partition,

@@ -93,7 +93,7 @@ fn balance_passes_leadership_along_a_chain_without_copying() {
 }
 
 #[test]
-fn balance_requires_every_broker_with_replicas() {
+fn balance_fails_if_a_broker_with_replicas_is_down() {
     assert_eq!(layout("--", &[("t", &[1, 3])]).plan_balance(), Err(PlanError::BrokerDown(3)));
 }
 

@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unknown_ids_in_keys_stop_only_the_lookups_for_that_topics_keys() {
+    fn failed_lookups_are_limited_per_topic_and_field() {
         let (mut failures, keys) = (Failures::new(), ("a".to_owned(), Field::Key));
         let error = Error::new(ErrorKind::NotFound, "unknown");
         for id in (0..).map(SchemaKey::Id).take(FAILED_LOOKUPS_MAX) {

@@ -24,7 +24,7 @@ impl Encoder {
                 .ok_or_else(|| Error::new(ErrorKind::NotFound, format!("the schema has no message \"{name}\"")))?,
             (Format::Avro | Format::Json, None) => Vec::new(),
             (Format::Avro | Format::Json, Some(_)) => {
-                return Err(Error::new(ErrorKind::Invalid, "only a Protobuf schema has messages to choose"));
+                return Err(Error::new(ErrorKind::Invalid, "a message name applies only to Protobuf schemas"));
             }
         };
         Ok(Self { schema, indexes })

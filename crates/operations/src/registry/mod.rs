@@ -205,7 +205,7 @@ pub fn if_found<T>(result: Result<T>) -> Result<Option<T>> {
 
 /// The error for a response that does not follow the API.
 pub fn unexpected_response() -> Error {
-    Error::new(ErrorKind::UnexpectedResponse, "the response is not that of a schema registry")
+    Error::new(ErrorKind::UnexpectedResponse, "the response does not follow the schema registry API")
 }
 
 fn query(parameters: &[&str], normalize: Normalize) -> String {

@@ -111,7 +111,7 @@ impl FromStr for SubjectVersion {
             Some((subject, "latest")) => (subject, Some(Version::Latest)),
             Some((subject, digits)) if digits.bytes().all(|byte| byte.is_ascii_digit()) => {
                 let number = digits.parse::<i32>().ok().filter(|number| *number > 0);
-                (subject, Some(Version::Number(number.ok_or("a version is a number from 1, or `latest`")?)))
+                (subject, Some(Version::Number(number.ok_or("the version must be 1 or higher, or `latest`")?)))
             }
             Some(_) | None => (text, None),
         };

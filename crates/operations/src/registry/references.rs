@@ -47,7 +47,7 @@ impl Registry {
             size_bytes += entry.definition.text.len();
             names.insert(name.clone());
             if names.len() > MAX_REFERENCES || size_bytes > MAX_REFERENCED_BYTES {
-                return Err(Error::new(ErrorKind::Other, "the schema's references are too many or too large"));
+                return Err(Error::new(ErrorKind::Other, "the schema's references exceed the count or size limit"));
             }
             let dependencies = fetch_steps(&entry.definition, &subject);
             steps.push(Step::Finish { name, text: entry.definition.text });

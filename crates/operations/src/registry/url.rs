@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn urls_keep_their_prefix_and_get_a_port() {
+    fn urls_keep_their_path_prefix_and_get_a_default_port() {
         let urls = Url::parse_list("http://a, http://[::1]:2/apis/v7/").unwrap();
         assert_eq!(urls.iter().map(Url::to_string).collect::<Vec<_>>(), ["http://a:80", "http://[::1]:2/apis/v7"]);
         for text in ["", "a:8081", "http://a,", "ftp://a", "http://a:65536", "http://a/?b"] {

@@ -74,7 +74,7 @@ fn plan_registration(call: &Call<'_>, candidate: &Candidate<'_>, submission: &Su
             known.id
         }
         None => call.state.max_id(&call.subject.context).checked_add(1).ok_or_else(|| {
-            Code::NotPermitted.with(format!("Context '{}' has no ids left. Use another one.", call.subject.context))
+            Code::NotPermitted.with(format!("Context '{}' has no ids left. Use a new context.", call.subject.context))
         })?,
     };
     Ok(NewVersion { number, id, content })
@@ -157,6 +157,6 @@ fn next_number(call: &Call<'_>) -> ApiResult<i32> {
     let highest = call.state.latest(&call.subject, Visibility::All).map_or(0, |version| version.number);
     let unreadable = call.state.subject(&call.subject).and_then(|subject| subject.unreadable.last().copied());
     highest.max(unreadable.unwrap_or(0)).checked_add(1).ok_or_else(|| {
-        Code::NotPermitted.with(format!("Subject '{}' has no version numbers left. Use another one.", call.subject))
+        Code::NotPermitted.with(format!("Subject '{}' has no version numbers left. Use a new subject.", call.subject))
     })
 }

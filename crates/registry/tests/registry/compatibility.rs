@@ -91,7 +91,7 @@ fn config_is_merged_inherited_and_deleted() {
 }
 
 #[test]
-fn first_config_found_applies_as_a_whole() {
+fn most_specific_config_applies_without_inheriting_unset_fields() {
     let mut registry = Registry::unchecked();
     let mut accepts_anything = |path: &str, config: Value, subject: &str| {
         registry.put(path, &config).unwrap();

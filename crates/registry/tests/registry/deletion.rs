@@ -61,7 +61,7 @@ fn subject_keeps_its_config_until_it_is_deleted_permanently() {
 }
 
 #[test]
-fn referrer_blocks_deletion() {
+fn referenced_schema_cannot_be_deleted() {
     let mut registry = Registry::default();
     registry.register("A", &record("A", "")).unwrap();
     registry.register("B", &referrer("B", "A", 1)).unwrap();

@@ -23,7 +23,7 @@ fn with_large_reference(count: i32) -> Registry {
 }
 
 #[test]
-fn search_that_parses_too_much_fails_and_then_resumes() {
+fn lookup_fails_at_the_parse_limit_and_resumes_on_retry() {
     let mut registry = with_large_reference(70);
     assert_eq!(registry.post("/subjects/s", &primitive("int")), Err(42201));
     assert_eq!(registry.post("/subjects/s", &primitive("int")), Err(40403));
@@ -37,7 +37,7 @@ fn transitive_check_parses_60_megabytes_but_not_140() {
 }
 
 #[test]
-fn lookup_shares_its_allowance_between_contexts() {
+fn parse_limit_of_a_lookup_applies_across_all_contexts() {
     let mut registry = Registry::default();
     for context in 0..70 {
         registry.register(&format!(":.c{context}:s"), &primitive("int")).unwrap();
@@ -46,7 +46,7 @@ fn lookup_shares_its_allowance_between_contexts() {
 }
 
 #[test]
-fn target_with_many_names_is_expanded_once() {
+fn schema_referenced_under_many_names_is_expanded_once() {
     let mut registry = Registry::default();
     let with_references = |references: Vec<Value>| with(schema("JSON", "{}"), "references", references.into());
     let reference = |name: String, subject: &str| json!({"name": name, "subject": subject, "version": 1});

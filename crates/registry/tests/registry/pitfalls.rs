@@ -91,7 +91,7 @@ fn lookup_finds_a_schema_that_confluent_wrote() {
 
 /// redpanda-data/redpanda#4120, redpanda-data/redpanda#16649
 #[test]
-fn null_default_is_a_default() {
+fn adding_a_field_with_a_null_default_is_compatible() {
     let mut registry = Registry::default();
     registry.register("s", &record("R", "")).unwrap();
     assert_eq!(registry.register("s", &record("R", r#"{"name":"f","type":["null","int"]}"#)), Err(40901));

@@ -6,7 +6,7 @@ use crate::harness::{Registry, Tombstones, primitive, schema, with};
 use crate::log::SCHEMA_KEY;
 
 #[test]
-fn id_and_version_are_not_issued_again() {
+fn id_and_version_of_an_unreadable_schema_are_not_reused() {
     let mut registry = Registry::default();
     registry.append_version("s", 3, 7, schema("XML", "<a/>"));
     let entry = registry.post("/subjects/s/versions", &primitive("int")).unwrap();
@@ -16,7 +16,7 @@ fn id_and_version_are_not_issued_again() {
 }
 
 #[test]
-fn highest_id_outlives_the_record() {
+fn id_of_an_unreadable_schema_is_not_reused_after_deletion_and_compaction() {
     let mut registry = Registry::default();
     registry.append_version("s", 1, 7, schema("XML", "<a/>"));
     registry.set_level("/config", "NONE");
@@ -26,7 +26,7 @@ fn highest_id_outlives_the_record() {
 }
 
 #[test]
-fn earlier_value_ends_with_or_without_compaction() {
+fn unreadable_record_clears_the_earlier_value_with_or_without_compaction() {
     for count in [0, usize::MAX] {
         let mut registry = Registry::unchecked();
         registry.register("s", &primitive("int")).unwrap();

@@ -184,7 +184,7 @@ impl Sources<'_> {
             let is_name = !name.is_empty() && name != "auth" && name.bytes().all(|byte| byte.is_ascii_alphabetic());
             let is_value =
                 !value.is_empty() && value.bytes().all(|it| matches!(it, b' '..=b'~' | b'\t' | b'\r' | b'\n'));
-            let message = "an extension needs a name of letters, other than auth, and a value of printable ASCII";
+            let message = "extension names must be alphabetic and not `auth`, and values must be printable ASCII";
             (is_name && is_value).then(|| (name.into(), value.into())).ok_or_else(|| SaslConfigError::new(key, message))
         };
         options.map(|option| (jaas::KEY, option)).chain(items).map(check).collect()

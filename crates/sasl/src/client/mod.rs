@@ -59,7 +59,7 @@ impl ClientSession {
     pub fn step(&mut self, challenge: &[u8]) -> Result<Option<Vec<u8>>, String> {
         match mem::replace(&mut self.0, State::Ended("the authentication has already ended")) {
             State::PasswordSent | State::TokenSent if challenge.is_empty() => Ok(None),
-            State::PasswordSent => Err("the server sent a challenge, which PLAIN does not have".into()),
+            State::PasswordSent => Err("the server sent a challenge, but PLAIN does not use challenges".into()),
             State::TokenSent => {
                 // The challenge is an error, which the client must acknowledge (RFC 7628, section 3.2.3).
                 self.0 = State::Ended("the server rejected the token");

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_expiry_comes_from_the_lifetime_or_else_the_token() {
+    fn expiry_uses_expires_in_and_falls_back_to_the_exp_claim() {
         // The claims are {"exp":9}.
         let jwt = "e30.eyJleHAiOjl9.";
         let expiry = |body: String| AccessToken::from_token_response(body.as_bytes(), 500).map(|it| it.expires_at_ms);

@@ -66,7 +66,7 @@ impl Entry {
             options.insert(name, scanner.word("a value")?);
         }
         if !scanner.is_at_end() {
-            return Err(scanner.expected("nothing after `;`, because only one login module is allowed,"));
+            return Err(scanner.expected("nothing after `;` (only one login module is allowed)"));
         }
         let entry = Self { module: module(&class)?, options };
         entry.check_options()?;
@@ -142,7 +142,7 @@ mod tests {
         }
 
         #[test]
-        fn no_text_panics(text in "[a07é \n=;,/*\"'\\\\\\[\\]]{0,24}") {
+        fn parsing_arbitrary_text_never_panics(text in "[a07é \n=;,/*\"'\\\\\\[\\]]{0,24}") {
             let _ = Entry::parse(&format!("{PLAIN} required {text}"));
             let _ = bootstrap_credentials(&format!("SCRAM-SHA-256=[{text}"));
         }

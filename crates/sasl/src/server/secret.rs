@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn decoy_salt_follows_the_secret() {
+    fn decoy_salt_is_derived_from_the_secret() {
         let salt = |secret: &[u8]| decoy("a", ScramMechanism::Sha256, secret).salt;
         assert_eq!(salt(b"one"), salt(b"one"));
         assert_ne!(salt(b"one"), salt(b"two"));

@@ -44,7 +44,7 @@ fn a_cached_password_stops_working_when_the_credential_changes() {
 }
 
 #[test]
-fn static_users_exclude_scram_users_unless_scram_is_enabled() {
+fn plain_with_static_users_accepts_scram_users_only_if_scram_is_enabled() {
     for (mechanisms, has_scram) in [("PLAIN", false), ("PLAIN,SCRAM-SHA-512", true)] {
         let jaas = format!("plain.sasl.jaas.config={PLAIN_MODULE} user_a=one user_empty=\"\";");
         let mut server = Server::new(&format!("sasl.enabled.mechanisms={mechanisms}\n{jaas}"));

@@ -73,7 +73,7 @@ fn name_mismatch(rules: &Rules<'_>, pair: Pair) -> Text {
     let dot = if reader.contains('.') && !writer.contains('.') { "." } else { "" };
     Text {
         rule: "NAME_MISMATCH",
-        description: format!("The type {reader} cannot read {writer}, which is neither its name nor its alias"),
+        description: format!("The type {reader} cannot read {writer}: the names differ, and no alias matches"),
         reader_fix: format!("Add \"{dot}{writer}\" to the aliases of {reader}, or keep the name {writer}"),
         writer_fix: format!("Keep the name {reader}"),
         reader: format!("{} {reader}", read.keyword()),
@@ -102,7 +102,7 @@ fn missing_symbols(reader: &Enum, writer: &Enum) -> Text {
     let missing = list(writer.symbols.iter().filter(|it| !reader.positions.contains_key(*it)).map(|it| excerpt(it)));
     Text {
         rule: "MISSING_ENUM_SYMBOLS",
-        description: format!("The reader's enum has no default, and lacks these symbols of the writer: {missing}"),
+        description: format!("The reader's enum has no default, and lacks symbols that the writer has: {missing}"),
         reader_fix: format!("Keep {missing} in the enum, or add a \"default\" symbol to the enum itself"),
         writer_fix: format!(
             "Remove {missing}; symbols can be added only after a version that gives the enum a default"
@@ -115,7 +115,7 @@ fn missing_symbols(reader: &Enum, writer: &Enum) -> Text {
 fn fixed_size(reader: usize, writer: usize) -> Text {
     Text {
         rule: "FIXED_SIZE_MISMATCH",
-        description: format!("A fixed of {writer} bytes cannot be read as one of {reader} bytes"),
+        description: format!("A fixed type of {writer} bytes cannot be read as one of {reader} bytes"),
         reader_fix: format!("Keep the size {writer}"),
         writer_fix: format!("Keep the size {reader}"),
         reader: format!("fixed({reader})"),

@@ -112,7 +112,7 @@ impl<'a> Parser<'a> {
         }
         let Some((keyword, definition, enclosing)) = names.iter().find_map(|name| self.declarations.get(name)).cloned()
         else {
-            return Err(SchemaError::new(format!("the type \"{}\" is not defined, nor referenced", excerpt(text))));
+            return Err(SchemaError::new(format!("the type \"{}\" is not defined or referenced", excerpt(text))));
         };
         self.parse_definition(keyword, definition, &enclosing, depth)
     }

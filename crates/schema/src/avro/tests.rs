@@ -69,7 +69,7 @@ fn comments_are_ignored_outside_strings() {
 }
 
 #[test]
-fn type_that_is_used_early_is_defined_at_its_first_use() {
+fn canonical_text_defines_a_forward_referenced_type_at_its_first_use() {
     let pair = |a: &str, b: &str| record("n.R", &format!("{{'name':'a','type':{a}}},{{'name':'b','type':{b}}}"));
     let (inner, nested) = (record("S", ""), holder("S", &holder("T", "['null','S']")));
     for (text, expected) in [
@@ -84,7 +84,7 @@ fn type_that_is_used_early_is_defined_at_its_first_use() {
 }
 
 #[test]
-fn chains_of_early_uses_are_limited() {
+fn long_chains_of_forward_references_are_rejected() {
     for (length, is_valid) in [(30, true), (60, false), (10_000, false)] {
         let links: Vec<_> = (0..length).map(|at| holder(&format!("T{at}"), &format!("'T{}'", at + 1))).collect();
         let text = format!("[{},{}]", links.join(","), record(&format!("T{length}"), ""));
@@ -160,7 +160,7 @@ fn each_rule_applies_in_both_directions() {
 }
 
 #[test]
-fn fix_applies_to_the_new_schema() {
+fn suggested_fix_applies_to_the_new_schema() {
     let (with, without) = (parse(&holder("R", "['null','int']")), parse(&record("R", "")));
     let added = compare(&with, &without, Direction::Backward).remove(0);
     assert!(added.old.is_none() && added.fix.starts_with("Add \"default\": null"), "{added}");
@@ -182,7 +182,7 @@ fn long_chains_of_types_need_no_recursion() {
 }
 
 #[test]
-fn incompatibilities_are_limited() {
+fn number_of_reported_incompatibilities_is_capped() {
     let fields: Vec<_> = (0..5_000).map(|at| format!("{{'name':'f{at}','type':'int'}}")).collect();
     let found = compare(&parse(&record("R", &fields.join(","))), &parse(&record("R", "")), Direction::Backward);
     assert_eq!(found.len(), MAX_INCOMPATIBILITIES);

@@ -217,7 +217,7 @@ impl<'a> Loader<'a> {
         if !fragment.is_empty() && !fragment.starts_with(['/', '%']) {
             return self.anchors.get(&(resource, fragment)).copied().ok_or_else(|| "no such anchor".to_owned());
         }
-        let target = self.follow(self.resources[resource].root, fragment).ok_or("the pointer leads to no value")?;
+        let target = self.follow(self.resources[resource].root, fragment).ok_or("the pointer has no target")?;
         self.subschema(target, resource)
     }
 

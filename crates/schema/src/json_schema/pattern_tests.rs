@@ -42,7 +42,7 @@ fn patterns_of_both_dialects_are_validated() {
 }
 
 #[test]
-fn unsupported_patterns_register_and_fail_payloads_that_reach_them() {
+fn unsupported_pattern_is_an_error_only_when_a_payload_is_checked_against_it() {
     for pattern in [r"\p{javaLowerCase}", r"[a-z&&[^b]]", r"[\P{Alpha}]", r"a\h", r"(a)\1\g<1>"] {
         let schema = json!({ "pattern": pattern });
         assert_eq!(validate(&schema, &json!(1)), Ok(()), "{pattern}");

@@ -78,7 +78,7 @@ fn printed_text_is_a_fixed_point() {
 }
 
 #[test]
-fn descriptor_links_and_keeps_known_options() {
+fn descriptor_can_be_linked_and_keeps_known_options() {
     let serialized = parse(PROTO2).serialized();
     let file = FileDescriptorProto::decode(STANDARD.decode(&serialized).unwrap().as_slice()).unwrap();
     assert_eq!(file.dependency, ["confluent/meta.proto"]);
@@ -130,7 +130,7 @@ fn invalid_and_hostile_schemas_are_rejected() {
 }
 
 #[test]
-fn long_tokens_fit_the_stack() {
+fn long_tokens_do_not_overflow_the_stack() {
     for filler in ["é", "a", " "] {
         let long = filler.repeat(200_000);
         let schema = parse(&format!("// {long}\noption java_package = \"{long}\";"));

@@ -98,7 +98,7 @@ impl Validator<'_> {
             WireType::ThirtyTwoBit => take(bytes, 4).map(drop),
             WireType::LengthDelimited => delimited(bytes).map(drop),
             WireType::StartGroup => self.message(&Message::default(), bytes, Some(number), depth),
-            WireType::EndGroup => Err(PayloadError::new("a group ends that has not started")),
+            WireType::EndGroup => Err(PayloadError::new("an end-group tag has no matching start-group tag")),
         }
     }
 
@@ -121,7 +121,7 @@ impl Validator<'_> {
 /// Returns the next key, or `None` at the end of the message or the group.
 fn next_key(bytes: &mut &[u8], group: Option<u32>) -> Result<Option<Key>, PayloadError> {
     if bytes.is_empty() {
-        return if group.is_none() { Ok(None) } else { Err(PayloadError::new("the group does not end")) };
+        return if group.is_none() { Ok(None) } else { Err(PayloadError::new("the group has no end tag")) };
     }
     let (number, found) = decode_key(bytes).map_err(|_| PayloadError::new("a field's tag is malformed"))?;
     Ok((found != WireType::EndGroup || group != Some(number)).then_some((number, found)))

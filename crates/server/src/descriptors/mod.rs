@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_shares_leave_a_reserve_under_every_limit() {
+    fn some_descriptors_stay_in_reserve_for_any_open_file_limit() {
         for total in [64, 256, 1024, 4096, 65_536, 1 << 20, 1 << 30] {
             let Shares {
                 files,

@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hold_is_the_longest_until_the_end_of_the_next_window() {
+    fn longest_hold_is_reported_until_the_end_of_the_next_window() {
         let mut holds = Holds::default();
         let mut longest_after = |window: u64, held_us: u64| {
             let started = window * WINDOW_US;
@@ -56,7 +56,7 @@ mod tests {
         };
         assert_eq!([longest_after(0, 900), longest_after(0, 5), longest_after(1, 70)], [900; 3]);
         assert_eq!(longest_after(2, 20), 70);
-        assert_eq!(longest_after(4, 5), 5, "a window without holds has passed");
+        assert_eq!(longest_after(4, 5), 5, "the lock was not held in the previous window");
         assert_eq!(holds.total(), Duration::from_micros(1000));
     }
 }

@@ -252,7 +252,7 @@ async fn responses_are_routed_by_request_and_dropped_after_disconnect() {
 }
 
 #[tokio::test]
-async fn stepping_thread_delivers_only_a_part_of_many_responses() {
+async fn stepping_thread_delivers_a_few_responses_inline_and_leaves_the_rest_to_tasks() {
     const REQUESTS: u64 = 1000;
     let (driver, _inputs) = drive(|input, effects, _| {
         if let Input::Request(request) = input {

@@ -73,7 +73,7 @@ pub(super) async fn check(Extension(peer): Extension<Arc<Peer>>, mut request: Re
         Rule::Probe | Rule::Filtered => None,
         Rule::Explorer => client
             .is_anonymous()
-            .then_some("The explorer needs a login on a secured node, unless ottla.http.anonymous.access lists it\n"),
+            .then_some("On a secured node, the explorer needs a login unless listed in ottla.http.anonymous.access\n"),
         Rule::Metrics | Rule::Cluster => (!client.authorize(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME))
             .then_some("This request needs DESCRIBE on the cluster\n"),
     };

@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn strangers_cannot_fill_a_secured_port() {
+    async fn unauthenticated_connections_cannot_lock_others_out_of_a_secured_port() {
         let port = port(&[
             ("ottla.http.security.protocol", "SASL_PLAINTEXT"),
             ("sasl.enabled.mechanisms", "SCRAM-SHA-256"),

@@ -139,7 +139,7 @@ async fn unavailable_node_is_retried() {
 }
 
 #[tokio::test]
-async fn unusable_settings_never_connect() {
+async fn connector_with_invalid_security_settings_never_connects() {
     let error = ottla_client::transport::SecurityConfigError { key: "ssl.x".into(), message: "wrong".into() };
     let (brokers, at) = (Connector::unusable(error), start(FakeNode::Controller));
     let error = Connection::open(&brokers, &at, "test".into()).await.unwrap_err();

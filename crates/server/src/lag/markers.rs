@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_distant_position_is_scanned_only_if_the_group_stays_there() {
+    fn an_offset_far_from_the_log_end_is_scanned_only_if_the_group_stays_at_that_offset() {
         let log = LogId { topic_id: TopicId::from_u128(7), partition: PartitionId::new(0) };
         let [log_start_offset, last_stable_offset, high_watermark] = [0, 100, 200].map(Offset::new);
         let bounds = LogBounds { log_start_offset, last_stable_offset, high_watermark };

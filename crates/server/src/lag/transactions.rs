@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_earliest_open_transaction_blocks() {
+    fn the_earliest_open_transaction_is_reported_as_blocking() {
         let producers = [(1, -1), (2, 50), (3, 40)].map(|(producer_id, current_txn_start_offset)| ProducerState {
             producer_id,
             current_txn_start_offset,

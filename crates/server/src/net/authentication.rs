@@ -225,7 +225,7 @@ fn rejection(header: Option<&RequestHeader>, mechanism: Mechanism) -> Outcome {
 
 fn bare_message(message: &[u8]) -> Outcome {
     let mut bytes = BytesMut::new();
-    bytes.put_u32(u32::try_from(message.len()).expect("a SASL message is about as long as the frame that it follows"));
+    bytes.put_u32(u32::try_from(message.len()).expect("a SASL reply is not much longer than its request frame"));
     bytes.put_slice(message);
     let response = EncodedFrame { size_bytes: bytes.len(), chunks: vec![Chunk::Memory(bytes.freeze())] };
     Outcome { response: Some(response), ..Outcome::default() }

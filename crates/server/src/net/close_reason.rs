@@ -8,7 +8,7 @@ use super::frame::FrameError;
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CloseReason {
     /// The client closed the connection, or it broke.
-    #[error("closed by the peer or lost")]
+    #[error("closed by the peer or by a network error")]
     Disconnected,
     /// The node closed the connection after sending its last response.
     #[error("closed for shutdown, or because its user was deleted")]

@@ -252,13 +252,13 @@ mod tests {
     }
 
     #[test]
-    fn declared_length_does_not_allocate() {
+    fn length_prefix_alone_does_not_allocate_the_whole_frame() {
         let (mut reader, budget) = reader();
         let mut prefix: &[u8] = &(100 * 1024 * 1024_i32).to_be_bytes();
         feed(&mut reader, &mut prefix);
         assert!(reader.next_frame().unwrap().is_none());
         let capacity = reader.fill(|buffer| buffer.remaining_mut());
-        assert!(capacity <= 2 * MIN_READ, "{capacity} bytes for a length alone");
+        assert!(capacity <= 2 * MIN_READ, "{capacity} bytes were allocated for only a length prefix");
         assert_eq!(budget.used_bytes(), 4);
     }
 

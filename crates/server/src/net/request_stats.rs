@@ -70,7 +70,7 @@ impl RequestStats {
     }
 
     /// Starts measuring a request.
-    #[expect(clippy::wildcard_enum_match_arm, reason = "only Fetch is divided by its sender")]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "only Fetch statistics depend on the sender")]
     pub(super) fn begin(self: &Arc<Self>, request: &Request, listener_type: ListenerType) -> RequestTimer {
         let index = match request.body.api_key() {
             ApiKey::Fetch if listener_type == ListenerType::Controller => QUORUM_FETCH,

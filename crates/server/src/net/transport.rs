@@ -74,6 +74,10 @@ impl Transport {
     }
 
     /// Sends up to `len` bytes of a file without copying them. Fails with `Unsupported` if that is not possible.
+    ///
+    /// # Panics
+    ///
+    /// If the connection uses TLS. Check [`Self::can_send_files`] first.
     pub(super) fn send_file(&self, file: BorrowedFd<'_>, position: u64, len: usize) -> io::Result<usize> {
         assert!(self.can_send_files(), "the file's bytes would bypass encryption");
         let socket: &TcpStream = self.socket.as_ref();

@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_transaction_counts_once_on_its_way_through_the_states() {
+    fn each_transaction_outcome_is_counted_once() {
         let (counters, producer) = (Counters::default(), ProducerIdAndEpoch::new(7, 0));
         for state in TransactionState::ALL {
             counters.count_transaction(&TransactionChange::State { state, producer });

@@ -85,7 +85,7 @@ impl Barrier {
     async fn query(&mut self, topic: &Topic) -> Result<End, String> {
         let Some(leader) = topic.leader()? else {
             let exists = topic.exists(&mut self.client).await?;
-            return if exists { Err("this node has not received its metadata yet".to_owned()) } else { Ok(None) };
+            return if exists { Err("this node has not loaded the topic metadata".to_owned()) } else { Ok(None) };
         };
         Ok(Some((leader.topic_id, topic.list_offset(&mut self.client, &leader, Bound::HighWatermark).await?)))
     }

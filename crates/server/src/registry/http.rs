@@ -148,7 +148,7 @@ fn check_origin(parts: &Parts) -> Result<(), Response> {
     let authority = origin.split_once("://").map(|(_, authority)| authority);
     let is_same_origin = parts.headers.get("sec-fetch-site").is_some_and(|site| site == "same-origin")
         || authority.is_some_and(|authority| Some(authority) == text(parts, header::HOST));
-    if is_same_origin { Ok(()) } else { Err(Response::error(403, "Web pages of other origins cannot write schemas")) }
+    if is_same_origin { Ok(()) } else { Err(Response::error(403, "Cross-origin requests cannot write schemas")) }
 }
 
 fn parse(parts: &Parts, body: &[u8]) -> Result<Request, Response> {

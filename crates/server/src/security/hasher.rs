@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn another_address_overtakes_a_flood() {
+    async fn a_flood_from_one_address_does_not_starve_other_addresses() {
         let (hasher, flooder) = (Hasher::default(), IpAddr::from([10, 0, 0, 1]));
         let running = hasher.wait_for_turn(flooder).await;
         let mut flood = Box::pin(hasher.wait_for_turn(flooder));

@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn abandoned_guesses_count() {
+    async fn abandoned_login_attempts_count_as_failures() {
         let logins = logins();
         logins.check(Password("secret"), PEER).await;
         let _busy = logins.shared.hasher.wait_for_turn(PEER).await;

@@ -222,7 +222,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_ipv6_addresses_share_a_network() {
+    fn only_ipv6_addresses_are_grouped_by_prefix() {
         let network = |address: &str| network_of(address.parse().unwrap()).to_string();
         assert_eq!(network("2001:db8:0:1:ffff::7"), "2001:db8:0:1::");
         assert_eq!(network("::ffff:10.0.0.1"), "10.0.0.1");

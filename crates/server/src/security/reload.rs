@@ -72,7 +72,7 @@ impl Reloader {
                 let when =
                     if days < 0 { "has expired".to_owned() } else { format!("expires within {} days", days + 1) };
                 tracing::warn!(
-                    "A certificate of listener {} {when}. Replace it; the node rereads its files",
+                    "A certificate of listener {} {when}. Replace it; the node reloads TLS files automatically",
                     listener.name
                 );
             }

@@ -26,5 +26,5 @@ fn find_tear(it: &Resolved<'_>, history: &History) -> Option<String> {
     }
     let is_stored = |id: &&u64| it.batches.iter().any(|(_, batch)| batch.values.contains(id));
     let missing = it.transaction.values.iter().find(|id| is_committed && history.is_drained && !is_stored(id))?;
-    Some(format!("value {missing} of a committed transaction is in no log"))
+    Some(format!("value {missing} of a committed transaction is not in any log"))
 }

@@ -116,7 +116,7 @@ mod tests {
     use crate::history::{ReadRecord, Tp, Value};
 
     #[test]
-    fn an_operation_is_one_line() {
+    fn an_operation_is_displayed_on_one_line() {
         let tp = Tp { topic: "orders".into(), partition: 0, id: None };
         let value = Ok(Value { id: 5, topic: "orders".into(), partition: 0 });
         let records = vec![ReadRecord { offset: 17, timestamp: 1, value }];

@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_marker_decides_a_batch() {
+    fn the_next_marker_determines_whether_a_batch_is_committed() {
         let (mut ledger, codes) = ledger(&[(0, None), (0, None), (0, COMMIT), (0, None), (1, ABORT), (1, None)]);
         assert_eq!((codes, ledger.has_open_transaction()), (vec![], true));
         let log = ledger.take(LogId::METADATA);

@@ -142,7 +142,7 @@ fn lose_two_consumed_records(it: &mut Cluster) {
 }
 
 #[test]
-fn without_a_reset_policy_a_truncation_is_reported_and_waits_for_a_seek() {
+fn without_a_reset_policy_the_consumer_reports_a_truncation_and_waits_for_a_seek() {
     let mut it = Cluster::new(1);
     it.join("auto.offset.reset=none");
     seek(&mut it, SeekTo::Earliest);

@@ -205,7 +205,7 @@ impl LogDir {
                 );
                 error.detail = format!(
                     "log directory {} is full ({free}): {} No acknowledged data is lost, and reads still work. Free \
-                     space on the volume to resume writes.",
+                     up space on the volume to resume writes.",
                     self.path.display(),
                     error.detail
                 );

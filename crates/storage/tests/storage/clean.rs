@@ -716,7 +716,7 @@ fn truncation_and_shutdown_abandon_a_paused_round() {
 }
 
 #[test]
-fn retention_waits_for_a_paused_round_while_the_log_is_compacted() {
+fn retention_waits_for_a_paused_round_unless_compaction_is_disabled() {
     let config = |compact| LogConfig {
         cleanup_policy: CleanupPolicy { delete: true, compact },
         retention_bytes: Some(1),

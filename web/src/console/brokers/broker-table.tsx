@@ -26,7 +26,7 @@ const COLUMNS: Column<BrokerSummary>[] = [
   {
     name: "Disk",
     width: 230,
-    hint: "The bar shows the logs' share of the space available to them.",
+    hint: "The bar shows how much of the available space the logs use.",
     cell: (broker) => <Disk {...broker} />,
     sortBy: ({ free_bytes }) => free_bytes,
   },

@@ -72,10 +72,7 @@ function NotConfigured() {
   const worker = "http://localhost:8083";
   return (
     <Empty title="No Kafka Connect worker is configured">
-      <p>
-        Give the console the address of a worker's REST API to see connectors and their errors, and to pause or restart
-        them.
-      </p>
+      <p>To inspect, pause or restart connectors, give the console the address of a worker's REST API.</p>
       <Command
         text={
           node_id === null

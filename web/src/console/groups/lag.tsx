@@ -106,7 +106,7 @@ function Finding({ finding, group }: { finding: LagFinding; group: Group }) {
       </b>{" "}
       {cause}{" "}
       {verdict === "slower_than_producers" &&
-        `Per second, ${compact(produced_per_second)} are produced and ${compact(consumed_per_second)} consumed. `}
+        `Records per second: ${compact(produced_per_second)} produced, ${compact(consumed_per_second)} consumed. `}
       {advice?.split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}{" "}
       {worst?.lag_records ? <NextRecord row={worst} text="Open the next record to consume" /> : null}
     </Problem>

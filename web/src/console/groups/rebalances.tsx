@@ -62,8 +62,8 @@ export function Rebalances({ group: { timeline } }: { group: Group }) {
       {entries[0] && <p class="verdict">The last rebalance was {ago(entries[0].time_ms)}.</p>}
       {inferred_because && (
         <p class="callout">
-          {sentence(inferred_because)} This timeline compares the members between measurements, so it can miss a
-          short-lived member.
+          {sentence(inferred_because)} This timeline is inferred from periodic snapshots, so it can miss a short-lived
+          member.
         </p>
       )}
       <Table

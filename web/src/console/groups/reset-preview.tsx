@@ -35,8 +35,8 @@ export function ResetPreview({ plan: { partitions, member_count } }: { plan: Res
       <Table name="Preview" rows={partitions} columns={COLUMNS} rowKey={nameOf} />
       {member_count > 0 && (
         <Problem>
-          The group has {count(member_count, "member")}. Stop its consumers first: offsets can be reset only while it is
-          empty.
+          The group has {count(member_count, "member")}. Stop its consumers first: offsets can be reset only for an
+          empty group.
         </Problem>
       )}
     </>

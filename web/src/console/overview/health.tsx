@@ -10,8 +10,8 @@ const WORST_FIRST = ["failing", "degraded", "notice"];
 
 /** What a failed check means for clients, by the check's name. */
 const CONSEQUENCES: Record<string, string> = {
-  connections: "Partitions led from there may be unavailable, even if they do not count as offline.",
-  offline_partitions: "Clients can neither produce nor consume there.",
+  connections: "Partitions led by such a broker may be unavailable, even if not shown as offline.",
+  offline_partitions: "Offline partitions cannot be read or written.",
   min_isr: "Producers get NOT_ENOUGH_REPLICAS.",
   replication: "Another failure could interrupt clients.",
 };

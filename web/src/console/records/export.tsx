@@ -17,7 +17,7 @@ export function ExportDialog({ request }: { request: ScanRequest }) {
     <Dialog title="Export records">
       <div class="form">
         <p>
-          The file has the matches of this search, oldest first, with one JSON object per line.{" "}
+          The file contains the matching records, oldest first, with one JSON object per line.{" "}
           <code>ottla produce --json</code> reads this format.
         </p>
         <ScanProgress scan={scan} />

@@ -37,7 +37,7 @@ function SubjectList() {
           items.length === 0 ? (
             <Empty title="No schemas yet">
               <p>
-                A subject holds the versions of an Avro, Protobuf or JSON schema. Serializers register them when they
+                A subject holds the versions of an Avro, Protobuf or JSON schema. Serializers register schemas when they
                 first produce, or you can run <code>ottla schema register</code>.
               </p>
               <ScenarioLink scenario="schema-break">See schema evolution in the simulator</ScenarioLink>

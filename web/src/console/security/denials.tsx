@@ -74,13 +74,13 @@ function Explanation({ denial }: { denial: Denial }) {
     <Dialog title="Denied request">
       <div class="form">
         <p>
-          <b>{principal}</b> sent {denial.api} from {denial.host}, which needs <b>{labelOf(operation)}</b> on the{" "}
+          <b>{principal}</b> sent {denial.api} from {denial.host}. The request needs <b>{labelOf(operation)}</b> on the{" "}
           <b>{resourceOf(denial)}</b>.
         </p>
         <p class="callout problem">{sentence(denial.reason)}</p>
         <p class="muted">
-          Node {denial.node_id} denied it {count(denial.count, "time")}, last at {dateTime(denial.last_seen_ms)}. An ACL
-          that denies takes precedence over any that allows.
+          Node {denial.node_id} denied it {count(denial.count, "time")}, last at {dateTime(denial.last_seen_ms)}. Deny
+          ACLs take precedence over Allow ACLs.
         </p>
         <footer>
           <a class="button" href={url`security/acls?q=${principal}`}>

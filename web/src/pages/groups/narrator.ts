@@ -64,7 +64,7 @@ function narrateOutage({ groups, topics }: State): Narration | null {
     return makeNarration(
       `coordinator:${group.id}`,
       `The group coordinator of ${group.id} is unavailable.`,
-      "The group cannot commit offsets or rebalance until it has one again.",
+      "Without a coordinator, the group cannot commit offsets or rebalance.",
     );
   const offline = topics.flatMap((topic) => topic.partitions).filter(({ leader }) => leader === null);
   if (offline.length === 0) return null;
@@ -88,7 +88,7 @@ function narrateRebalancing(group: Group, { pastEvents }: View): Narration | nul
     return makeNarration(
       highlight,
       `No consumer in ${group.id} is reading.`,
-      "They have revoked their partitions and wait for a new assignment.",
+      "All members have revoked their partitions and await a new assignment.",
     );
   const silent = group.members.find(isSilentOwner);
   if (silent && group.members.some(({ state }) => state === "paused"))
@@ -138,7 +138,7 @@ function narrateRecentEvent(view: View): Narration | null {
     return makeNarration(
       `group:${group.id}`,
       "The consumers have restarted with the new setting.",
-      "Add or remove one to see which partitions move and which pause.",
+      "Add or remove a consumer to see which partitions move and which pause.",
     );
   return (
     narrateNewGroup(group, notable) ??
@@ -174,7 +174,7 @@ function narrateTakeover(group: Group, { d }: Finished): Narration | null {
   return makeNarration(
     `part:${group.topic}/${offsets.id}`,
     `${move.from} is no longer a member, so ${move.to} took over P${offsets.id}.`,
-    "It resumes at the committed offset and repeats any uncommitted work.",
+    `${move.to} resumes at the committed offset and repeats any uncommitted work.`,
   );
 }
 
@@ -196,7 +196,7 @@ function narrateLag(group: Group): Narration | null {
     return makeNarration(
       `group:${group.id}`,
       `Group ${group.id} has no running consumers, and its lag is ${number(group.lag)}.`,
-      "The records stay in the log until a consumer reads them.",
+      "The records stay in the log, so a consumer can read them later.",
     );
   const [worst] = group.offsets.toSorted((a, b) => (b.lag ?? 0) - (a.lag ?? 0));
   const owner = group.members.find(({ id }) => id === worst?.owner);

@@ -8,7 +8,7 @@ import type { Player } from "../../simulation/player";
 const KEYS: Keys = { dist: "uniform", prefix: "user-", n: 8 };
 
 const ROUTINGS = [
-  { value: "keyless", label: "round-robin, without keys", note: "all partitions get the same number" },
+  { value: "keyless", label: "round-robin, without keys", note: "records are spread evenly" },
   { value: "hashed", label: "by key", note: "records with the same key stay in order" },
   { value: "scattered", label: "round-robin, ignoring keys", note: "records with the same key can be reordered" },
 ] as const;

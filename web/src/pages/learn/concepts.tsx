@@ -68,7 +68,7 @@ const CONCEPTS: Concept[] = [
   },
   {
     name: "Leader and followers",
-    summary: "One replica serves clients. An in-sync follower takes over if it fails.",
+    summary: "The leader replica serves clients. If the leader fails, an in-sync follower takes over.",
     chapter: "broker-crash",
     step: {
       highlight: "rep:orders/1@2",
@@ -96,7 +96,7 @@ const CONCEPTS: Concept[] = [
   },
   {
     name: "Offset and lag",
-    summary: "A group commits its progress per partition. Lag is how far it is behind the end of the log.",
+    summary: "A group commits its progress per partition. Lag is how far the group is behind the log end.",
     chapter: "offsets",
     step: {
       do: [send(4, 1)],

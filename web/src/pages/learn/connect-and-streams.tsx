@@ -50,8 +50,8 @@ const sourceCrash = (writes: string): Script => ({
         const result =
           absorbed > 0
             ? "The sink’s upserts make the duplicates harmless."
-            : "The sink inserts them into warehouse a second time.";
-        return `It restarts at the stored offset and sends ${count(applied_twice + absorbed, "row")} again. ${result}`;
+            : "The sink inserts those rows into warehouse a second time.";
+        return `The source restarts at its stored offset and sends ${count(applied_twice + absorbed, "row")} again. ${result}`;
       },
     },
   ],

@@ -36,9 +36,9 @@ export function Crash() {
         broker and retry at the new leader.
       </p>
       <InOttla>
-        If only the broker’s process dies, its connection to the controller closes, and Ottla fences it immediately.
-        Apache Kafka waits for the session timeout in this case too. The figure shows a machine crash, for which both
-        wait.
+        If only the broker’s process dies, its connection to the controller closes, and Ottla fences the broker
+        immediately. Apache Kafka waits for the session timeout in this case too. The figure shows a machine crash,
+        where both systems wait for the timeout.
       </InOttla>
       <Watch at="election">Watch a leader election</Watch>
       <h2>Which records survive?</h2>
@@ -47,8 +47,8 @@ export function Crash() {
       </CommonBelief>
       <p>
         A new leader from the ISR has every record below the high watermark, and therefore every record that was
-        acknowledged under <code>acks=all</code>. Records that only the old leader had are lost, and it truncates them
-        when it returns. Under <code>acks=1</code>, they may already have been acknowledged.
+        acknowledged under <code>acks=all</code>. Records that only the old leader had are lost: that broker truncates
+        them when it returns. Under <code>acks=1</code>, those records may already have been acknowledged.
       </p>
       <p>
         This guarantee requires a surviving in-sync replica. Set <code>min.insync.replicas=2</code>, so that every

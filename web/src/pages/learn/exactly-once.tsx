@@ -212,8 +212,8 @@ export function ExactlyOnce() {
       <p>
         A processor that appears to have crashed may only be paused, and could resume writing as a <i>zombie</i>. To
         prevent this, the coordinator increments the <i>producer epoch</i> when a new instance starts with the same{" "}
-        <code>transactional.id</code>. It aborts the open transaction, and requests with the old epoch are rejected.
-        This is called <i>fencing</i>.
+        <code>transactional.id</code>. The coordinator also aborts the open transaction, and requests with the old epoch
+        are rejected. This is called <i>fencing</i>.
       </p>
       <Watch at="transactions">Watch a processor crash during a transaction</Watch>
       <h2>Open transactions block consumers</h2>
@@ -226,7 +226,7 @@ export function ExactlyOnce() {
       <p>
         A transaction that is open in a partition but unknown to its coordinator is called <i>hanging</i>. It never
         times out, so an operator must abort it. The transaction protocol of Kafka 4.0 (KIP-890) prevents the delayed
-        writes that cause this.
+        writes that cause hanging transactions.
       </p>
       <InOttla>
         The coordinator aborts a transaction as soon as its timeout expires. Apache Kafka checks for timed-out

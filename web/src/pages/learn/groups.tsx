@@ -40,7 +40,10 @@ export function Groups() {
         rules apply:
       </p>
       <ul>
-        <li>Each partition is assigned to exactly one consumer in the group, which preserves its order.</li>
+        <li>
+          Each partition is assigned to exactly one consumer in the group, which preserves the order of the partition’s
+          records.
+        </li>
         <li>If there are fewer consumers than partitions, some consumers own several partitions.</li>
         <li>
           If there are more consumers than partitions, the extra consumers are idle. The number of partitions is the

@@ -8,7 +8,7 @@ const script: Script = {
   narrationSteps: [
     {
       until: 3_000_000,
-      text: "Each ring shows the time left in a consumer’s session. A heartbeat to the group coordinator refills it.",
+      text: "Each ring shows the time left in a consumer’s session. Heartbeats to the coordinator refill the ring.",
     },
     {
       do: [fault("crash", "cons:billing/C3")],
@@ -18,7 +18,7 @@ const script: Script = {
     {
       until: { kinds: ["member.expired"] },
       text: ({ billing }) =>
-        `The session of C3 expires, and the coordinator removes it from the group. The lag has grown to ${billing?.lag}.`,
+        `C3’s session expires, and the coordinator removes C3 from the group. The lag has grown to ${billing?.lag}.`,
     },
     {
       until: { kinds: ["consumer.revoked"] },

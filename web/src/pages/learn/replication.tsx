@@ -15,7 +15,7 @@ const script: Script = {
       do: [send(1)],
       until: { kinds: ["log.appended"] },
       highlight: "rec:9",
-      text: "The leader appends a record. It is above the high watermark, and could be lost if the leader failed now.",
+      text: "The leader appends a record above the high watermark. The record could be lost if the leader failed now.",
     },
     {
       until: { kinds: ["log.copied"] },
@@ -91,8 +91,8 @@ export function Replication() {
       </CommonBelief>
       <p>
         One stalled follower must not block writes indefinitely. If a follower has not caught up with the leader’s log
-        end offset for <code>replica.lag.time.max.ms</code> (30 seconds by default), the leader has it removed from the
-        ISR. The follower rejoins when it has caught up.
+        end offset for <code>replica.lag.time.max.ms</code> (30 seconds by default), the leader asks the controller to
+        remove that follower from the ISR. The follower rejoins when it has caught up.
       </p>
       <Watch at="isrShrinks">Watch two followers leave the ISR</Watch>
       <h2>The minimum ISR size</h2>

@@ -19,7 +19,7 @@ const script: Script = {
     {
       do: [send(3)],
       until: allAcked,
-      text: "Nine records are in three segments, with a retention of 20 s. The consumer in billing read three and shut down.",
+      text: "Nine records are in three segments, with a retention of 20 s. The consumer in billing read three records and shut down.",
     },
     {
       until: { kinds: ["log.expired"] },
@@ -56,14 +56,15 @@ export function Retention() {
       />
       <p>
         The remaining records keep their offsets. A consumer that fetches a deleted offset receives{" "}
-        <code>OFFSET_OUT_OF_RANGE</code>, and <code>auto.offset.reset</code> determines where it continues. It never
-        receives the deleted records, so set the retention period longer than your longest consumer outage.
+        <code>OFFSET_OUT_OF_RANGE</code>, and <code>auto.offset.reset</code> determines where it continues. The consumer
+        never receives the deleted records, so set the retention period longer than your longest consumer outage.
       </p>
       <Watch at="expired">Watch unread records expire</Watch>
       <h2>Replay</h2>
       <p>
-        Retention makes <i>replay</i> possible. After fixing a bug, reset the group’s offsets to an earlier time, and it
-        processes those records again. A new service or a backfill reads the history in the same way.
+        Retention makes <i>replay</i> possible. After fixing a bug, reset the group’s offsets to an earlier time, and
+        the group processes the records from that time on again. A new service or a backfill reads the history in the
+        same way.
       </p>
       <Watch at="replay">Watch a group replay the log</Watch>
       <h2>Log compaction</h2>

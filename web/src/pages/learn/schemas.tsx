@@ -21,7 +21,7 @@ const evolution = (compatibility: string): Script => ({
       do: [send(2)],
       until: processed(2),
       highlight: "registry",
-      text: "The serializer in checkout has registered version 1. The deserializer in billing has fetched it by its schema id.",
+      text: "The serializer in checkout has registered version 1. The deserializer in billing has fetched that schema by its id.",
     },
     {
       do: [set("prod:checkout", "schema", "optional_field"), send(2)],
@@ -88,8 +88,8 @@ export function Schemas() {
     <>
       <p>
         To a Kafka broker, keys and values are only bytes. Producers and consumers must agree on what those bytes mean,
-        although they are deployed at different times. A <i>schema</i> defines a record’s fields and their types, in one
-        of three common formats.
+        even when the applications are deployed separately. A <i>schema</i> defines a record’s fields and their types,
+        in one of three common formats.
       </p>
       <Definitions>
         <Definition term="Avro">
@@ -127,8 +127,8 @@ export function Schemas() {
         </div>
       </dl>
       <CommonBelief>
-        that every record passes through the registry. Clients cache schemas and ids, and contact the registry only for
-        one that they have not seen.
+        that every record passes through the registry. Clients cache schemas and ids, and contact the registry only on a
+        cache miss.
       </CommonBelief>
       <p>
         The consumer’s <i>deserializer</i> reads the id, fetches that schema from the registry, and decodes the rest.
@@ -198,8 +198,8 @@ export function Schemas() {
       <InOttla>
         With the topic config <code>confluent.value.schema.validation=true</code>, the leader checks that each value has
         a schema id that is registered for its subject. With <code>ottla.value.payload.validation=true</code>, it also
-        decodes the value. It rejects a batch that contains an invalid record with <code>INVALID_RECORD</code>. Both are
-        off by default, as in these figures.
+        decodes the value. If any record is invalid, the leader rejects the batch with <code>INVALID_RECORD</code>. Both
+        configs are off by default, as in these figures.
       </InOttla>
     </>
   );

@@ -51,12 +51,12 @@ export const MARKS: Record<string, Mark[]> = {
     { name: "Broker", meaning: "A row that holds the broker’s replicas.", picture: <Broker left={0.84} /> },
     {
       name: "Session timeout",
-      meaning: "A heartbeat fills the ring. When it is empty, the session has expired.",
+      meaning: "A heartbeat fills the ring. An empty ring means that the session has expired.",
       picture: [1, 0.6, 0.18, 0].map((left, index) => <Ring x={8 + index * 30} y={32} left={left} />),
     },
     {
       name: "KRaft controller, coordinators",
-      meaning: "A diamond. The line connects it to the nodes that send it heartbeats.",
+      meaning: "A diamond, connected to the nodes from which it receives heartbeats.",
       picture: (
         <>
           <path class="pulse" d="M8 0V13M8 25V44" />

@@ -77,7 +77,7 @@ export const STEPS = [
     ],
     setting: ["max.block.ms", "How long send() may wait for the topic’s metadata, or for buffer memory."],
     metric: ["buffer-available-bytes", "At 0, send() blocks."],
-    failure: "Most errors are reported later, in the callback. An application that ignores it loses records silently.",
+    failure: "Most errors are reported later, in the callback. Ignoring the callback can lose records silently.",
     demo: { label: "Watch a write being rejected", href: stepLink(SCENARIO_STEPS.writeRejected) },
   }),
   step({
@@ -107,7 +107,7 @@ export const STEPS = [
       "partitioner.class",
       "By default, the Java client hashes the key with murmur2. Other clients may use another hash.",
     ],
-    metric: ["LogEndOffset", "Compare how fast it grows in each partition."],
+    metric: ["LogEndOffset", "Compare its growth rate across partitions."],
     failure: "One frequent key overloads its partition. Adding partitions changes where keys go.",
     demo: { label: "Watch a hot partition", href: stepLink(SCENARIO_STEPS.hotKey) },
   }),
@@ -116,7 +116,7 @@ export const STEPS = [
     title: "Accumulator",
     kind: "producer.batched",
     text: ({ d }) => [
-      `The accumulator adds it to the batch for ${partName(d.part)}, now ${count(d.count, "record")}.`,
+      `The accumulator adds the record to the batch for ${partName(d.part)}, now ${count(d.count, "record")}.`,
       "The batch is sent when it reaches batch.size, or after linger.ms.",
     ],
     setting: ["linger.ms=5", "How long a batch waits for more records, unless it reaches batch.size first."],
@@ -147,7 +147,7 @@ export const STEPS = [
     text: ({ d, recs }, view) => [
       `Broker ${d.broker} appends the batch, and ${KEY} gets offset ${d.base + recs.indexOf(REC)}.`,
       holdersOf(view).length > 1
-        ? `The followers fetch it. It is now on ${brokerNames(holdersOf(view))}.`
+        ? `The followers fetch the record. It is now on ${brokerNames(holdersOf(view))}.`
         : "It is above the high watermark, so consumers cannot read it yet.",
     ],
     setting: ["min.insync.replicas=2", "With fewer in-sync replicas, the leader rejects the batch."],
@@ -177,7 +177,7 @@ export const STEPS = [
       `Lag counts from the committed offset, so it is still ${number(offsetsOf(view)?.lag)}.`,
     ],
     setting: ["max.poll.interval.ms", "The maximum processing time between two polls."],
-    metric: ["time-between-poll-max", "Keep it well below that limit."],
+    metric: ["time-between-poll-max", "Keep it well below max.poll.interval.ms."],
     failure: "Processing hangs. The consumer leaves its group, and another consumer receives the same record.",
     demo: { label: "Watch a stuck consumer", href: stepLink(SCENARIO_STEPS.stuck) },
   }),

@@ -18,7 +18,7 @@ export function copyOf({ state, omitted }: Live, limits: Limits): Copy {
   if (ids.some((id, index) => id !== index + 1))
     copier.differences.add("Its brokers are numbered from 1, in the same order.");
   if (brokers.some(({ is_fenced }) => is_fenced))
-    copier.differences.add("Brokers that are down are running in the copy.");
+    copier.differences.add("All its brokers are running, even if yours are down.");
 
   const topics = state.topics.slice(0, copier.atMost(limits.topics, state.topics.length + omitted.topics, "topics"));
   const subscribed = state.groups.filter((group) => topics.some(({ id }) => id === group.topic));

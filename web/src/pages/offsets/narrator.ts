@@ -154,7 +154,7 @@ function narrateProcessing({ d }: EventOf<"consumer.processed">, context: Contex
   if (transaction)
     return [
       `${fact} and writes to ${OUTPUT_TOPIC} in a transaction.`,
-      "Until it ends, read_committed consumers cannot read past the LSO.",
+      "Until the transaction ends, read_committed consumers stop at the LSO.",
     ];
   if (d.is_again)
     return [
@@ -167,7 +167,7 @@ function narrateProcessing({ d }: EventOf<"consumer.processed">, context: Contex
     `${fact}, and writes the result to ${OUTPUT_TOPIC}.`,
     d.offset < (offsets.committed ?? 0)
       ? "The offset was committed before the record was processed."
-      : "The offset is not committed yet, so a crash now would repeat it.",
+      : "The offset is not committed yet, so a crash now would repeat the record.",
   ];
 }
 
@@ -184,7 +184,7 @@ function narrateCompaction(commit: EventOf<"commit.stored">, { view, group, tran
 function narrateCommit({ d }: EventOf<"commit.stored">, { name, group, offsets, transaction }: Context): NarrationText {
   const offset = number(d.offset);
   const isEarly = d.offset > (offsets.last_processed ?? -1) + 1;
-  const warning = "It includes unprocessed records, which a crash now would skip.";
+  const warning = "The commit covers unprocessed records, which a crash now would skip.";
   if (transaction)
     return [
       `The transaction commits its output and offset ${offset} atomically.`,
@@ -203,7 +203,7 @@ function narrateStop({ d }: EventOf<"consumer.stopped">, { name, offsets, transa
     offsets.delivered_to - (offsets.committed ?? 0),
   ];
   if (transaction?.state === "Ongoing")
-    return [fact, `Its transaction stays open until ${name} restarts or it times out.`];
+    return [fact, `Its transaction stays open until it times out or ${name} restarts.`];
   if (d.skipped > 0) return [fact, `${recordsWere(d.skipped)} committed but not processed, and will be skipped.`];
   return [
     fact,
@@ -234,7 +234,7 @@ function narrateAbort({ seq, d }: EventOf<"consumer.positioned">, context: Conte
       : lastOf(before, "consumer.stopped", "consumer.processed")?.kind === "consumer.stopped"
         ? `The new producer of ${name} fences the old one and aborts its transaction.`
         : `${name} aborts the transaction, which ends with an abort marker.`,
-    `read_committed consumers skip its output. ${name} resumes at offset ${number(d.offset)}.`,
+    `read_committed consumers skip the output. ${name} resumes at offset ${number(d.offset)}.`,
   ];
 }
 

@@ -68,7 +68,8 @@ function narrateOutage(state: State): Narration | null {
 
 function narrateProcessorProblem(processor: Group, transaction?: Transaction): Narration | null {
   const [id, consumer] = [`group:${PROCESSOR}`, consumerOf(processor)];
-  if (!consumer) return makeNarration(id, "invoicer has no consumers.", "Select it and add one to process the orders.");
+  if (!consumer)
+    return makeNarration(id, "invoicer has no consumers.", "Select invoicer and add a consumer to process the orders.");
   const fault = faultCaption(consumer.faults);
   if (!fault) return null;
   if (consumer.faults.every(({ fault }) => fault === "slow"))

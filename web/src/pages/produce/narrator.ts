@@ -104,7 +104,7 @@ export function narrate(view: View): NarrationText {
     case "log.copied":
       return [
         `Broker ${last.d.broker}, a follower, fetches the record from the leader.`,
-        "Its next fetch request tells the leader that it has the record.",
+        "The follower’s next fetch request confirms that it has the record.",
       ];
     case "log.deduplicated":
       return [
@@ -212,7 +212,7 @@ function narrateRequest(
       `The sender sends the batch to Broker ${d.to} again.`,
       lastOf(tracked, "producer.retry")?.d.code.startsWith("NOT_")
         ? "The last attempt returned an error that can be retried."
-        : "Without an ack, the producer cannot know whether it was appended.",
+        : "Without an ack, the producer cannot know if the batch was appended.",
     ];
   const why = {
     linger: `The batch has waited ${duration(d.age_us)} (linger.ms)`,
@@ -243,7 +243,7 @@ function narrateArrival(
     return [where, `It reached the leader after a failed attempt at Broker ${progress.redirected.d.from}.`];
   if (hasRolled(progress)) return [where, ROLLED];
   const other = [...historyOf(view, progress.sent?.d.key).keys()].find((each) => each !== partitioned.d.part);
-  if (other) return [where, `This key is also in ${partName(other)}, so its records are no longer ordered.`];
+  if (other) return [where, `This key is also in ${partName(other)}, so the key’s records are no longer ordered.`];
   if (!progress.version) return [where, explainPartitioning(partitioned)];
   return [
     where,

@@ -31,7 +31,7 @@ export function LeaderCandidates({ state, player }: { state: State; player: Play
     <Section title={`Leader election for P${partition.id}`}>
       <p>
         The KRaft controller elects the first replica that is in the ISR.
-        {elr.length > 0 && " Next comes the ELR, whose replicas have every record below the high watermark."}
+        {elr.length > 0 && " It falls back to the ELR, whose replicas have every record below the high watermark."}
       </p>
       <Facts rows={rows} />
       <Facts

@@ -150,7 +150,7 @@ function narrateUnreplicatedCrash(
   return makeNarration(
     d.target,
     `Broker ${partition.leader} was isolated, appended ${spelledCount(appended.length, "record")}, and crashed.`,
-    "Otherwise, its followers would have fetched within milliseconds.",
+    "Without the isolation, followers would have fetched within milliseconds.",
   );
 }
 
@@ -184,16 +184,16 @@ function narrateElection(event: EventOf<"leader.elected">, view: View, log: Topi
   const makeElection = (outcome: string) =>
     makeNarration(`rep:${part}@${to}`, `The KRaft controller elected Broker ${to} as the leader of P0.`, outcome);
   if (isUncleanRecovery(event, view, log))
-    return makeElection("Ottla compared the restarted logs. Kafka elects the last known leader.");
+    return makeElection("Ottla compared the replicas’ logs. Kafka elects the last known leader.");
   if (!clean) return narrateIncident(event, view.state);
   const { lost_acked, lost_unacked } = view.state.ledger;
   const isLossDue = acksOf(view) !== "all" && view.t_us - event.t_us < LOSS_KNOWN_US;
   return makeElection(
     immediateFencing(view, from) ??
       (lost_acked + lost_unacked > 0 || isLossDue
-        ? "It had every record below the high watermark."
+        ? "The new leader had every record below the high watermark."
         : acksOf(view) === "all"
-          ? "It had every acknowledged record, so none was lost."
+          ? "The new leader had every acknowledged record, so none was lost."
           : `Nothing was lost this time, but acks=${acksOf(view)} does not guarantee that.`),
   );
 }
@@ -243,13 +243,13 @@ function narrateStall(view: View, log: TopicPartition): Narration | null {
     return makeNarration(
       `part:${part}`,
       `The high watermark waits for ${brokerNames(late)}, still in the ISR.`,
-      "Consumers cannot read above it: a new leader might lack those records.",
+      "Consumers stop at the watermark: a new leader might lack later records.",
     );
   if (stale)
     return makeNarration(
       `broker:${stale.id}`,
       `Broker ${leader.id} leads P0, but Broker ${stale.id} has not learned of the election.`,
-      "It cannot reach the KRaft controller, so it still acts as the leader.",
+      "The old leader cannot reach the controller, so it still acts as leader.",
     );
   return narrateSmallIsr(view, log);
 }
@@ -268,7 +268,7 @@ function narrateSmallIsr(view: View, { part, topic, partition: { isr, leader } }
   return makeNarration(
     `part:${part}`,
     `Only Broker ${leader} is in the ISR, which min.insync.replicas=1 allows.`,
-    "Even with acks=all, new records are lost if its disk fails.",
+    "Even with acks=all, new records are lost if that broker’s disk fails.",
   );
 }
 

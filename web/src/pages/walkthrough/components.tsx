@@ -39,8 +39,8 @@ export const COMPONENTS: Component[] = [
     how: (
       <>
         The leader validates each batch, assigns the next offsets, and appends the batch to its local append-only log.
-        Its <i>log end offset</i> (LEO) is the offset that the next record will receive. It also coordinates replication
-        by tracking how far each follower has fetched.
+        Its <i>log end offset</i> (LEO) is the offset that the next record will receive. The leader also coordinates
+        replication by tracking how far each follower has fetched.
       </>
     ),
     watch: "the leader’s log end offset, which increases only when the request arrives.",
@@ -63,7 +63,7 @@ export const COMPONENTS: Component[] = [
   {
     id: "isr",
     title: "ISR Tracker",
-    why: "If the leader waited for every follower, one failed broker would block all writes. It therefore waits only for the in-sync replicas (ISR): itself and the followers that keep up. The tracker is part of the leader, not a separate process.",
+    why: "If the leader waited for every follower, one failed broker would block all writes. The leader therefore waits only for the in-sync replicas (ISR): itself and the followers that keep up. The tracker is part of the leader, not a separate process.",
     how: (
       <>
         The threshold is a time, not a number of records. If a follower has not caught up with the leader for{" "}
@@ -78,7 +78,7 @@ export const COMPONENTS: Component[] = [
     id: "controller",
     title: "Controller",
     why: "The controller manages the cluster’s metadata and administrative actions, such as creating a topic. It alone decides which replica leads each partition. In Kafka 4.x, it is the active member of a KRaft (Kafka Raft) quorum, which can run on dedicated nodes or together with brokers. With ZooKeeper, one of the brokers had this role, and was called the controller broker.",
-    how: "It receives heartbeats from every broker. When a broker’s session expires, the controller fences that broker and elects an in-sync follower for each partition that it led. If only the broker’s process dies, Ottla detects the closed connection and fences it immediately, whereas Apache Kafka still waits for the session timeout.",
+    how: "The controller receives heartbeats from every broker. When a broker’s session expires, the controller fences that broker and elects an in-sync follower for each partition that the broker led. If only the broker’s process dies, Ottla detects the closed connection and fences the broker immediately, whereas Apache Kafka still waits for the session timeout.",
     watch: "the order of events: the heartbeats stop, the session expires, and only then does the election occur.",
     drawing: failoverOf(FOLLOWED),
   },
@@ -86,7 +86,7 @@ export const COMPONENTS: Component[] = [
     id: "group",
     title: "Consumer Group",
     why: "A consumer group scales consumption by distributing a topic’s partitions across several instances of an application, which process records concurrently.",
-    how: "The consumers subscribe to the topic, and each partition is assigned to exactly one of them. Each consumer fetches committed records, those below the high watermark, from the leaders of its partitions.",
+    how: "The consumers subscribe to the topic, and each partition is assigned to exactly one consumer. Each consumer fetches committed records, those below the high watermark, from the leaders of its partitions.",
     watch: "the throughput with one, two and three consumers.",
     drawing: Members,
   },

@@ -49,7 +49,7 @@ async fn seek_moves_the_offsets_and_lag_follows() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn an_active_group_of_either_protocol_is_described_and_protected() {
+async fn active_group_of_either_protocol_can_be_described_but_not_reset_or_deleted() {
     let cluster = Cluster::with_three_brokers();
     let topic = cluster.topic_with("-p 2 -r 3 -c retention.ms=-1");
     cluster.append(&topic, 0, [1000]).await;

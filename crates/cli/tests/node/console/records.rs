@@ -57,7 +57,7 @@ fn live_tail_includes_added_partitions() {
 }
 
 #[test]
-fn contents_reach_neither_remote_visitors_nor_the_audit_log() {
+fn record_contents_reach_neither_remote_visitors_nor_the_audit_log() {
     let dir = TempDir::new("console");
     let (node, console) = start_with_record(&dir);
     let scan = json!({ "topic": "t" });

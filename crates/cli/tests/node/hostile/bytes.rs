@@ -56,7 +56,7 @@ fn tls_and_http_clients_are_logged_once() {
 }
 
 #[test]
-fn requests_truncated_at_every_byte() {
+fn node_survives_requests_truncated_at_every_byte() {
     let harness = Harness::start(&[]);
     let bodies = [
         (3, RequestBody::ApiVersions(api_versions())),
@@ -84,7 +84,7 @@ fn requests_truncated_at_every_byte() {
 }
 
 #[test]
-fn every_api_at_every_version_with_random_bodies() {
+fn node_survives_random_bodies_for_every_api_and_version() {
     const COUNT: usize = 12;
     let harness = Harness::start(&[]);
     let mut random = Random(0x00c0_ffee);

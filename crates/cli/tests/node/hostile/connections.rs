@@ -9,7 +9,7 @@ use super::{BASE_MIB, Harness};
 use crate::client::{Client, request_frame};
 
 #[test]
-fn thousands_of_idle_slow_and_half_closed_connections() {
+fn node_survives_thousands_of_idle_slow_and_half_closed_connections() {
     const COUNT: usize = 1000;
     let harness = Harness::start(&[]);
     let frame = request_frame(1, 9, &RequestBody::Metadata(MetadataRequest { topics: None, ..Default::default() }));

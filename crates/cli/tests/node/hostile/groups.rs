@@ -138,7 +138,7 @@ fn try_frame(version: i16, body: &RequestBody) -> Option<Vec<u8>> {
 }
 
 #[test]
-fn group_requests_truncated_at_every_byte() {
+fn group_survives_requests_truncated_at_every_byte() {
     let harness = Harness::start(&SETTINGS);
     let address = harness.node.kafka;
     with_healthy_groups(address, || {
@@ -290,7 +290,7 @@ fn groups_reload_after_corrupted_and_replayed_requests() {
 }
 
 #[test]
-fn clients_disconnect_while_waiting_for_a_rebalance() {
+fn rebalance_completes_after_waiting_clients_disconnect() {
     const WAVES: usize = 10;
     const COUNT: usize = 100;
     let harness = Harness::start(&SETTINGS);

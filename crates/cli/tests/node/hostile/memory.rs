@@ -186,7 +186,7 @@ fn decompression_bombs_use_bounded_memory() {
 }
 
 #[test]
-fn huge_metadata_requests() {
+fn huge_metadata_requests_use_bounded_memory() {
     let harness = Harness::start(&[]);
     let by_name = |count: u32| {
         (0..count)

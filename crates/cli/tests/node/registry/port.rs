@@ -33,7 +33,7 @@ fn taken_default_port_is_only_a_warning() {
     let held = TcpListener::bind("127.0.0.1:8081");
     let (node, registry) = start_with(&dir, &["--set", "ottla.registry.enable=true"]);
     if registry.is_some() {
-        assert!(held.is_err(), "the node can only have the port if another process held it and released it");
+        assert!(held.is_err(), "the node bound port 8081 while this test was holding it");
     } else {
         let is_warning = |line: String| line.contains("8081") && line.to_uppercase().contains("WARN");
         eventually(|| node.lines.all().iter().map(ToString::to_string).any(is_warning).then_some(()));

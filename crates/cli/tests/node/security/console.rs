@@ -80,7 +80,7 @@ fn acls_apply_to_passwords_and_tokens() {
 }
 
 #[test]
-fn user_who_could_gain_from_another_address_is_rejected() {
+fn user_is_rejected_if_the_console_could_bypass_their_host_acls() {
     let cluster = Cluster::start(&[]);
     cluster.create_user("alice");
     let [admin, alice] = ["admin", "alice"].map(|user| Visitor::new(&cluster, user));
@@ -162,7 +162,7 @@ fn records_and_lag_are_limited_to_what_the_user_may_see() {
 }
 
 #[test]
-fn broker_authorizes_its_reports() {
+fn diagnostic_reports_require_authorization() {
     let cluster = Cluster::start(&[]);
     cluster.create_user("alice");
     for (report, error) in [

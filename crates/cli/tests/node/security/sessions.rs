@@ -11,7 +11,7 @@ use super::login::{PLAIN, REJECTED, SCRAM};
 const KEY: SigningKey = SigningKey::FIRST;
 
 #[test]
-fn only_valid_tokens_of_published_keys_are_accepted() {
+fn only_valid_tokens_signed_with_published_keys_are_accepted() {
     let cluster = Cluster::start(&[]);
     cluster.while_healthy(|| {
         eventually(|| cluster.connect().present(&KEY.token("alice")).ok());
@@ -21,7 +21,7 @@ fn only_valid_tokens_of_published_keys_are_accepted() {
 }
 
 #[test]
-fn sessions_end_with_their_credentials() {
+fn sessions_end_on_expiry_or_user_deletion() {
     let cluster = Cluster::start(&["--set=listener.name.clear.connections.max.reauth.ms=500"]);
     cluster.while_healthy(|| {
         session_ends_with_its_token_unless_renewed(&cluster);

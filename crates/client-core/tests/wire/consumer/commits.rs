@@ -50,7 +50,7 @@ fn member() -> Harness<Consumer> {
 }
 
 #[test]
-fn automatic_commit_covers_only_the_records_that_the_application_came_back_from() {
+fn automatic_commit_covers_only_records_that_the_application_has_processed() {
     let mut it = assigned("group.id=g");
     it.serve_fetch(vec![data(0, batch(0, 5).build())]);
     // The first call to `receive` commits the start offsets.

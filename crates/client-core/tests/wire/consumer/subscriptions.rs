@@ -5,7 +5,7 @@ use ottla_client_core::TopicPartition;
 use super::{assigned, consumer};
 
 #[test]
-fn replaced_assignment_leaves_the_metadata_requests() {
+fn metadata_requests_omit_topics_that_are_no_longer_assigned() {
     let mut it = assigned("metadata.max.age.ms=1000");
     assert_eq!(it.requested_topics, ["t"]);
     assert!(it.client.assign(it.now, [TopicPartition::new("u", 0)]));
@@ -14,7 +14,7 @@ fn replaced_assignment_leaves_the_metadata_requests() {
 }
 
 #[test]
-fn replaced_subscription_leaves_the_metadata_requests_once_its_partitions_are_revoked() {
+fn metadata_requests_omit_an_unsubscribed_topic_once_its_partitions_are_revoked() {
     let mut it = consumer("metadata.max.age.ms=1000");
     assert!(it.client.subscribe(it.now, ["t"]));
     it.advance(200);

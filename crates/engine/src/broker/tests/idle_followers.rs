@@ -92,7 +92,7 @@ fn leader_reports_an_idle_follower_as_caught_up_at_its_last_request() {
 }
 
 #[test]
-fn restarted_follower_needs_the_records_written_below_min_isr() {
+fn restarted_follower_rejoins_the_isr_only_after_fetching_records_written_below_min_isr() {
     let mut cluster = Cluster::new(&[2]);
     let topic_id = cluster.create("orders", &[&[1, 2]]);
     fetch_as(&mut cluster, 2, topic_id, 0);

@@ -145,7 +145,7 @@ fn a_retried_deletion_also_waits_for_the_followers() {
 }
 
 #[test]
-fn withdrawn_follower_does_not_serve_consumers() {
+fn follower_that_is_rebuilding_a_corrupt_log_does_not_serve_consumers() {
     let mut f = Fixture::new(&[2, 1]);
     let topic_id = f.log.topic_id;
     let consume = |f: &mut Fixture| {

@@ -113,8 +113,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "SASL mechanism used to authenticate connections to controllers. If unset, the controller listener must \
-         enable exactly one mechanism, which is used.",
+        "SASL mechanism used to authenticate connections to controllers. If unset, the controller listener must enable \
+         exactly one mechanism, and the node uses that one.",
     ),
     key(
         "metadata.log.dir",
@@ -159,7 +159,7 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(1),
         ReadOnly,
         Supported,
-        "For tests only: overrides metadata.log.segment.bytes without its minimum size.",
+        "For tests only: overrides metadata.log.segment.bytes and allows sizes below its minimum.",
     ),
     key(
         "metadata.log.segment.ms",

@@ -131,8 +131,8 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(1),
         ClusterWide,
         Supported,
-        "How long a partition retains the sequence numbers of an idle idempotent producer. After that, its retries \
-         can no longer be deduplicated.",
+        "How long a partition retains the sequence numbers of an idle idempotent producer. After that, the producer's \
+         retries can no longer be deduplicated.",
     ),
     key(
         "producer.id.expiration.check.interval.ms",
@@ -179,8 +179,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "How long a starting broker retries a rejected registration, for example while its previous session is still \
-         active, before it exits.",
+        "How long a starting broker retries a rejected registration before exiting. Registration is rejected, for \
+         example, while the broker's previous session is still active.",
     ),
     key(
         "broker.heartbeat.interval.ms",

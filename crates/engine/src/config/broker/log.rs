@@ -167,8 +167,8 @@ pub(super) const KEYS: &[Row] = &[
         ListOf(&["compact", "delete"]),
         ClusterWide,
         Supported,
-        "How old data is removed: delete (by retention limits), compact (by key), both, or not at all if empty. \
-         Default for the topic config cleanup.policy.",
+        "How old data is removed: delete (by retention limits), compact (by key), or both. An empty list keeps all \
+         data. Default for the topic config cleanup.policy.",
     ),
     key(
         "log.index.size.max.bytes",
@@ -414,8 +414,8 @@ pub(super) const KEYS: &[Row] = &[
         OneOf(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]),
         ClusterWide,
         Supported,
-        "Codec used to store record batches; the value producer keeps the codec that the producer used. Default for \
-         the topic config of the same name.",
+        "Codec used to store record batches. If set to producer, batches keep their original codec. Default for the \
+         topic config of the same name.",
     ),
     key(
         "compression.gzip.level",

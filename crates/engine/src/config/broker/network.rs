@@ -26,7 +26,7 @@ pub(super) const KEYS: &[Row] = &[
         ReadOnly,
         Supported,
         "Addresses advertised to clients, as a comma-separated list of NAME://host:port. An empty host means this \
-         machine's host name. If unset, the broker gives each client the address that it connected to.",
+         machine's host name. If unset, each client is given the address that it connected to.",
     ),
     key(
         "listener.security.protocol.map",
@@ -45,8 +45,9 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "Name of the listener used for connections between brokers. If unset, security.inter.broker.protocol names \
-         the listener. If neither is set, PLAINTEXT is used, or else the broker's only listener.",
+        "Name of the listener used for connections between brokers. If unset, security.inter.broker.protocol names the \
+         listener. If neither is set, the broker uses its PLAINTEXT listener or, if it has just one listener, that \
+         one.",
     ),
     key(
         "security.inter.broker.protocol",
@@ -74,8 +75,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "Listeners that accept connections before the ACLs are loaded. Controller listeners always do, and naming a \
-         broker listener prevents start-up.",
+        "Listeners that accept connections before the ACLs are loaded. Controller listeners always start early. \
+         Listing a broker listener here prevents start-up.",
     ),
     key(
         "socket.request.max.bytes",

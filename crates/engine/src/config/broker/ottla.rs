@@ -140,7 +140,7 @@ pub(super) const KEYS: &[Row] = &[
         ReadOnly,
         Supported,
         "Address (host:port) of the schema registry. If unset, the registry uses port 8081 on the host of the first \
-         broker listener, and the node also starts if that port is in use.",
+         broker listener. If that default port is in use, the node logs a warning and still starts.",
     ),
     key(
         "ottla.registry.topic",
@@ -208,8 +208,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "SCRAM users that the controller creates if the cluster has none, separated by semicolons. Each has the \
-         syntax of kafka-storage format --add-scram, such as SCRAM-SHA-512=[name=admin,password=secret]. While it \
+        "SCRAM users that the controller creates if the cluster has none, separated by semicolons. Each has the syntax \
+         of kafka-storage format --add-scram, such as SCRAM-SHA-512=[name=admin,password=secret]. While this property \
          is set on the active controller, even to an empty value, the last SCRAM user cannot be deleted.",
     ),
     key(
@@ -219,9 +219,9 @@ pub(super) const KEYS: &[Row] = &[
         OneOf(PROTOCOLS),
         ReadOnly,
         Supported,
-        "Security protocol of the HTTP endpoint. If unset, it is that of the first broker listener that \
-         authenticates clients, or else of the first with TLS. Properties with the prefix listener.name.http. \
-         override those of that listener.",
+        "Security protocol of the HTTP endpoint. If unset, the endpoint inherits the protocol of the first broker \
+         listener that authenticates clients or, failing that, the first that uses TLS. Properties with the prefix \
+         listener.name.http. override the inherited settings.",
     ),
     key(
         "ottla.registry.security.protocol",
@@ -240,7 +240,7 @@ pub(super) const KEYS: &[Row] = &[
         ListOf(&["metrics", "explorer"]),
         ReadOnly,
         Supported,
-        "Parts of a secured HTTP endpoint that need no authentication: any of metrics and explorer. Health probes \
-         never need it.",
+        "Parts of a secured HTTP endpoint that need no authentication: metrics, explorer, or both. Health probes never \
+         need authentication.",
     ),
 ];

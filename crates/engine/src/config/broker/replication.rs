@@ -124,8 +124,8 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(1),
         ReadOnly,
         Supported,
-        "Number of windows for client quotas. An idle client may use the quota of all but one of these windows at \
-         once.",
+        "Number of windows for client quotas. A previously idle client may burst up to the combined quota of all \
+         windows but one.",
     ),
     key(
         "quota.window.size.seconds",
@@ -179,8 +179,8 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(1),
         ReadOnly,
         Supported,
-        "Number of windows for controller mutation quotas. An idle client may use the quota of all these windows at \
-         once.",
+        "Number of windows for controller mutation quotas. A previously idle client may burst up to the combined quota \
+         of all windows.",
     ),
     key(
         "controller.quota.window.size.seconds",

@@ -25,7 +25,7 @@ pub(super) const KEYS: &[Row] = &[
         PerBroker,
         Supported,
         "SASL mechanism used to authenticate connections between brokers. If unset, the inter-broker listener must \
-         enable exactly one mechanism, which is used.",
+         enable exactly one mechanism, and the node uses that one.",
     ),
     key(
         "sasl.server.max.receive.size",
@@ -53,7 +53,7 @@ pub(super) const KEYS: &[Row] = &[
         PerBroker,
         Supported,
         "Whether TLS clients must present a certificate: required, requested (optional) or none. For a SASL_SSL \
-         listener, it applies only with the prefix listener.name.NAME.",
+         listener, this property applies only if it has the prefix listener.name.NAME.",
     ),
     key(
         "ssl.principal.mapping.rules",
@@ -356,8 +356,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "Java class that verifies the credentials of SASL clients. Only the names of built-in Kafka classes whose \
-         behavior Ottla implements are accepted.",
+        "Java class that verifies the credentials of SASL clients. Ottla accepts only the built-in Kafka classes that \
+         it emulates.",
     ),
     key(
         "sasl.login.callback.handler.class",
@@ -366,8 +366,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "Java class that obtains this node's SASL credentials. Only the names of built-in Kafka classes whose \
-         behavior Ottla implements are accepted.",
+        "Java class that obtains this node's SASL credentials. Ottla accepts only the built-in Kafka classes that it \
+         emulates.",
     ),
     key(
         "sasl.oauthbearer.jwt.retriever.class",
@@ -376,8 +376,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "Java class that obtains this node's OAuth token. Only the names of built-in Kafka classes whose behavior \
-         Ottla implements are accepted.",
+        "Java class that obtains this node's OAuth token. Ottla accepts only the built-in Kafka classes that it \
+         emulates.",
     ),
     key(
         "sasl.oauthbearer.jwt.validator.class",
@@ -386,8 +386,7 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "Java class that validates OAuth tokens. Only the names of built-in Kafka classes whose behavior Ottla \
-         implements are accepted.",
+        "Java class that validates OAuth tokens. Ottla accepts only the built-in Kafka classes that it emulates.",
     ),
     key(
         "sasl.client.callback.handler.class",

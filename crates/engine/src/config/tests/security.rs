@@ -46,7 +46,7 @@ fn http_mirrors_the_first_listener_that_authenticates() {
 }
 
 #[test]
-fn only_listener_and_only_mechanism_are_the_defaults_between_brokers() {
+fn inter_broker_settings_default_to_the_sole_listener_and_mechanism() {
     let node = node("listeners=SASL_SSL://:1 sasl.enabled.mechanisms=SCRAM-SHA-256 sasl.kerberos.service.name=kafka");
     assert_eq!(node.replication.listener, "SASL_SSL");
     assert_eq!(node.inter_broker_client_properties()["sasl.mechanism"], "SCRAM-SHA-256");

@@ -133,7 +133,7 @@ fn invalid_reassignments_are_rejected() {
 }
 
 #[test]
-fn a_fixed_replication_factor_is_that_of_the_ongoing_target() {
+fn replication_factor_is_checked_against_the_target_of_an_ongoing_reassignment() {
     let mut cluster = Cluster::new(&[4, 5, 6, 7]);
     cluster.create("talk", &[&[4, 5]]);
     let reassign = |cluster: &mut Cluster, replicas: &[i32]| {

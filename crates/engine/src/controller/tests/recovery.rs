@@ -151,7 +151,7 @@ fn two_replicas_recover_after_the_timeout_when_the_third_is_gone() {
 }
 
 #[test]
-fn one_of_three_replicas_is_not_elected_and_an_unclean_election_picks_the_best_log() {
+fn recovery_needs_more_than_one_of_three_replicas_and_unclean_election_picks_the_best_log() {
     let mut outage = Outage::new("2");
     outage.advance(10_000);
     outage.restart(4, Ok(50));

@@ -119,7 +119,7 @@ fn heartbeat_interval_is_shorter_during_a_rebalance() {
     assert_eq!(harness.heartbeat("m1", 2, Some(&owned(&[("a", &[0])]))).heartbeat_interval_ms, 5_000);
     assert_eq!(harness.heartbeat("m2", 3, None).heartbeat_interval_ms, 5_000);
     harness.settings.rebalance_heartbeat_interval_ms = 60_000;
-    assert_eq!(harness.join("m3", &["a"]).heartbeat_interval_ms, 5_000, "the interval never exceeds the regular one");
+    assert_eq!(harness.join("m3", &["a"]).heartbeat_interval_ms, 5_000, "the regular interval is the upper limit");
 }
 
 #[test]

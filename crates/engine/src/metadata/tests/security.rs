@@ -167,7 +167,7 @@ fn node_without_an_authorizer_warns_once_of_existing_acls() {
 }
 
 #[test]
-fn credentials_are_validated_and_a_user_is_deleted_with_the_last_one() {
+fn credentials_are_validated_and_deleting_the_last_credential_deletes_the_user() {
     use ErrorCode::{DuplicateResource, ResourceNotFound, UnacceptableCredential, UnsupportedSaslMechanism};
     let mut node = Node::new();
     let upsertions = [("a", 1, 4096), ("b", 1, 4095), ("c", 3, 4096), ("d", 1, 4096), ("d", 2, 4096)];
@@ -272,7 +272,7 @@ fn snapshot_preserves_security_records_and_yields_their_changes() {
 }
 
 #[test]
-fn mutation_quota_rejects_new_clients_and_delays_old_ones() {
+fn exceeded_mutation_quota_rejects_new_request_versions_and_delays_old_ones() {
     let mut node = Node::new();
     set_quota(&mut node, &[("user", None)], "controller_mutation_rate", 1.0);
     // Returns the error code and the throttle time in seconds.

@@ -69,7 +69,7 @@ fn transactional_id_is_checked_first_and_only_for_a_transactional_batch() {
 }
 
 #[test]
-fn denial_without_acks_closes_the_connection_even_if_part_is_written() {
+fn denied_acks_0_produce_closes_the_connection_even_if_partly_written() {
     let mut m = node();
     for topics in [&["closed"][..], &["open", "closed"]] {
         let topic_data = topics.iter().flat_map(|topic| write(topic, None, None).topic_data).collect();

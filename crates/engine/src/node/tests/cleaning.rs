@@ -174,7 +174,7 @@ fn with_long_round(rate: &str, jobs: usize, io_bytes: u64) -> TestNode {
 #[test]
 fn paused_round_continues_at_the_io_limit() {
     let mut m = with_long_round("1000000", 1000, 100_000);
-    assert_eq!(clean_jobs(&mut m), 11, "a burst of one second, and the job that exceeds it");
+    assert_eq!(clean_jobs(&mut m), 11, "ten jobs fit in the one-second burst, and the eleventh exceeds it");
     m.advance(10_050);
     assert_eq!(clean_jobs(&mut m), 100);
 }

@@ -122,7 +122,7 @@ fn static_quorum_can_change_voters_after_kraft_version_upgrade() {
 /// A new leader serves fetches before its controller is active, so it may reject a follower's first UpdateRaftVoter
 /// request.
 #[test]
-fn static_voter_repeats_a_rejected_update() {
+fn static_voter_retries_a_rejected_update_raft_voter_request() {
     let mut cluster = Cluster::new(0, 0);
     cluster.rejects_voter_changes = true;
     cluster.advance(10_000);

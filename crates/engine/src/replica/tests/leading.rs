@@ -200,7 +200,7 @@ fn new_leader_commits_nothing_until_the_whole_isr_has_fetched() {
     assert_eq!(b.high_watermark(), 3);
     let advance = b.fetched(3, 5, after(1));
     assert_eq!((b.high_watermark(), b.replica.is_high_watermark_current()), (5, true));
-    assert!(advance.visible_bytes > 0 && advance.stable_bytes > 0, "the advance wakes consumers and coordinators");
+    assert!(advance.visible_bytes > 0 && advance.stable_bytes > 0, "consumers and coordinators must be woken");
 }
 
 #[test]
@@ -238,7 +238,7 @@ fn under_replicated_partitions_are_counted() {
 /// The leader receives the same partition state twice: in the AlterPartition response, then in a metadata update. It
 /// may make its next proposal between the two.
 #[test]
-fn known_partition_state_does_not_clear_the_next_proposal() {
+fn duplicate_partition_state_does_not_clear_the_next_proposal() {
     let mut b = leader(&[1], 1);
     b.write_one(1);
     b.fetched(2, 1, after(1));

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn wildcard_throttles_every_move_and_outlives_it() {
+    fn wildcard_throttles_every_move_and_is_left_in_place() {
         let it = Move { throttle_bytes_per_second: Some(1), ..moved(0, &[1], &[2]) };
         assert_eq!(lists("", "*").throttled_brokers(&it), [(Side::Follower, 2)]);
         assert_eq!(values(lists("", "*").replace(&[&it], Side::brokers)), ["0:1"]);

@@ -40,7 +40,7 @@ impl FromStr for Filter {
     fn from_str(text: &str) -> Result<Self, String> {
         let text = text.trim();
         if text.len() > FILTER_BYTES_MAX {
-            return Err(format!("a filter has at most {FILTER_BYTES_MAX} bytes"));
+            return Err(format!("a filter can have at most {FILTER_BYTES_MAX} bytes"));
         }
         if text.is_empty() {
             return Ok(Self::default());
@@ -66,7 +66,7 @@ impl FromStr for Filter {
                 }
             }
         }
-        Err(format!("a filter has at most {CONDITIONS_MAX} conditions"))
+        Err(format!("a filter can have at most {CONDITIONS_MAX} conditions"))
     }
 }
 
@@ -92,7 +92,7 @@ impl<'a> Parser<'a> {
             });
         }
         match root {
-            _ if path.len() > PATH_NAMES_MAX => Err(format!("a path has at most {PATH_NAMES_MAX} names")),
+            _ if path.len() > PATH_NAMES_MAX => Err(format!("a path can have at most {PATH_NAMES_MAX} names")),
             "key" => Ok(Subject::Field(Field::Key, path)),
             "value" => Ok(Subject::Field(Field::Value, path)),
             "header" | "headers" if !path.is_empty() => Ok(Subject::Header(path.join("."))),

@@ -21,7 +21,7 @@ fn apply(filter: &str, value: Option<&str>, decoded_key: Option<&str>) -> bool {
 }
 
 #[test]
-fn each_condition_distinguishes_a_near_miss() {
+fn each_condition_distinguishes_a_match_from_a_near_miss() {
     for (hit, miss) in [
         ("der-7", "der-8"),
         ("green tea", "Green tea"),

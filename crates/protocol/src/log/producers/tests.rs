@@ -72,7 +72,7 @@ fn last_five_batches_are_detected_as_duplicates() {
     assert_eq!(
         code(producers.check(&batch(0, 2, 1))),
         ErrorCode::OutOfOrderSequenceNumber,
-        "a different length is not a duplicate"
+        "a batch with a different record count is not a duplicate"
     );
 }
 

@@ -14,7 +14,7 @@ const COMBINATOR_CHANGED: Rule<'static> = Rule::new(
 );
 const PRODUCT_EXTENDED: Rule<'static> = Rule::new(
     "PRODUCT_TYPE_EXTENDED",
-    "The reader demands that a value match more schemas than the writer does",
+    "The reader requires a value to match more schemas than the writer requires",
     "Remove the added constraints or `allOf` branches",
     "Keep all constraints and `allOf` branches of the old schema",
 );

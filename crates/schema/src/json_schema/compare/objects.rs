@@ -52,7 +52,7 @@ const ADDITIONAL_NARROWED: Rule<'static> = Rule::new(
 );
 const DEPENDENCY: Rule<'static> = Rule::new(
     "",
-    "If `{}` is present, the reader demands more than the writer does",
+    "If `{}` is present, the reader is stricter than the writer",
     "Remove the dependency of `{}`, or restore its old definition",
     "Keep the old dependency of `{}`",
 );

@@ -18,13 +18,13 @@ pub(super) const KEYWORD_ADDED: Rule<'static> = Rule::new(
 /// The texts for any keyword whose value is stricter in the reader.
 const KEYWORD_CHANGED: Rule<'static> = Rule::new(
     "",
-    "The reader's `{}` rejects values that the writer's allows",
+    "The reader's `{}` rejects values that the writer allows",
     "Restore the old value of `{}`, or remove the keyword",
     "Restore the old value of `{}`",
 );
 const ENUM_NARROWED: Rule<'static> = Rule::new(
     "ENUM_ARRAY_NARROWED",
-    "The reader's `enum` lacks values of the writer's, such as {}",
+    "The reader's `enum` lacks values that the writer allows, such as {}",
     "Keep all old values in `enum`, including {}",
     "Remove the added values from `enum`, including {}",
 );

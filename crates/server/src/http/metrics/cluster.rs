@@ -46,7 +46,7 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.controller:type=KafkaController,name=OfflinePartitionsCount"),
     gauge(
         "ottla_partitions_leader_not_preferred",
-        "Partitions led by a replica other than their first; reported by the active controller, 0 on other nodes",
+        "Partitions not led by their preferred replica; reported by the active controller, 0 on other nodes",
         |s, out| out.value(s.cluster.map_or(0, |it| it.partition_counts.leader_not_preferred)),
     )
     .jmx("kafka.controller:type=KafkaController,name=PreferredReplicaImbalanceCount"),
@@ -90,7 +90,7 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=raft-metrics,name=log-end-offset"),
     gauge(
         "ottla_metadata_applied_offset",
-        "Offset after the last metadata record that this node has applied; compare nodes to find one that is cut off",
+        "Offset after the last metadata record that this node has applied; compare nodes to find an isolated one",
         |s, out| out.value(s.metadata.applied_offset),
     )
     .jmx("kafka.server:type=broker-metadata-metrics,name=last-applied-record-offset"),

@@ -52,7 +52,7 @@ pub const METRICS: &[(&str, &[Metric])] = &[
 
 const OMITTED_SERIES: Metric = gauge(
     "ottla_metrics_series_omitted",
-    "Series of a metric that this scrape omits because of ottla.metrics.max.series",
+    "Number of series per metric omitted from this scrape because of ottla.metrics.max.series",
     |_, out| out.omitted_series(),
 )
 .labels(&["metric"]);

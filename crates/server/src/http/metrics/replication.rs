@@ -17,7 +17,7 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=ReplicaManager,name=UnderReplicatedPartitions"),
     gauge(
         "ottla_partitions_at_min_isr",
-        "Partitions led by this node that reject acks=all writes if their ISR loses one more replica",
+        "Partitions led by this node that would reject acks=all writes if their ISR lost one more replica",
         |s, out| out.value(s.replication.at_min_isr),
     )
     .jmx("kafka.server:type=ReplicaManager,name=AtMinIsrPartitionCount"),

@@ -7,13 +7,13 @@ use super::scrape::Scrape;
 pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_tls_certificate_expiry_timestamp_seconds",
-        "Unix time at which the first certificate in a listener's chain expires",
+        "Earliest expiry of any certificate in a listener's chain, as a Unix time",
         |s, out| s.node.security.stats().expires_at_seconds.iter().for_each(|(name, at)| out.labeled(&[name], *at)),
     )
     .labels(&["listener"]),
     counter(
         "ottla_tls_reload_failures_total",
-        "Attempts to reread TLS files that failed; the previous certificates stay in use",
+        "Failed attempts to reload TLS files; the previous certificates stay in use",
         |s, out| out.value(s.node.security.stats().reload_failures),
     ),
     counter(

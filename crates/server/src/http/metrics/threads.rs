@@ -5,7 +5,7 @@ use super::definition::{Metric, counter, gauge, histogram};
 pub(super) const METRICS: &[Metric] = &[
     counter(
         "ottla_core_lock_held_seconds_total",
-        "Elapsed time for which the core lock was held; at a rate of 1, more cores do not make this node faster",
+        "Elapsed time for which the core lock was held; at a rate of 1, more CPUs do not make this node faster",
         |s, out| out.value(s.node.driver.holds().total()),
     ),
     gauge(

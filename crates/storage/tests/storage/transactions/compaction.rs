@@ -76,7 +76,7 @@ fn marker_in_the_active_segment_is_flushed_before_its_records_supersede_others()
 
 /// Covers the Apache Kafka bug KAFKA-8351.
 #[test]
-fn marker_is_retained_if_its_data_is_in_an_earlier_group() {
+fn marker_is_retained_if_its_data_is_in_an_earlier_segment_group() {
     let log = Fixture::new();
     log.transactional(0, "a=1");
     log.seal();

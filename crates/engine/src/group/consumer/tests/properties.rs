@@ -401,7 +401,7 @@ impl Simulation {
         for client in &self.clients {
             let (names, pattern) = SUBSCRIPTIONS[client.subscription];
             for tp in &client.owns {
-                let name = &*cx.topics.by_id(tp.0).expect("a deleted topic is owned").name;
+                let name = &*cx.topics.by_id(tp.0).expect("owned partitions belong to existing topics").name;
                 assert!(names.contains(&name) || pattern == ".*" || pattern.split('|').any(|it| it == name));
                 assert!(read.insert(*tp), "{tp:?} has two owners");
             }

@@ -34,7 +34,7 @@ fn transactions_end_with_a_marker_in_each_partition() {
 }
 
 #[test]
-fn a_repeated_end_has_the_same_result_and_the_opposite_one_fails() {
+fn retried_end_txn_returns_the_same_result_and_the_opposite_decision_fails() {
     for (protocol, committed) in PROTOCOLS.into_iter().flat_map(|it| [(it, true), (it, false)]) {
         let mut m = test_node(&[]);
         let mut producer = Producer::init(&mut m, protocol);
@@ -49,7 +49,7 @@ fn a_repeated_end_has_the_same_result_and_the_opposite_one_fails() {
 
 /// Reproduces KAFKA-17754. Without KIP-890, a delayed EndTxn request commits part of the next transaction.
 #[test]
-fn a_delayed_end_cannot_end_the_next_transaction_with_kip_890() {
+fn a_delayed_end_txn_cannot_end_the_next_transaction_with_kip_890() {
     let mut m = test_node(&[]);
     let mut producer = Producer::init(&mut m, Protocol::Kip890);
     producer.write(&mut m, &[0]);
@@ -72,7 +72,7 @@ fn only_kip_890_can_abort_without_a_transaction() {
 }
 
 #[test]
-fn invalid_requests_get_the_error_of_their_version_and_write_nothing() {
+fn invalid_requests_get_version_specific_errors_and_write_nothing() {
     let mut m = test_node(&[]);
     let stale = Producer::init(&mut m, Protocol::Original);
     let mut producer = Producer::init(&mut m, Protocol::Original);
@@ -105,7 +105,7 @@ fn fencing_events(m: &TestNode) -> usize {
 }
 
 #[test]
-fn a_new_producer_aborts_the_open_transaction_and_fences_its_producer() {
+fn a_new_producer_aborts_the_open_transaction_and_fences_the_old_producer() {
     for protocol in PROTOCOLS {
         let mut m = test_node(&[]);
         let mut zombie = Producer::init(&mut m, protocol);

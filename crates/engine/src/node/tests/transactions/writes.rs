@@ -138,7 +138,7 @@ fn stale_markers_are_rejected() {
 }
 
 #[test]
-fn the_results_of_one_producer_share_a_response_entry() {
+fn marker_results_for_one_producer_share_a_response_entry() {
     let mut m = test_node(&[]);
     let mut request = abort_marker(&Producer::init(&mut m, Protocol::Original), 0, 0);
     let first = request.markers[0].clone();
