@@ -5,6 +5,6 @@
 pub(crate) fn lower_thread_priority() {
     #[cfg(all(target_os = "linux", not(ottla_portable)))]
     if let Err(error) = rustix::process::nice(5) {
-        tracing::debug!(%error, "cannot lower the priority of a simulation thread");
+        tracing::debug!(%error, "cannot lower the priority of a background thread");
     }
 }

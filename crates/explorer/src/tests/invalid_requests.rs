@@ -24,7 +24,7 @@ fn invalid_spec_is_rejected_with_message() {
         ("/v", json!(2), "version 2"),
         ("/cluster/brokers", json!(1_000_000), "between 1 and 7"),
         ("/cluster/brokers", json!(-1), "is malformed"),
-        ("/cluster/controllers", json!(0), "1 controller"),
+        ("/cluster/controllers", json!(0), "1 or 3 controllers"),
         ("/cluster/config", json!({ "log.cleaner.dedupe.buffer.size": "9999999999" }), "cannot set"),
         ("/cluster/config", json!({ "broker.heartbeat.interval.ms": "1" }), "between 100 and"),
         ("/cluster/config", json!({ "replica.lag.time.max.ms": "soon" }), "replica.lag.time.max.ms"),

@@ -48,7 +48,7 @@ fn invalid_schemas_are_rejected() {
         ("{'pattern':'('}", "regular expression"),
         ("{'pattern':'((a{1,999}b){1,999}c){1,999}'}", "regular expression"),
         ("{'$ref':'file:///schema.json'}", "never retrieved"),
-        ("{'$ref':'#/nothing'}", "no value"),
+        ("{'$ref':'#/nothing'}", "no target"),
         ("{'$ref':'#nothing'}", "no such anchor"),
         ("{'$ref':'#'}", "cycle"),
     ] {

@@ -79,7 +79,7 @@ fn oversized_body_is_not_parsed() {
     // With its JSON quotes, the body exceeds the limit by only one byte. The node therefore reads all of it and does
     // not reset the connection.
     let (_, response) = Console(node.http).send("records/produce", &[CSRF], Some(&json!("x".repeat((2 << 20) - 1))));
-    assert!(response.to_string().contains("at most 2097152 bytes"));
+    assert!(response.to_string().contains("limit 2097152 bytes"));
 }
 
 #[test]
