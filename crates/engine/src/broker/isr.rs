@@ -16,7 +16,7 @@ use ottla_protocol::messages::{AlterPartitionRequest, AlterPartitionResponse};
 use super::Broker;
 use super::channel::Purpose;
 use crate::context::{Context, Timer};
-use crate::metadata::{Cause, Image};
+use crate::metadata::Cause;
 use crate::replica::{IsrOutcome, IsrProposal, Replica, Replicas};
 
 /// The backoff before a proposal with an unknown outcome is sent again, in ms.
@@ -146,15 +146,14 @@ impl Broker {
         });
     }
 
-    /// Updates a follower's ISR eligibility after its broker was registered, fenced or unfenced, or began a controlled
-    /// shutdown.
+    /// Updates a follower's ISR eligibility after its broker was registered, fenced or unfenced, began a controlled
+    /// shutdown, or reported a failed log directory.
     pub(super) fn on_broker_changed(&mut self, node: NodeId, cx: &mut Context<'_>) {
-        let is_eligible = |image: &Image, epoch| image.may_lead(node, epoch);
         let led: Vec<LogId> = self.replicas.iter().filter(|it| it.has_follower(node)).map(|it| it.log).collect();
         for log in led {
             self.with_replica_metadata(log, cx, |replica, done, cx| {
                 let image = cx.image;
-                let is_eligible = |epoch| is_eligible(image, epoch);
+                let is_eligible = |epoch| image.may_join_isr(log, node, epoch);
                 replica.on_broker_changed(node, is_eligible, cx.now, done, cx.effects, &mut cx.events)
             });
             self.maybe_complete_delete_records(log, cx);

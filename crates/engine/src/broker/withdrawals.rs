@@ -253,11 +253,12 @@ impl Broker {
         }
     }
 
-    /// Marks withdrawn followers as ineligible, so that the leader neither waits for them nor proposes them for the
-    /// ISR.
+    /// Marks withdrawn and offline followers as ineligible, so that the leader neither waits for them nor proposes them
+    /// for the ISR.
     pub(super) fn exclude_withdrawn_followers(&mut self, log: LogId, cx: &mut Context<'_>) {
         let Some(partition) = partition_of(log, cx) else { return };
-        for node in partition.replicas.iter().filter(|node| partition.is_lost(**node)) {
+        let image = cx.image;
+        for node in partition.replicas.iter().filter(|node| !image.is_log_dir_online(**node, partition)) {
             self.with_replica(log, cx, |replica, done, cx| {
                 (replica.on_broker_changed(*node, |_| false, cx.now, done, cx.effects, &mut cx.events), None)
             });

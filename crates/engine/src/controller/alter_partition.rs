@@ -11,8 +11,8 @@
 //! - The ISR has a duplicate or a non-replica, or lacks the leader: `INVALID_REQUEST`.
 //! - The proposed leader recovery state is `RECOVERING`, but the proposed ISR has members besides the leader, or the
 //!   partition has already recovered: `INVALID_REQUEST`.
-//! - An ISR member is fenced, is in controlled shutdown, has a stale broker epoch, or has its replica in the `LOST`
-//!   directory: `INELIGIBLE_REPLICA`.
+//! - An ISR member is fenced, is in controlled shutdown, has a stale broker epoch, or has its replica in an offline
+//!   or `LOST` directory: `INELIGIBLE_REPLICA`.
 //! - The change is valid, but completes a reassignment that moves leadership: `NEW_LEADER_ELECTED`. The change is still
 //!   applied.
 
@@ -128,14 +128,10 @@ impl Controller {
         if is_recovering && (members.len() > 1 || partition.leader_recovery_state == 0) {
             return Err(ErrorCode::InvalidRequest);
         }
-        if members
-            .iter()
-            .all(|member| self.is_eligible_for_isr(member) && !partition.is_lost(NodeId::new(member.broker_id)))
-        {
-            Ok(())
-        } else {
-            Err(ErrorCode::IneligibleReplica)
-        }
+        let is_eligible = |member: &BrokerState| {
+            self.is_eligible_for_isr(member) && self.image.is_log_dir_online(NodeId::new(member.broker_id), partition)
+        };
+        if members.iter().all(is_eligible) { Ok(()) } else { Err(ErrorCode::IneligibleReplica) }
     }
 
     /// Returns whether the broker is active and its epoch matches the one in the proposal (KIP-903).

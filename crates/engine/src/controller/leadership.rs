@@ -178,8 +178,7 @@ impl Controller {
 
 /// Returns whether the broker is active and its replica is in an online log directory.
 pub(super) fn can_lead(image: &Image, node: NodeId, partition: &Partition) -> bool {
-    let broker = image.brokers.get(&node).filter(|broker| broker.is_active());
-    broker.is_some_and(|broker| log_dir_of(node, partition).is_none_or(|log_dir| is_online(log_dir, &broker.log_dirs)))
+    image.is_active(node) && image.is_log_dir_online(node, partition)
 }
 
 fn is_eligible(node: NodeId, partition: &Partition) -> bool {

@@ -43,9 +43,7 @@ impl Follower {
             broker_epoch: self.broker_epoch,
             log_end_offset: found.from,
             log_start_offset: Offset::from_wire(request.log_start_offset).unwrap_or_default(),
-            // A follower cannot join the ISR if it is fenced or shutting down (KIP-841), or has a stale broker epoch
-            // (KIP-903).
-            is_eligible: image.may_lead(self.node, self.broker_epoch),
+            is_eligible: image.may_join_isr(found.log, self.node, self.broker_epoch),
         }
     }
 }

@@ -31,7 +31,7 @@ pub(crate) struct FollowerPosition {
     /// The follower's log start offset.
     pub(crate) log_start_offset: Offset,
     /// Whether the follower may join the ISR: its broker is registered with `broker_epoch`, is unfenced and is not
-    /// shutting down.
+    /// shutting down, and the log directory of its replica is online.
     pub(crate) is_eligible: bool,
 }
 

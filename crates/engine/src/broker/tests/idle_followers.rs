@@ -4,10 +4,10 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ids::{PartitionId, TopicId};
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::{FetchRequest, ResponseBody};
+use ottla_protocol::messages::{BrokerRegistrationRequest, FetchRequest, ResponseBody};
 
 use super::{fetch_as, follower_request, produce};
-use crate::controller::tests::cluster::Cluster;
+use crate::controller::tests::cluster::{Cluster, log_dir};
 
 /// `replica.lag.time.max.ms`, in seconds.
 const LAG_TIME_S: u32 = 30;
@@ -103,5 +103,29 @@ fn restarted_follower_rejoins_the_isr_only_after_fetching_records_written_below_
         let request = follower_request(&cluster, 2, topic_id, 0..fetch_offset);
         cluster.node.send(17, request);
         assert_eq!(cluster.state("orders", 0).1, isr, "at offset {fetch_offset}");
+    }
+}
+
+#[test]
+fn follower_in_a_failed_log_dir_neither_rejoins_the_isr_nor_delays_commits() {
+    for has_late_fetch in [false, true] {
+        let mut cluster = Cluster::new(&[3]);
+        let log_dirs = Vec::from([log_dir(20), log_dir(21)]);
+        cluster.register(BrokerRegistrationRequest { log_dirs, ..Cluster::registration(2, 7) });
+        cluster.send_heartbeat(2);
+        let topic_id = cluster.create("orders", &[&[1, 2, 3]]);
+        fetch_as(&mut cluster, 2, topic_id, 0);
+        let failed = cluster.partition("orders", 0).directories[1];
+        cluster.heartbeat(2, |request| request.offline_log_dirs = Vec::from([failed]));
+        if has_late_fetch {
+            fetch_as(&mut cluster, 2, topic_id, 0);
+        }
+        fetch_as(&mut cluster, 3, topic_id, 0);
+        produce(&mut cluster);
+        fetch_as(&mut cluster, 3, topic_id, 1);
+        let request = follower_request(&cluster, 3, topic_id, 0..1);
+        let ResponseBody::Fetch(response) = cluster.node.request(17, request) else { panic!() };
+        assert_eq!(response.responses[0].partitions[0].high_watermark, 1);
+        assert_eq!(cluster.state("orders", 0).1, [1, 3]);
     }
 }

@@ -173,3 +173,16 @@ fn replica_recreated_in_another_log_dir_is_not_elected() {
     assert_eq!(cluster.state("orders", 0), (None, vec![], vec![]));
     assert_eq!(cluster.state("orders", 1), (Some(2), vec![2], vec![]));
 }
+
+#[test]
+fn replica_in_a_failed_log_dir_cannot_join_the_isr() {
+    let mut cluster = Cluster::new(&[3]);
+    let log_dirs = vec![log_dir(20), log_dir(21)];
+    cluster.register(BrokerRegistrationRequest { log_dirs, ..Cluster::registration(2, 7) });
+    cluster.send_heartbeat(2);
+    let topic_id = cluster.create("orders", &[&[3, 2]]);
+    let failed = cluster.partition("orders", 0).directories[1];
+    cluster.heartbeat(2, |request| request.offline_log_dirs = vec![failed]);
+    let expansion = proposal(&cluster, "orders", &[3, 2]);
+    assert_eq!(propose(&mut cluster, 3, topic_id, expansion).error_code, ErrorCode::IneligibleReplica.code());
+}

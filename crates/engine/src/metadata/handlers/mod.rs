@@ -108,8 +108,7 @@ impl View<'_> {
         self.image.brokers.get(&node).is_some_and(|broker| {
             !broker.is_fenced
                 && broker.endpoints.contains_key(&*self.request.origin.listener)
-                && !partition.is_lost(node)
-                && partition.directory_of(node).is_none_or(|log_dir| broker.log_dirs.contains(&log_dir))
+                && self.image.is_log_dir_online(node, partition)
         })
     }
 

@@ -18,6 +18,7 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
+use ottla_protocol::log::LogId;
 use ottla_protocol::messages::RegisterControllerRecord;
 
 pub use broker::{Broker, Endpoint};
@@ -76,6 +77,20 @@ impl Image {
     #[must_use]
     pub fn is_unfenced(&self, node: NodeId) -> bool {
         self.brokers.get(&node).is_some_and(|broker| !broker.is_fenced)
+    }
+
+    /// Returns whether the partition's replica on `node` is in an online log directory (KIP-858). A replica that has not
+    /// been assigned to a directory yet counts as online.
+    pub(crate) fn is_log_dir_online(&self, node: NodeId, partition: &Partition) -> bool {
+        let is_online = |log_dir| self.brokers.get(&node).is_some_and(|broker| broker.log_dirs.contains(&log_dir));
+        !partition.is_lost(node) && partition.directory_of(node).is_none_or(is_online)
+    }
+
+    /// Returns whether the replica of `log` on `node` may join the ISR: its broker [may lead](Self::may_lead), and its
+    /// log directory is online.
+    pub(crate) fn may_join_isr(&self, log: LogId, node: NodeId, epoch: Option<BrokerEpoch>) -> bool {
+        let partition = self.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
+        self.may_lead(node, epoch) && partition.is_some_and(|partition| self.is_log_dir_online(node, partition))
     }
 
     /// Returns whether the broker's replicas may join the ISR and become leader (KIP-841, KIP-903). The broker must be
