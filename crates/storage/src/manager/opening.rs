@@ -138,6 +138,7 @@ impl LogManager {
         }
         log_dir.unopened.lock().remove(&name);
         log_dir.scanned.lock().remove(&open.log);
+        self.mark_duplicates_stray(open.log);
         log_dir.checkpoints.mark_changed(open.log);
         self.track_recovery_checkpoint(&log);
         let is_stale = state.lost_below.is_some() || log_dir.checkpoints.has_stale_entry(&name);
@@ -171,7 +172,10 @@ impl LogManager {
                     let found = partition_metadata::read(self.disk.as_ref(), &log_dir.path.join(name));
                     found.is_ok_and(|id| id == Some(open.log.topic_id))
                 };
-                candidates.iter().find(has_topic_id).copied().or(requested).or(candidates.first().copied())
+                // A log that was re-created while its directory was absent exists twice. The assigned copy is current.
+                let copies = candidates.iter().filter(has_topic_id);
+                let current = copies.min_by_key(|log_dir| open.log_dir != Some(log_dir.id));
+                current.copied().or(requested).or(candidates.first().copied())
             }
         };
         if let Some(found) = found {

@@ -1,5 +1,6 @@
-//! Stray partition directories. A directory is a stray if it belongs to no replica on this node, or if its topic was
-//! deleted and the name was reused. Strays are renamed with the suffix `-stray` and never served.
+//! Stray partition directories. A directory is a stray if it belongs to no replica on this node, if it is an outdated
+//! copy of a log in another log directory, or if its topic was deleted and the name was reused. Strays are renamed with
+//! the suffix `-stray` and never served.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -37,17 +38,30 @@ impl LogManager {
             return Ok(());
         }
         for log_dir in self.log_dirs.iter().filter(|log_dir| log_dir.is_online()) {
-            let _renaming = log_dir.renaming.lock();
-            let Some(name) = log_dir.scanned.lock().get(&log).cloned() else { continue };
-            // Skip the directory if it was already renamed when the log of a re-created topic was opened.
-            if log_dir.unopened.lock().contains(&name) {
-                self.rename_to_stray(log_dir, &name, log.topic_id)
-                    .map_err(|error| self.handle_error(log_dir, error))?;
-                log_dir.scanned.lock().remove(&log);
+            if self.mark_unopened_stray(log_dir, log)? {
                 return Ok(());
             }
         }
         Err(missing(log))
+    }
+
+    /// Renames the other copies of a log that has just been opened, so that they are never served.
+    pub(super) fn mark_duplicates_stray(&self, log: LogId) {
+        for log_dir in self.log_dirs.iter().filter(|it| it.is_online() && it.scanned.lock().contains_key(&log)) {
+            // An error affects only the duplicate's log directory, so the opened log stays usable.
+            let _ = self.mark_unopened_stray(log_dir, log);
+        }
+    }
+
+    /// Returns whether `log_dir` had an unopened copy of the log.
+    fn mark_unopened_stray(&self, log_dir: &LogDir, log: LogId) -> Result<bool, StorageError> {
+        let _renaming = log_dir.renaming.lock();
+        let name = log_dir.scanned.lock().get(&log).cloned();
+        // Skip the directory if it was already renamed when the log of a re-created topic was opened.
+        let Some(name) = name.filter(|name| log_dir.unopened.lock().contains(name)) else { return Ok(false) };
+        self.rename_to_stray(log_dir, &name, log.topic_id).map_err(|error| self.handle_error(log_dir, error))?;
+        log_dir.scanned.lock().remove(&log);
+        Ok(true)
     }
 
     pub(super) fn rename_to_stray(&self, log_dir: &LogDir, name: &str, id: Uuid) -> Result<(), StorageError> {

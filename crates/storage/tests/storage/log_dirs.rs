@@ -95,6 +95,30 @@ fn follower_recreates_log_whose_log_dir_is_not_configured() {
     assert_eq!((state.created, state.log_dir), (true, manager.describe_log_dirs()[0].id));
 }
 
+#[test]
+fn outdated_copy_of_a_recreated_log_becomes_a_stray_when_its_log_dir_returns() {
+    for order in [["a", "b"], ["b", "a"]] {
+        let (harness, manager, other) = two_log_dirs();
+        let [a, b] = [0, 1].map(|index| manager.describe_log_dirs()[index].id);
+        let open_in =
+            |id| LogOpen { log_dir: Some(id), has_remote_leader: true, ..open_request(other, "other", small_config()) };
+        manager.stop(1).unwrap();
+        drop(manager);
+        let manager = harness.start_on(&["a"]);
+        manager.open(&open_in(b)).unwrap();
+        append_to(&manager, other, vec![Content::with_timestamps(&[1]).batch(Offset::ZERO, 0)]).unwrap();
+        manager.stop(2).unwrap();
+        drop(manager);
+
+        let manager = harness.start_on(&order);
+        manager.scan().unwrap();
+        let state = manager.open(&open_in(a)).unwrap();
+        assert_eq!((state.log_dir, state.log_end_offset.get()), (a, 1), "{order:?}");
+        let strays = manager.take_new_strays();
+        assert!(matches!(&strays[..], [stray] if stray.starts_with(harness.root.join("b"))), "{strays:?}");
+    }
+}
+
 /// A topic is deleted and re-created while one log directory is absent. When that directory comes back, it still holds
 /// the deleted topic's log.
 fn deleted_topic_in_another_log_dir_is_not_mistaken_for_the_log(harness: &Harness) {
