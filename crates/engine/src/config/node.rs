@@ -283,8 +283,7 @@ impl NodeConfig {
             log_cleaner_threads: reader.unsigned("log.cleaner.threads"),
             log_cleaner_io_max_bytes_per_second: reader.double("log.cleaner.io.max.bytes.per.second"),
             log_cleaner_backoff_ms: reader.integer("log.cleaner.backoff.ms"),
-            log_cleaner_dedupe_buffer_size: u64::try_from(reader.integer("log.cleaner.dedupe.buffer.size"))
-                .unwrap_or(0),
+            log_cleaner_dedupe_buffer_size: reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs(),
             groups: reader.groups(),
             transactions: reader.transactions(),
             registry,

@@ -72,8 +72,28 @@ fn highest_precedence_layer_wins_and_units_are_converted() {
     assert_eq!(retention(&dynamic, &minutes, &own), None);
     let layers = Layers { broker: &none, cluster: &none, properties: &hours };
     assert_eq!(layers.topic_config(&none).log.segment_ms, 10_800_000);
-    let forever = properties(&[("log.retention.hours", "-1")]);
-    assert_eq!(retention(&none, &forever, &none), None);
+    for name in ["log.retention.ms", "log.retention.minutes", "log.retention.hours"] {
+        for forever in ["-1", "-2"] {
+            assert_eq!(retention(&none, &properties(&[(name, forever)]), &none), None, "{name}={forever}");
+        }
+    }
+}
+
+#[test]
+fn topics_inherit_every_number_that_a_broker_property_accepts() {
+    let none = ConfigMap::new();
+    let mut ignored = Vec::new();
+    for key in topic::KEYS {
+        for property in key.synonyms.iter().filter_map(|synonym| broker::find(synonym.name)) {
+            for value in ["-2", "-1", "0", "1", "2147483647"].into_iter().filter(|it| property.check(it).is_ok()) {
+                let layers =
+                    Layers { broker: &none, cluster: &none, properties: &properties(&[(property.name, value)]) };
+                let source = layers.effective(key, Some((&none, Source::Default))).map(|(_, source)| source);
+                ignored.extend((source != Some(Source::StaticBroker)).then_some((property.name, value)));
+            }
+        }
+    }
+    assert_eq!(ignored, []);
 }
 
 #[test]

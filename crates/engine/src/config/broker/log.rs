@@ -76,7 +76,7 @@ pub(super) const KEYS: &[Row] = &[
         "log.roll.ms",
         Long,
         None,
-        Any,
+        AtLeast(1),
         ClusterWide,
         Supported,
         "Segment age at which a partition's log rolls to a new segment. Default for the topic config segment.ms; if \
@@ -96,7 +96,7 @@ pub(super) const KEYS: &[Row] = &[
         "log.roll.jitter.ms",
         Long,
         None,
-        Any,
+        AtLeast(0),
         ClusterWide,
         Supported,
         "Maximum random time subtracted from the segment roll age, so that partitions do not all roll at once. \
@@ -317,7 +317,7 @@ pub(super) const KEYS: &[Row] = &[
         "log.cleaner.dedupe.buffer.size",
         Long,
         Some("134217728"),
-        Any,
+        AtLeast(0),
         ClusterWide,
         Supported,
         "Memory in bytes for the key-to-offset maps used in compaction, divided evenly among log.cleaner.threads.",
