@@ -100,16 +100,17 @@ impl Replica {
         }
         self.high_watermark = to;
         let mut visible_bytes = 0;
-        // If only part of an append is committed, count all its bytes now.
-        while let Some(next) = self.awaiting_commit.front_mut() {
-            visible_bytes += core::mem::take(&mut next.size_bytes);
-            if next.end > to {
-                break;
+        let mut counted_to = from;
+        // A partly committed append counts in full at every advance, so that the total is never too low.
+        while let Some(next) = self.awaiting_commit.front().filter(|_| counted_to < to) {
+            visible_bytes += next.size_bytes;
+            counted_to = next.end;
+            if next.end <= to {
+                self.awaiting_commit.pop_front();
             }
-            self.awaiting_commit.pop_front();
         }
         // Report at least one byte, so that waiters are notified of every advance. The count is zero if the newly
-        // committed records belong to an append that was already counted, or were written before the log was opened.
+        // committed records were written before the log was opened.
         let visible_bytes = visible_bytes.max(1);
         let part = self.name.clone();
         let seq = events.report(cause, || EventKind::HighWatermarkAdvanced { part, from, to });

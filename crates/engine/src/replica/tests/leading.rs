@@ -103,6 +103,14 @@ fn a_record_is_committed_once_every_in_sync_replica_has_it() {
     assert_eq!(advance, Advance { written_bytes: 0, visible_bytes: 100, stable_bytes: 100 });
 }
 
+/// A parked fetch with `min_bytes` relies on these counts.
+#[test]
+fn appended_bytes_become_visible_only_when_they_are_committed() {
+    let mut b = leader(&[1, 2], 1);
+    (1..=4).for_each(|request| b.write_one(request));
+    assert_eq!([1, 3, 4].map(|offset| b.fetched(2, offset, after(1)).visible_bytes), [100, 200, 100]);
+}
+
 #[test]
 fn stalled_follower_blocks_high_watermark_until_isr_shrinks() {
     let mut b = leader(&[1, 2, 3], 1);
