@@ -219,6 +219,8 @@ impl Node {
                     self.deliver(response, io);
                 }
             }
+            // The image lacks the records of an open transaction (KIP-868), so a snapshot of it would lose them.
+            RaftEvent::SnapshotDue if self.metadata.has_open_transaction() => self.raft.postpone_snapshot(io.now),
             RaftEvent::SnapshotDue => {
                 let (image, last_timestamp) = (Arc::clone(self.metadata.image()), self.metadata.last_timestamp());
                 let id = SnapshotId { end_offset: image.end_offset, epoch: image.epoch };

@@ -92,7 +92,7 @@ impl Snapshots {
         self.being_written.is_none() && self.appended_bytes > 0 && !is_postponed && (is_enough || is_time)
     }
 
-    /// Schedules a retry after a disk-full error. The previous snapshot and the log are retained.
+    /// Schedules a retry, for example after a disk-full error. The previous snapshot and the log are retained.
     pub(super) fn postpone(&mut self, now: Now) {
         self.being_written = None;
         self.appended_bytes += core::mem::take(&mut self.covered_bytes);
@@ -111,6 +111,11 @@ impl Raft {
         if self.has_commits_since_snapshot() && !self.log.is_offline() && self.snapshots.is_due(now) {
             self.events.push_back(RaftEvent::SnapshotDue);
         }
+    }
+
+    /// Declines a [`RaftEvent::SnapshotDue`]. The event is raised again after a backoff.
+    pub fn postpone_snapshot(&mut self, now: Now) {
+        self.snapshots.postpone(now);
     }
 
     /// Starts a snapshot of the committed state below `id.end_offset`. Returns the control records that the snapshot

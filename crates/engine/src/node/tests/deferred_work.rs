@@ -5,12 +5,18 @@ use alloc::vec::Vec;
 
 use ottla_access::Principal;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
-use ottla_protocol::messages::{MetadataRequest, ResponseBody};
+use ottla_protocol::messages::{
+    AbortTransactionRecord, BeginTransactionRecord, MetadataRecord, MetadataRequest, ResponseBody,
+};
 
 use super::driver::TestNode;
 use crate::api::ENTRIES_PER_STEP;
 use crate::config::STANDARD_AUTHORIZER;
+use crate::effect::Effect;
+use crate::metadata::Cause;
+use crate::raft::batches::{Batch, Content, Entry};
 
 const WIDE: usize = ENTRIES_PER_STEP + 1;
 
@@ -35,4 +41,23 @@ fn large_metadata_responses_are_built_outside_the_step_and_respect_acls() {
     m.principal = Principal::user("ann");
     assert_eq!((describe(&mut m, None), m.deferred_responses), (vec![], 3));
     assert_eq!(describe(&mut m, Some("wide")), [(ErrorCode::TopicAuthorizationFailed.code(), 0)]);
+}
+
+#[test]
+fn snapshot_waits_for_the_end_of_a_metadata_transaction() {
+    let mut m = TestNode::with(&[("metadata.log.max.snapshot.interval.ms", "1000")]);
+    m.create_topic("orders", 1, &[]);
+    // Only an Apache Kafka controller begins transactions, so apply the records directly instead of through the log.
+    let mut takes_snapshot_after = |record: MetadataRecord| {
+        let (end_offset, epoch) = (m.node.image().end_offset, m.node.image().epoch);
+        let offset = Offset::new(end_offset.get() - 1);
+        let entries = vec![Entry { offset, timestamp: m.now().wall, content: Content::Record(record) }];
+        let batch = Batch { base_offset: offset, end_offset, epoch, size_bytes: 1, entries };
+        m.node.metadata.apply(batch, &Cause::Node).unwrap();
+        m.seen.clear();
+        m.advance(120_000);
+        m.seen.iter().any(|effect| matches!(effect, Effect::EncodeSnapshot(_)))
+    };
+    assert!(!takes_snapshot_after(BeginTransactionRecord::default().into()));
+    assert!(takes_snapshot_after(AbortTransactionRecord::default().into()));
 }
