@@ -49,6 +49,8 @@ pub const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
 /// The maximum decompressed size of a batch whose offset deltas must be renumbered, unless `max.message.bytes` allows
 /// more. Renumbering has its own limit because, unlike validation, it holds all records in memory.
 const MAX_RENUMBERED_BYTES: u64 = 8 << 20;
+/// The maximum number of headers in a renumbered record. A header of 2 bytes takes 32 bytes of memory.
+const MAX_RENUMBERED_HEADERS: usize = 100_000;
 
 /// The maximum number of invalid records listed in an error. Clients treat every record of a rejected batch as failed,
 /// whether or not it is listed.
@@ -292,7 +294,12 @@ fn renumber(
     }
     for record in RecordIter::new(view.header(), &body) {
         let record = record.map_err(|error| from_scan_error(&ScanError::Record(error)))?;
-        let headers: Vec<RecordHeader<'_>> = record.headers().collect();
+        let headers: Vec<RecordHeader<'_>> = record.headers().take(MAX_RENUMBERED_HEADERS + 1).collect();
+        if headers.len() > MAX_RENUMBERED_HEADERS {
+            let reason =
+                format!("cannot correct the offset delta of a record with over {MAX_RENUMBERED_HEADERS} headers");
+            return Err(validation_error(ErrorCode::InvalidRecord, reason));
+        }
         builder.push(&NewRecord {
             timestamp: record.timestamp,
             key: record.key,

@@ -77,7 +77,7 @@ fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Pl
         let duplicates: Vec<_> = topics.iter().filter(|it| twice.contains(&it.name)).cloned().collect();
         topics.extend(duplicates);
     }
-    let budget = RemainingRecords(MAX_RECORDS_PER_OPERATION);
+    let budget = RemainingRecords { count: MAX_RECORDS_PER_OPERATION, requested: BTreeMap::new() };
     Plan::serve_within(budget, parts, |whole, part, _| {
         whole.throttle_time_ms = whole.throttle_time_ms.max(part.throttle_time_ms);
         whole.topics.extend(part.topics);
@@ -86,17 +86,29 @@ fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Pl
 
 /// The number of metadata records that a CreateTopics request may still write.
 #[derive(Debug)]
-struct RemainingRecords(usize);
+struct RemainingRecords {
+    count: usize,
+    /// The requested partition count of each topic in the current part. The response omits the count if the client may
+    /// not describe the topic's configs.
+    requested: BTreeMap<String, usize>,
+}
 
 impl Budget<CreateTopicsRequest> for RemainingRecords {
+    fn prepare(&mut self, part: &mut CreateTopicsRequest, version: i16, _is_last: bool) -> i16 {
+        let partitions = |it: &CreatableTopic| usize::try_from(it.num_partitions).unwrap_or(it.assignments.len());
+        self.requested = part.topics.iter().map(|topic| (topic.name.clone(), partitions(topic))).collect();
+        version
+    }
+
     fn charge(&mut self, response: &mut CreateTopicsResponse) {
-        let created = response.topics.iter().filter(|topic| topic.error_code == 0);
-        let used = created.map(|topic| 1 + usize::try_from(topic.num_partitions).unwrap_or(0)).sum();
-        self.0 = self.0.saturating_sub(used);
+        for topic in response.topics.iter().filter(|topic| topic.error_code == 0) {
+            let requested = self.requested.get(&topic.name).map_or(1, |count| (*count).max(1));
+            self.count = self.count.saturating_sub(1 + usize::try_from(topic.num_partitions).unwrap_or(requested));
+        }
     }
 
     fn exhausted(&self) -> Option<ApiError> {
-        (self.0 == 0).then(too_many_changes)
+        (self.count == 0).then(too_many_changes)
     }
 }
 
@@ -162,8 +174,8 @@ impl Api for ElectLeadersRequest {
 impl Api for AlterPartitionReassignmentsRequest {
     const SIZE: Size<Self> = Size::Atomic {
         cost: |request| {
-            let partitions = request.topics.iter().flat_map(|topic| &topic.partitions);
-            nested(partitions.map(|partition| partition.replicas.as_ref().map_or(0, Vec::len)))
+            let topics = request.topics.iter().map(|topic| topic.partitions.iter());
+            nested(topics.map(|partitions| nested(partitions.map(|it| it.replicas.as_ref().map_or(0, Vec::len)))))
         },
     };
 
@@ -190,5 +202,32 @@ impl Api for ListPartitionReassignmentsRequest {
 
     fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
         Self::Response { error_code: error.code.code(), error_message: error.to_message(), ..Default::default() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use super::*;
+
+    #[test]
+    fn created_partitions_are_charged_even_if_the_response_omits_their_count() {
+        for (num_partitions, assigned, charged) in [(50, 0, 51), (-1, 7, 8), (-1, 0, 2)] {
+            let assignments = vec![Default::default(); assigned];
+            let topics = vec![CreatableTopic { num_partitions, assignments, ..Default::default() }];
+            let mut budget = RemainingRecords { count: 100, requested: BTreeMap::new() };
+            budget.prepare(&mut CreateTopicsRequest { topics, ..Default::default() }, 7, false);
+            let topics = vec![CreatableTopicResult { num_partitions: -1, ..Default::default() }];
+            budget.charge(&mut CreateTopicsResponse { topics, ..Default::default() });
+            assert_eq!(budget.count, 100 - charged);
+        }
+    }
+
+    #[test]
+    fn reassignment_topics_without_partitions_count_towards_the_step_limit() {
+        let Size::Atomic { cost } = AlterPartitionReassignmentsRequest::SIZE else { panic!() };
+        let topics = vec![Default::default(); 9];
+        assert_eq!(cost(&AlterPartitionReassignmentsRequest { topics, ..Default::default() }), 9);
     }
 }

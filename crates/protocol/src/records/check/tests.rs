@@ -353,6 +353,20 @@ fn renumbering_does_not_hold_a_large_batch_in_memory() {
 }
 
 #[test]
+fn renumbering_does_not_hold_many_headers_in_memory() {
+    let headers = vec![RecordHeader { key: b"", value: None }; MAX_RENUMBERED_HEADERS + 1];
+    let mut builder = BatchBuilder::new();
+    builder.push(&NewRecord { headers: &headers, ..record(0) });
+    let plain = builder.build();
+    let view = BatchView::parse(&plain).unwrap();
+    let mut body = view.body().to_vec();
+    assert!(check(&with_body(&view, Compression::Zstd, &body), &RULES).is_ok());
+    // The delta follows three bytes of length, the attributes and the timestamp.
+    body[5] = 2;
+    assert_eq!(code(&with_body(&view, Compression::Zstd, &body), &RULES), ErrorCode::InvalidRecord);
+}
+
+#[test]
 fn decompression_bomb_is_rejected() {
     for codec in [Compression::Gzip, Compression::Lz4, Compression::Snappy, Compression::Zstd] {
         let zeros = vec![0; 9_000_000];
