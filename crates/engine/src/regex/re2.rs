@@ -118,6 +118,11 @@ fn escape(rest: &mut Peekable<Chars<'_>>, out: &mut String) -> Result<Item, Stri
         Some(c @ '1'..='7') if !rest.peek().is_some_and(|next| ('0'..='7').contains(next)) => {
             return Err(format!("backreference `\\{c}` is not supported by RE2"));
         }
+        Some('x') if rest.next_if_eq(&'{').is_some() => {
+            out.push_str(r"\x{");
+            out.extend(core::iter::from_fn(|| rest.next_if(char::is_ascii_hexdigit)));
+            out.extend(rest.next_if_eq(&'}'));
+        }
         Some(c) if c.is_ascii_alphanumeric() => {
             out.extend(['\\', c]);
             if matches!(c, 'd' | 'D' | 's' | 'S' | 'w' | 'W') {
@@ -221,7 +226,7 @@ mod tests {
     const NAMES: [&str; 6] = ["K", "orders", "Orders-EU", "a.b", "v_2", "42"];
 
     /// The names that each pattern matches in RE2/J 1.8. `None` means that the pattern is rejected.
-    const PATTERNS: [(&str, Option<&str>); 43] = [
+    const PATTERNS: [(&str, Option<&str>); 45] = [
         (r"\pL+", Some("K orders")),
         (r"\PL+", Some("42")),
         (r"\p{Lu}\p{Ll}+.*", Some("Orders-EU")),
@@ -254,6 +259,8 @@ mod tests {
         (r"orders{1}", Some("orders")),
         (r"[\w-]+", Some("K orders Orders-EU v_2 42")),
         (r"\113|\0642", Some("K 42")),
+        (r"\x{4b}|[\x{32}-\x{34}]{2}", Some("K 42")),
+        (r"\x{4b", None),
         (r"\p{latin}", None),
         (r"\p{Klingon}", None),
         (r"\p", None),
