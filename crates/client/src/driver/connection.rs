@@ -1,24 +1,21 @@
 //! Moves frames over one connection without blocking.
 
-use std::collections::VecDeque;
-use std::io::{self, IoSlice};
+use std::io;
 use std::mem;
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use bytes::{Buf as _, Bytes};
+use bytes::Bytes;
 use ottla_client_core::{Address, Frame};
-use tokio::io::{AsyncReadExt as _, AsyncWrite as _};
+use tokio::io::AsyncReadExt as _;
 use tokio::time::{Sleep, sleep};
 
 use super::frames::{FrameReader, NotKafka};
 use super::reauthentication::Reauthentication;
+use super::write_queue::WriteQueue;
 use crate::transport::sasl::{self, Session};
 use crate::transport::{ConnectionError, ConnectionFailure, Connector, Stream};
-
-/// The maximum number of chunks per write. A request of 1 MiB with batches of 16 KiB has about 128 chunks.
-const WRITE_CHUNKS_MAX: usize = 256;
 
 type Result<T> = std::result::Result<T, ConnectionError>;
 
@@ -39,10 +36,7 @@ pub(super) struct Connection {
     reauthentication: Option<Reauthentication>,
     /// The requests that wait until `reauthentication` has finished.
     held: Vec<Frame>,
-    unwritten: VecDeque<Bytes>,
-    unwritten_bytes: usize,
-    /// The size of `unwritten` up to the end of its last Produce request.
-    unwritten_produce_bytes: usize,
+    unwritten: WriteQueue,
     /// How long a write may make no progress. A Produce request with `acks=0` gets no response, so this is its only
     /// timeout. Once the client has closed the connection, this is the total time allowed for writing the remaining
     /// frames.
@@ -63,9 +57,7 @@ impl Connection {
             response_count: 0,
             reauthentication: None,
             held: Vec::new(),
-            unwritten: VecDeque::new(),
-            unwritten_bytes: 0,
-            unwritten_produce_bytes: 0,
+            unwritten: WriteQueue::default(),
             write_timeout,
             write_timer: None,
             is_closing: false,
@@ -86,7 +78,7 @@ impl Connection {
     }
 
     pub(super) fn has_unwritten_records(&self) -> bool {
-        self.unwritten_produce_bytes > 0 || self.held.iter().any(Frame::is_produce)
+        self.unwritten.has_records() || self.held.iter().any(Frame::is_produce)
     }
 
     pub(super) const fn has_responded(&self) -> bool {
@@ -100,7 +92,7 @@ impl Connection {
     }
 
     pub(super) fn unwritten_bytes(&self) -> usize {
-        self.unwritten_bytes + self.held.iter().map(Frame::size_bytes).sum::<usize>()
+        self.unwritten.size_bytes() + self.held.iter().map(Frame::size_bytes).sum::<usize>()
     }
 
     /// Makes all possible progress, and passes the frames that have arrived to `receive`. Completes when the
@@ -143,11 +135,8 @@ impl Connection {
     }
 
     fn queue(&mut self, frame: Frame) {
-        self.unwritten_bytes += frame.size_bytes();
-        if frame.is_produce() {
-            self.unwritten_produce_bytes = self.unwritten_bytes;
-        }
-        self.unwritten.extend(frame.into_chunks());
+        let is_produce = frame.is_produce();
+        self.unwritten.push(frame.into_chunks(), is_produce);
     }
 
     fn due_session(&self) -> Option<&Session> {
@@ -164,8 +153,7 @@ impl Connection {
         if let Some(reauthentication) = &mut self.reauthentication
             && let Poll::Ready(request) = reauthentication.poll_request(cx)?
         {
-            self.unwritten_bytes += request.len();
-            self.unwritten.push_back(request);
+            self.unwritten.push([request], false);
         }
         Ok(())
     }
@@ -182,9 +170,9 @@ impl Connection {
     }
 
     fn poll_write_in_time(&mut self, cx: &mut Context<'_>) -> Poll<Result<()>> {
-        let unwritten_bytes = self.unwritten_bytes;
+        let unwritten_bytes = self.unwritten.size_bytes();
         let poll = self.poll_write(cx).map_err(|cause| self.lost(cause));
-        if poll.is_ready() || (self.unwritten_bytes < unwritten_bytes && !self.is_closing) {
+        if poll.is_ready() || (self.unwritten.size_bytes() < unwritten_bytes && !self.is_closing) {
             self.write_timer = None;
         }
         if poll.is_ready() {
@@ -196,24 +184,7 @@ impl Connection {
 
     fn poll_write(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let Socket::Open(stream) = &mut self.socket else { return Poll::Ready(Ok(())) };
-        while !self.unwritten.is_empty() {
-            let slices: Vec<_> = self.unwritten.iter().take(WRITE_CHUNKS_MAX).map(|it| IoSlice::new(it)).collect();
-            let mut written = ready!(Pin::new(&mut *stream).poll_write_vectored(cx, &slices))?;
-            if written == 0 {
-                return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
-            }
-            self.unwritten_bytes -= written;
-            self.unwritten_produce_bytes = self.unwritten_produce_bytes.saturating_sub(written);
-            while let Some(chunk) = self.unwritten.front_mut() {
-                if written < chunk.len() {
-                    chunk.advance(written);
-                    break;
-                }
-                written -= chunk.len();
-                self.unwritten.pop_front();
-            }
-        }
-        ready!(Pin::new(stream).poll_flush(cx))?;
+        ready!(self.unwritten.poll_write(Pin::new(stream), cx))?;
         // Held requests count as a blocked write, so that the write timeout also limits a re-authentication.
         if self.held.is_empty() { Poll::Ready(Ok(())) } else { Poll::Pending }
     }

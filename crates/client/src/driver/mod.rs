@@ -10,6 +10,7 @@ mod frames;
 mod reauthentication;
 mod status;
 mod task;
+mod write_queue;
 
 use std::fmt;
 use std::future::poll_fn;
