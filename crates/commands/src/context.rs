@@ -165,6 +165,13 @@ impl Context {
         }
     }
 
+    /// Prints the command that reverses a change, with the flags that select the same cluster.
+    pub(crate) fn note_undo(&self, command: &str) {
+        if let Ok(connection) = self.connection() {
+            self.note(format!("To undo: {command} {}", self.args.connection.flags(connection)).trim_end());
+        }
+    }
+
     /// Prints a warning on standard error.
     pub(crate) fn warn(&self, warning: impl AsRef<str>) {
         self.progress.suspend(|| write_diagnostic(&warning_line(warning.as_ref())));

@@ -182,7 +182,7 @@ async fn delete(args: &DeleteArgs, cx: &Context) -> Result<()> {
 async fn apply(cx: &Context, entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Quotas) -> Result<()> {
     let result = cx.admin().await?.alter_quotas(entity, changes).await;
     result.map_err(|error| Error::from(error).context(format!("cannot change the quotas of {entity}")))?;
-    undo_commands(entity, changes, before).iter().for_each(|command| cx.note(format!("To undo: {command}")));
+    undo_commands(entity, changes, before).iter().for_each(|command| cx.note_undo(command));
     Ok(())
 }
 

@@ -185,7 +185,7 @@ async fn remove(args: &RemoveArgs, cx: &Context) -> Result<()> {
     let removed = removed.map_err(|error| Error::from(error).context("cannot remove the ACLs"))?;
     cx.note(format!("Removed {}.", plural(removed.len(), "ACL")));
     if let [acl] = acls.as_slice() {
-        command("add", acl).into_iter().for_each(|command| cx.note(format!("To undo: {command}")));
+        command("add", acl).into_iter().for_each(|command| cx.note_undo(&command));
     }
     Ok(())
 }

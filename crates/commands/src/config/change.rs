@@ -94,7 +94,7 @@ async fn apply(
     let rows = changes.iter().map(|it| [it.key.into(), it.cell(it.old_value), it.cell(it.new_value)]);
     cx.print(&Report::new("ConfigChange", &changes).table(Table::new(["KEY", "OLD", "NEW"], rows)))?;
     if !options.dry_run.stops(cx) {
-        undo_commands(resource, &changes).for_each(|command| cx.note(format!("To undo: {command}")));
+        undo_commands(resource, &changes).for_each(|command| cx.note_undo(&command));
     }
     Ok(())
 }

@@ -81,7 +81,7 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
     cx.note(format!("Moved {}.", plural(changes.len(), "offset")));
     let undo = format_offsets(plan.iter().filter_map(Seek::undo));
     if !undo.is_empty() {
-        cx.note(format!("To undo: ottla group seek {} --offsets {undo}", crate::output::shell_word(id)));
+        cx.note_undo(&format!("ottla group seek {} --offsets {undo}", crate::output::shell_word(id)));
     }
     Ok(())
 }

@@ -113,7 +113,7 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
             let plan = Plan { brokers: Vec::new(), ..plan };
             args.execution.run(cx, &plan, "The partitions already have these replicas.").await?;
             if let Some(command) = undo_command(&plan.moves).filter(|_| !args.execution.is_dry_run()) {
-                cx.note(format!("To undo: {command}"));
+                cx.note_undo(&command);
             }
             Ok(())
         }

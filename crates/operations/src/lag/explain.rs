@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::report::verdict_name;
 use super::{GroupLag, PartitionLag, Rates};
+use crate::shell::shell_word;
 
 /// Why a group is behind.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -90,7 +91,7 @@ fn catch_up_ms(lag: &PartitionLag) -> Option<u64> {
 
 /// Returns the cause and the advice for a partition.
 fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>) {
-    let (group, name) = (&lag.group, partition.name());
+    let (group, name) = (shell_word(&lag.group), partition.name());
     let [committed, start, end] = [partition.committed_offset, partition.log_start_offset, partition.high_watermark]
         .map(|offset| offset.map_or_else(|| "none".to_owned(), |offset| offset.to_string()));
     let (cause, advice): (String, String) = match partition.verdict {
@@ -174,7 +175,7 @@ fn describe_transaction(partition: &PartitionLag) -> (String, Option<String>) {
     let (cause, advice) = match &open.status {
         TransactionStatus::Open(id) => (
             format!("The open transaction of {id} {blocks}."),
-            format!("This is normal. If the transaction stays open, see `ottla txn describe {id}`."),
+            format!("This is normal. If the transaction stays open, see `ottla txn describe {}`.", shell_word(id)),
         ),
         TransactionStatus::Hanging => (
             format!("A hanging transaction of producer {} {blocks}. No timeout will end it.", open.producer_id),
@@ -206,6 +207,13 @@ mod tests {
 
     fn findings(partitions: Vec<PartitionLag>) -> Vec<Finding> {
         explain(&GroupLag { partitions, ..Default::default() }.summarized()).findings
+    }
+
+    #[test]
+    fn group_id_is_quoted_in_a_suggested_command() {
+        let lag = GroupLag { group: "a;b".into(), ..Default::default() };
+        let (_, advice) = describe(&lag, &partition(0, 1, Verdict::Rebalancing, "a"));
+        assert!(advice.unwrap().contains("describe 'a;b'"));
     }
 
     #[test]
