@@ -12,8 +12,8 @@ use ottla_protocol::records::{Records, batches};
 pub struct Scan {
     /// Where the group resumes.
     pub position: (LogId, Offset),
-    /// The offset that the scan has reached. Between `position` and this offset, there are only markers and aborted
-    /// records.
+    /// The offset that the scan has reached. Between `position` and this offset, there are only markers, aborted
+    /// records and batches that compaction has emptied.
     pub offset: Offset,
     /// Whether the batch at `offset` was read, and has records to consume.
     pub has_found_records: bool,
@@ -52,7 +52,7 @@ impl Scan {
                 if let Some(index) = transaction {
                     aborted.swap_remove(index);
                 }
-            } else if transaction.is_none() || !header.attributes.is_transactional() {
+            } else if header.record_count > 0 && (transaction.is_none() || !header.attributes.is_transactional()) {
                 return Self { has_found_records: true, timestamp: header.first_timestamp(), ..self };
             }
             self.offset = self.offset.max(header.next_offset());
@@ -70,8 +70,9 @@ mod tests {
     use super::*;
 
     /// Scans a log that has one batch per character: `a` and `b` are records of producers 0 and 1, and `A` and `B` are
-    /// their markers. `aborted` lists each aborted transaction as (producer id, first offset). Returns the offset at
-    /// which the scan stops, and the timestamp found there. Each batch's timestamp is its offset plus 100.
+    /// their markers. `-` is a batch without records. `aborted` lists each aborted transaction as (producer id, first
+    /// offset). Returns the offset at which the scan stops, and the timestamp found there. Each batch's timestamp is
+    /// its offset plus 100.
     fn scan(log: &str, aborted: &[(i64, i64)]) -> (i64, Option<i64>) {
         let mut bytes = Vec::new();
         for (offset, kind) in (0..).zip(log.chars()) {
@@ -80,7 +81,13 @@ mod tests {
             let builder = BatchBuilder::new().base_offset(Offset::new(offset)).producer(Some(producer));
             let mut builder = if kind.is_uppercase() { builder.control() } else { builder }.transactional(true);
             builder.push(&NewRecord { timestamp: Timestamp::new(100 + offset), key: None, value: None, headers: &[] });
-            bytes.extend(builder.build());
+            let mut batch = builder.build().to_vec();
+            if kind == '-' {
+                let mut header = *batches(&batch).next().unwrap().unwrap().header();
+                header.record_count = 0;
+                *batch.first_chunk_mut().unwrap() = header.to_bytes();
+            }
+            bytes.extend(batch);
         }
         let aborted = aborted.iter().map(|&(producer_id, first_offset)| AbortedTransaction {
             producer_id,
@@ -96,7 +103,8 @@ mod tests {
     }
 
     #[test]
-    fn markers_are_skipped() {
+    fn markers_and_empty_batches_are_skipped() {
+        assert_eq!(scan("-A-", &[]), (3, None));
         assert_eq!(scan("", &[]), (0, None));
         assert_eq!(scan("ABA", &[]), (3, None));
         assert_eq!(scan("ABaA", &[]), (2, Some(102)));
