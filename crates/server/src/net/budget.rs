@@ -105,7 +105,7 @@ impl Budget {
         tokio::pin!(released);
         released.as_mut().enable();
         self.pressure.notify_one();
-        if self.is_available(class) {
+        if self.is_available(class) || (class == SizeClass::Large && !self.overdraft_taken.load(Ordering::SeqCst)) {
             return;
         }
         released.await;
@@ -210,7 +210,7 @@ impl Charge {
 impl Drop for Charge {
     fn drop(&mut self) {
         if self.has_overdraft {
-            self.budget.overdraft_taken.store(false, Ordering::Release);
+            self.budget.overdraft_taken.store(false, Ordering::SeqCst);
             self.budget.large.wake_one();
         }
         self.budget.release(self.class, self.bytes);
@@ -219,6 +219,9 @@ impl Drop for Charge {
 
 #[cfg(test)]
 mod tests {
+    use std::pin::pin;
+    use std::task::{Context, Waker};
+
     use super::*;
 
     const MIB: u64 = 1024 * 1024;
@@ -271,6 +274,16 @@ mod tests {
         assert_eq!(budget.used_bytes(), 0);
     }
 
+    #[test]
+    fn wait_ends_at_once_if_the_overdraft_was_released_before_it_began() {
+        let budget = Budget::new(MIB);
+        let [mut first, mut second] = [(); 2].map(|()| Charge::empty(Arc::clone(&budget), SizeClass::Large));
+        second.add(MIB);
+        assert!(first.may_grow() && !second.may_grow());
+        drop(first);
+        assert!(pin!(budget.wait(SizeClass::Large)).poll(&mut Context::from_waker(Waker::noop())).is_ready());
+    }
+
     /// Releasing memory must wake a waiter that can use it, even if other waiters cannot.
     #[tokio::test]
     async fn release_wakes_a_waiter_that_can_use_the_memory() {
@@ -278,6 +291,7 @@ mod tests {
         let [mut hog, mut second] = [(); 2].map(|()| Charge::empty(Arc::clone(&budget), SizeClass::Large));
         hog.add(100);
         second.add(50);
+        assert!(second.may_grow(), "this frame takes the overdraft");
         let mut reserve = Charge::empty(Arc::clone(&budget), SizeClass::Small);
         reserve.add(RESERVE_BYTES);
         let wait = |class| {
