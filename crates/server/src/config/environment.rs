@@ -23,8 +23,15 @@ const CLUSTER_ID_KEY: &str = "ottla.cluster.id";
 /// The image's cluster id when `CLUSTER_ID` is not set.
 const IMAGE_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// `OTTLA_*` variables that configure the command line rather than the node.
-const NOT_SETTINGS: [&str; 6] =
-    ["OTTLA_BOOTSTRAP", "OTTLA_LOG", "OTTLA_LOG_FORMAT", "OTTLA_NO_EXPLORER", "OTTLA_REGISTRY", "OTTLA_WEB_DIR"];
+const NOT_SETTINGS: [&str; 7] = [
+    "OTTLA_BOOTSTRAP",
+    "OTTLA_CONNECT",
+    "OTTLA_LOG",
+    "OTTLA_LOG_FORMAT",
+    "OTTLA_NO_EXPLORER",
+    "OTTLA_REGISTRY",
+    "OTTLA_WEB_DIR",
+];
 /// The directory in which the image looks for the files that [`SECRET_FILES`] name.
 const SECRETS_DIR: &str = "/etc/kafka/secrets";
 /// The image's variables that name a file, each with the property that it sets. A password property receives the file's

@@ -66,6 +66,7 @@ fn client_and_kubernetes_variables_are_ignored() {
         KAFKA_COMPRESSION_TYPE=none KAFKA_REQUEST_TIMEOUT_MS=5s KAFKA_SASL_JAAS_CONFIG=secret KAFKA_SSL_KEY_PASSWORD=secret
         KAFKA_PORT=tcp://10.0.0.1:9092 KAFKA_SERVICE_HOST=10.0.0.1 KAFKA_PORT_9092_TCP_ADDR=10.0.0.1
         OTTLA_PORT=tcp://10.0.0.2:9092 OTTLA_SERVICE_HOST=10.0.0.2 OTTLA_SERVICE_PORT_HTTP=9080
+        OTTLA_BOOTSTRAP=kafka:9092 OTTLA_CONNECT=http://connect:8083 OTTLA_REGISTRY=http://registry:8081
         OTTLA_PORT_9092_TCP_PORT=9092 OTTLA_HTTP_PORT=tcp://10.0.0.3:9080 CLUSTER_ID=production-eu";
     let (settings, report) = read(variables);
     assert_eq!(settings.node.properties, BTreeMap::new());
