@@ -77,7 +77,7 @@ def written_to_disk():
 
 def w1(size):
     def produce(broker, seconds):
-        broker.create_topic("w1")
+        broker.create_topic("w1", max_message_bytes=8_000_000)
         extra = ["-X", "message.max.bytes=8000000"] if size > 500_000 else []
         rdk("produce", broker, "w1", size, min(3, seconds), *BASE, *extra)
         before, written_before = broker.cpu(), written_to_disk()
