@@ -53,7 +53,7 @@ class Load:
             self.counts[outcome] += 1
 
     def send(self, data, half_close=True):
-        """Sends on a new connection. Reads until EOF if `half_close` is set, otherwise until the first response."""
+        """Sends on a new connection. Reads until EOF if `half_close` is set, otherwise until any data arrives."""
         try:
             with self.connect() as s:
                 s.settimeout(max(0.1, min(TIMEOUT, self.deadline - time.monotonic())))

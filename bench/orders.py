@@ -32,7 +32,7 @@ def value(format_name, schema_id, size_bytes):
         framed = struct.pack(">bi", 0, schema_id) + encode(fields)
         if len(framed) == size_bytes:
             return framed
-    raise SystemExit(f"no order in {format_name} has {size_bytes} bytes")
+    raise SystemExit(f"cannot encode the sample order as {format_name} in exactly {size_bytes} bytes")
 
 
 def avro_schema(name):

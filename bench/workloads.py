@@ -335,8 +335,8 @@ ALL = {
     "w21-commits": w21_groups("commits", groups=512, inflight=4, warmup=8),
     "w21-reload": w21_reload,
 }
-# The modes of `src/bin/sink.rs` that can run each cell (an entry of `ALL`). All modes accept writes, but only `append`
-# serves fetches.
+# The modes of `src/bin/sink.rs` that can run a cell, keyed by the first three characters of the cell's name. All modes
+# accept writes, but only `append` serves fetches.
 SINKS_BY_CELL = {"w1-": ("discard", "append", "overwrite", "direct"), "w6-": ("append",), "w7": ("append",)}
 NO_WAIT_CELLS = ("w15",)
 

@@ -8,7 +8,7 @@ RECORD_COUNT = 110
 
 
 def configs_and_cleaning(s):
-    """Alters compaction configs with Kafka's tools, writes ten keys to more than two segments, and awaits cleaning."""
+    """Alters compaction configs with Kafka's tools, rewrites ten keys over several segments, and awaits cleaning."""
     name = "tools.compaction"
 
     def run(*arguments):

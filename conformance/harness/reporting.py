@@ -1,4 +1,4 @@
-"""Selects named cases and reports their results, for the commands whose cases pass or fail without a recording."""
+"""Selects cases and reports results, for commands that do not compare with recordings of Apache Kafka."""
 
 import fnmatch
 import shutil

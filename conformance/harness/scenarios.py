@@ -86,7 +86,7 @@ class Scenario:
         self.add_trace(f"offset of {at}", response)
 
     def admin_call(self, operation, **extra):
-        """Runs an admin operation. A successful change is traced as "done". A list is filtered to this case's names."""
+        """Runs an admin operation. Traces "done" for a change, and only this case's topics or groups for a listing."""
         response = self.agent.request(op=operation, topic=self.topic, **extra)
         result = response.get("ok")
         if operation.startswith(("create", "add", "set", "delete")):

@@ -78,8 +78,8 @@ def send(s, label, api, version, body):
 class Producer:
     """Tracks the producer ID and epoch of a new transactional ID. The epoch starts at 1, so that 0 is stale.
 
-    The `*_body` methods build requests, in which `overrides` replace the fields of `identity`. The other methods
-    prepare a state: they trace nothing, and fail the case on an error.
+    The `*_body` methods build requests, in which `overrides` replace the fields of `identity`. The methods that send
+    requests fail the case on an error. Only `trace_state` adds to the trace.
     """
 
     def __init__(self, s, name="producer", topic=None, timeout_ms=TIMEOUT_MS):
@@ -174,7 +174,7 @@ class Producer:
         return entry
 
     def trace_state(self, label, version):
-        """Traces the coordinator's state after the requests in `label`, which were sent at `version`."""
+        """Traces the coordinator's state under the `label` and `version` of the preceding requests."""
         trace(self.s, f"after: {label}", version, self.describe())
 
 

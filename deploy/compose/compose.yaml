@@ -14,7 +14,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   ulimits:
     nofile: 524288
-  # Healthy means that the node serves clients. To wait for its replicas as well, request /readyz.
+  # Healthy means that the node serves clients. To check that its replicas are in sync too, request /readyz.
   healthcheck:
     test: [CMD, ottla, cluster, info, --bootstrap, "localhost:9092", --timeout, 8s]
     interval: 10s

@@ -13,7 +13,7 @@ pub(crate) const TOKENS: &str = include_str!("../../crates/sasl/testdata/tokens.
 pub(crate) const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 
 /// # Panics
-/// If a message authenticates anybody but the one user whose password and tokens are in the seeds.
+/// If a message authenticates a user other than `alice`, whose password and tokens are in the seeds.
 pub fn run(input: &[u8]) {
     let text = String::from_utf8_lossy(input);
     let _ = ClientConfig::from_properties(&properties(&[("sasl.mechanism", "PLAIN"), ("sasl.jaas.config", &text)]));

@@ -12,7 +12,7 @@ const FIRST_MESSAGE: &[u32] = &[0];
 
 /// # Panics
 /// If parsing and reprinting a printed schema changes its text, a schema is incompatible with itself, or a valid
-/// payload does not round-trip.
+/// payload decodes to JSON that cannot be encoded again.
 pub fn run(input: &[u8]) {
     let Some((pick, rest)) = input.split_first() else { return };
     let format = Format::ALL[usize::from(*pick) % Format::ALL.len()];

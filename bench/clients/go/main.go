@@ -1,5 +1,5 @@
 // A franz-go load generator for small requests, durable writes, end-to-end latency, transactions and consumer groups.
-// It prints one line of JSON.
+// Every mode except "follow" prints its results as one line of JSON.
 //
 //	load tiny -brokers B -topic T -partitions N -clients C -inflight I -seconds S -size BYTES -acks all|1
 //	load e2e -brokers B -topic T -partitions N -rate R -seconds S -size BYTES -acks all|1

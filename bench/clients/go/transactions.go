@@ -10,7 +10,7 @@ import (
 )
 
 // transactions runs o.clients producers that each commit transactions of o.records records, back to back. Latency runs
-// from the beginning of a transaction to the ack of its commit. The report counts transactions in place of records.
+// from the beginning of a transaction to the ack of its commit. The report's "records" field counts transactions.
 // Any error ends the run.
 func transactions(o options) {
 	latencies := histogram()

@@ -235,8 +235,7 @@ fn write_at(file: Option<&File>, position: u64, prefix: &[u8], rest: &[u8]) -> i
     file.write_all_at(&rest[written - prefix.len()..], position + written as u64)
 }
 
-/// Collects 1 MiB in an aligned buffer and writes it with `O_DIRECT`. A partial block stays in memory, as it would in a
-/// broker.
+/// Collects 1 MiB in an aligned buffer and writes it with `O_DIRECT`. A partial block stays in memory.
 fn write_direct(log: &mut Partition, prefix: &[u8], rest: &[u8]) -> io::Result<()> {
     let start = log.direct.as_ptr().align_offset(4096);
     let mut at = log.end;

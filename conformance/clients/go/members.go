@@ -23,10 +23,10 @@ type View struct {
 	failed  error
 }
 
-// Assigned notes newly assigned partitions, keyed by topic. The map may be empty.
+// Assigned adds partitions, keyed by topic, to the assignment. The map may be empty.
 func (v *View) Assigned(partitions map[string][]int32) { v.changed("assigned", partitions) }
 
-// Revoked notes revoked partitions, keyed by topic.
+// Revoked removes partitions, keyed by topic, from the assignment.
 func (v *View) Revoked(partitions map[string][]int32) { v.changed("revoked", partitions) }
 
 func (v *View) changed(event string, partitions map[string][]int32) {
@@ -58,7 +58,7 @@ func (v *View) Read(topic string, partition int32, offset int64, value []byte) {
 	v.records = append(v.records, []any{topic, partition, offset, string(value)})
 }
 
-// Failed records an error that the consumer reported.
+// Failed saves an error that the consumer reported.
 func (v *View) Failed(err error) {
 	v.lock.Lock()
 	defer v.lock.Unlock()

@@ -17,7 +17,7 @@ CARGO_TEST = ["cargo", "test", "--workspace", "--test", "client", "--"]
 QUICK_SETTINGS = ROOT / "crates" / "cli" / "tests" / "client" / "quick.properties"
 EXCLUSIVE = "::exclusive_"
 SETTINGS = {
-    # Kafka's defaults, instead of the values for fault injection.
+    # Restore Kafka's defaults, which cluster/nodes.py overrides for fault injection.
     "min.insync.replicas": 1,
     "auto.create.topics.enable": "true",
     "group.consumer.session.timeout.ms": 45000,

@@ -11,7 +11,7 @@ MAX_REPORTED = 20
 
 
 class Driver:
-    """Subclasses implement `test`, and set `load` to an object with `check`, `progress_check`, `violations`, `kill`."""
+    """Subclasses implement `test`. If they set `load`, it needs `check`, `progress_check`, `violations` and `kill`."""
 
     def __init__(self, directory, cluster):
         self.dir, self.cluster = directory, cluster

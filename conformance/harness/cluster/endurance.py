@@ -1,4 +1,4 @@
-"""The `conformance/endurance` command: a long run of mixed load with faults, which looks for leaks.
+"""The `conformance/endurance` command: looks for leaks during a long run of mixed load with faults.
 
 The franz-go load client prints these events in addition to those in load.py:
 
@@ -144,7 +144,7 @@ class Endurance(Runner):
         return Load(self.options.clients, self.cluster, "all", self.dir, ChurnHistory(), PLAN)
 
     def compared_partitions(self):
-        """Skips the additional topics, because each replica applies retention and compaction at its own pace."""
+        """Skips topics outside `TOPICS`, because each replica applies retention and compaction at its own pace."""
         return {f"{topic}-{index}" for topic, count in TOPICS.items() for index in range(count)}
 
     def idle(self, seconds):

@@ -5,7 +5,7 @@ from collections import Counter, defaultdict
 
 
 class History:
-    """The state built from the events so far.
+    """Tracks acks, reads and commits as their events arrive.
 
     Partitions are named TOPIC-NUMBER. Records are named PRODUCER.SEQUENCE.KEY, and each producer's sequence starts at 1
     in each partition.

@@ -1,4 +1,4 @@
-"""Runs the load clients, which produce, consume as members of the same consumer groups, and report events.
+"""Runs the load clients. Each produces records, consumes them in shared consumer groups, and reports events.
 
 All clients write to one pipe, with one write per line, so the lines are totally ordered. A client prints each line
 after the event that it reports, except for `fetching`.

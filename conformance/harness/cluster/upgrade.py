@@ -26,7 +26,7 @@ CONFIGS = {
     "--entity-type brokers --entity-default": "log.retention.bytes=987654321000",
     "--entity-type brokers --entity-name 2": "message.max.bytes=2345678",
 }
-# Seal segments often, so that every version compacts what the other one wrote.
+# Roll segments often, so that each version compacts what the other one wrote.
 COMPACTION_CONFIG = "segment.ms=2000"
 
 
@@ -133,7 +133,7 @@ class Upgrade(Runner):
         self.wait(lambda: [str(node) for node in before if checkpoint(node) <= before[node]], "waiting for compaction")
 
     def run_transactions(self):
-        """Checks that the upgrade alone enables transactions, which the oldest version lacks."""
+        """Checks that transactions, which the oldest version lacks, work after the upgrade without further steps."""
         self.tool("kafka-topics", "--create", "--topic", "transactions", "--partitions", 3, "--replication-factor", 3)
         records = ["--num-records", 100, "--record-size", 100, "--throughput", -1]
         self.tool("kafka-producer-perf-test", "--topic", "transactions", *records, "--transactional-id", "upgraded")

@@ -13,7 +13,7 @@ from .load import Client
 
 # The command that docs/deploying.md gives for a rolling restart.
 WAIT_FOR_READY = ["curl", "-fsS", "--retry", 600, "--retry-delay", 1, "--retry-all-errors"]
-# systemd's exposure score for the unit, in tenths. An unrestricted service has 96.
+# The limit for the unit's `systemd-analyze security` score, in tenths. An unrestricted service scores 96.
 MAX_EXPOSURE = 20
 
 

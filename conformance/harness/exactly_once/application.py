@@ -41,7 +41,7 @@ class Application:
         raise NotImplementedError
 
     def check_coverage(self):
-        """Raises ClusterFailure if the running application does not cover what the test is meant to cover."""
+        """Raises ClusterFailure if a precondition of the test, such as the coordinator placement, does not hold."""
 
     def extend_input(self, old_count, new_count):
         """Extends the input streams, if the application reads them from somewhere other than the topic `input`."""

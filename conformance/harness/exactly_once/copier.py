@@ -74,7 +74,7 @@ class Copier(Application):
                 self.runner.fence(transaction.id)
 
     def final_counts(self, input_count):
-        """Kills the copiers. Their output must end exactly at their committed offsets."""
+        """Kills the copiers and returns their committed offsets, which must equal their output counts."""
         self.kill()
         self.fence_killed()
         return [self.runner.committed_offset(group) for group in self.groups]

@@ -20,7 +20,7 @@ MIN_SECONDS, MAX_SECONDS = 5, 10
 
 
 def shorten(rules):
-    """Turns each minute of the `for` durations and range windows into a second. Thresholds stay as they are."""
+    """Turns minutes into seconds in `for` durations and range windows, and clamps them to the bounds above."""
 
     def to_seconds(match):
         minutes = int(match[2]) * {"m": 1, "h": 60}[match[3]]

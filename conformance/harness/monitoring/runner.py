@@ -57,7 +57,10 @@ class Runner:
         self.results.append(not problems)
 
     def watch(self, is_done, timeout):
-        """Polls until `is_done(firing names)`. Returns the names still firing, and {name: alert} of all that fired."""
+        """Polls until `is_done` accepts the names of the firing alerts, or until the timeout.
+
+        Returns the names of the alerts that are still firing, and {name: alert} for every alert that fired.
+        """
         deadline, seen = time.monotonic() + timeout, {}
         while True:
             firing = {it["labels"]["alertname"]: it for it in self.prometheus.alerts() if it["state"] == "firing"}

@@ -54,7 +54,7 @@ class Session:
         return response["ok"]
 
     def check_readers(self, topic, schema, expected, can_read=lambda client: True):
-        """Checks that every client that supports the format reads `expected`, and reports all that do not."""
+        """Reads the topic with each client that supports the format. Reports every result other than `expected`."""
         problems = []
         for client in self.clients:
             if schema["format"].lower() in client.formats and can_read(client):
@@ -141,7 +141,7 @@ def restart(session):
 
 
 def identities(cluster, node):
-    """Returns the ID, the GUID and the text that the ID resolves to, by subject and version."""
+    """Returns {(subject, version): (ID, GUID, schema text)}. The text is looked up by ID."""
     return {
         (row["subject"], row["version"]): (
             row["id"],

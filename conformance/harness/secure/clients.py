@@ -1,4 +1,4 @@
-"""The clients under test, behind one interface. An instance has one login, and logs to `NAME.log`."""
+"""The clients under test, behind one interface. Each instance has one login and one log file."""
 
 import base64
 import subprocess

@@ -21,7 +21,7 @@ PROBED_TOPIC = "plain"
 
 
 class SecureRunner(Runner):
-    """Injects the default faults. The load logs in with SCRAM, and has ACLs for its topics and groups."""
+    """Injects the default faults. The load clients use SCRAM, and have ACLs for their topics and groups."""
 
     def __init__(self, directory, cluster, net, clients, fault_count=None, seed=None):
         options = argparse.Namespace(clients=clients, acks="all", faults=fault_count, minutes=None, seed=seed)

@@ -179,7 +179,7 @@ def acls(user, grants):
 
 
 def check(request, response):
-    """Reads an error code and an error message."""
+    """Reads an error code and its message, and raises RequestFailed if the code is not 0."""
     code, message = response.read("h"), response.string()
     if code:
         raise RequestFailed(request, code, message)

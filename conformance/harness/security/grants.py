@@ -16,7 +16,7 @@ OPERATIONS = {
 }
 IMPLIED_BY = {"describe": ("read", "write", "delete", "alter"), "describe_configs": ("alter_configs",)}
 LITERAL, PREFIXED, DENY, ALLOW = 3, 4, 2, 3
-# The resources that a grant applies to, by its suffix. Only a wildcard covers the resources named `hidden.*`.
+# The resources that a grant covers, keyed by its `@SCOPE` suffix. Only `wildcard` covers those named `hidden.*`.
 SCOPES = {
     "": [(PREFIXED, "acl.")],
     "literal": [(LITERAL, f"acl.{name}") for name in ("topic", "doomed", "group", "txn")],

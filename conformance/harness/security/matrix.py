@@ -1,8 +1,8 @@
 """Runs the authorization matrix: each request, at several versions, as users with different ACLs.
 
-Grants cover the resources named `acl.*`, and not those named `hidden.*`. A request that takes a list of resources names
-an existing and an absent resource with each prefix. Authorized requests are harmless: either they are validate-only, or
-they fail a check that comes after authorization.
+By default, grants cover the resources named `acl.*` but not `hidden.*`. If a request takes a list of resources, the
+list has an existing and an absent resource with each prefix. Authorized requests do not affect later results: most are
+read-only or validate-only, or fail a check that follows authorization. Deleted topics and groups are re-created.
 """
 
 import dataclasses
@@ -25,7 +25,7 @@ class Row:
     api: str
     versions: tuple
     needs: str  # the minimal grants; see `grants.user_of`
-    body: dict | Callable  # or a function of the client and the version
+    body: dict | Callable  # a callable takes the client and the version, and returns the body
     label: str = ""
     fields: tuple = ()  # compared in addition to names and error codes
     extra: tuple = ()  # more grants to try

@@ -38,7 +38,7 @@ class Exchange:
         return self.keep_last(len(self.steps))
 
     def keep_last(self, count):
-        """Traces only the last steps."""
+        """Keeps only the last `count` steps in the trace."""
         self.s.trace[self.index] = f"{self.label}: {', '.join(self.steps[-count:])}"
         return self
 

@@ -13,7 +13,7 @@ AUTHORIZATION_ERRORS = {29, 30, 31, 53}
 ERROR_FIELDS = ("errorCode", "partitionErrorCode")
 # The fields that say which entity an entry is about.
 NAME_FIELDS = ("name", "topic", "topicName", "topicId", "groupId", "key", "transactionalId", "resourceName", "user")
-# Fields that echo the request or have a default other than 0 and -1. They reveal nothing.
+# Fields that reveal nothing in a denied entry: they echo the request, or hold a default that is not in UNSET.
 ECHOED_FIELDS = ("resourceType", "partitionIndex", "endpointType", "isFenced", "allowReplicationFactorChange")
 OMITTED_OPERATIONS = -(1 << 31)
 UNSET = (None, "", 0, -1, NO_ID, [], {})
@@ -80,7 +80,7 @@ class Client:
         return connection.send(api, version, body)
 
     def prepare(self, api, version, body):
-        """Sends a request as a super user until no error is transient. Any other error is fatal."""
+        """Sends a request as a super user and retries on transient errors. Any other error is fatal."""
         response = None
 
         def is_final():

@@ -29,7 +29,7 @@ def new_broker(name, run_dir, count):
 
 
 def stages(cases, broker):
-    """Yields one stage for each case, in the form of `stages.stages`."""
+    """Yields one stage for each case, in the same format as `stages.stages`."""
     client = Client(agents.start("security", broker.bootstrap, broker.dir / "agent.log"), broker)
     try:
         matrix.set_up(client, GRANTS)

@@ -30,7 +30,7 @@ macro_rules! coded_enum {
                 match self { $(Self::$item => $code,)* }
             }
 
-            /// Returns `None` for an unknown code, and for the codes that only filters use.
+            /// Returns the variant with this code, or `None` if there is none.
             #[must_use]
             pub const fn from_code(code: $repr) -> Option<Self> {
                 match code { $($code => Some(Self::$item),)* _ => None }

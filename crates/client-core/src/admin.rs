@@ -18,7 +18,7 @@ use crate::network::{Call, Network, Peer, has_response};
 const PENDING_MAX: usize = 1024;
 
 settings! {
-    /// Settings of an admin client that retries its requests, with Kafka's defaults.
+    /// Admin client settings, with Kafka's defaults. The `client` crate implements the retries and their timeout.
     AdminConfig {
         /// Settings common to all clients.
         client: ClientConfig;

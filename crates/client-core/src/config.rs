@@ -135,11 +135,11 @@ settings! {
         "metadata.max.age.ms" metadata_max_age_ms: u32 = 300_000;
         /// Backoff before the first retry. It doubles with each subsequent retry (KIP-580).
         "retry.backoff.ms" retry_backoff_ms: u32 = 100;
-        /// Upper limit of the retry backoff.
+        /// Upper limit of the retry backoff, before ±20% jitter is applied.
         "retry.backoff.max.ms" retry_backoff_max_ms: u32 = 1_000;
         /// Backoff before reconnecting to a broker. It doubles with each failure (KIP-144).
         "reconnect.backoff.ms" reconnect_backoff_ms: u32 = 50;
-        /// Upper limit of the reconnect backoff.
+        /// Upper limit of the reconnect backoff, before ±20% jitter is applied.
         "reconnect.backoff.max.ms" reconnect_backoff_max_ms: u32 = 1_000;
         /// Timeout for establishing a connection, capped at `request.timeout.ms` (KIP-601).
         "socket.connection.setup.timeout.ms" connection_setup_timeout_ms: u32 = 10_000, at least 1;

@@ -46,8 +46,9 @@ impl Coordinator {
         if self.was_connected && self.peer().is_some_and(|peer| !network.is_connected(peer)) {
             self.mark_unknown(network);
         }
-        // Repeat the lookup while a request stays in flight for long. A JoinGroup can block for minutes, and only a
-        // FindCoordinator on another connection can detect that the coordinator has died in the meantime.
+        // While a request is in flight, repeat the lookup if the coordinator has not been confirmed for
+        // `request.timeout.ms`. A JoinGroup can block for minutes, and only a FindCoordinator on another connection can
+        // detect that the coordinator has died in the meantime.
         let needs_lookup = self.peer().is_none_or(|peer| {
             let is_waiting = network.in_flight(peer).next().is_some();
             is_waiting && network.clock.has_elapsed(self.confirmed_us, network.config.request_timeout_ms)

@@ -46,8 +46,8 @@ async fn main() -> Result<()> {
                     consumer.seek(&record.partition, SeekTo::Offset(record.offset))?;
                 }
             }
-            // Exit on any other error. After a restart, the application completes or aborts the transaction and resumes
-            // from the committed offsets.
+            // Exit on any other error. After a restart, `init_transactions` resolves the open transaction, and the
+            // consumer resumes from the committed offsets.
             Err(error) => return Err(error),
         }
     }

@@ -16,7 +16,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 /// | [`is_retriable`](Self::is_retriable) | The cause may be temporary. Repeat the call later. |
 /// | [`is_abortable`](Self::is_abortable) | Abort the transaction. The producer can then begin another one. |
 /// | [`is_fatal`](Self::is_fatal) | Drop the client. |
-/// | none of them | The call is wrong or was refused, and would fail again. The client remains usable. |
+/// | none of them | The call is invalid or was rejected, and would fail again. The client remains usable. |
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -76,7 +76,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Converts the error code and the error message of a response.
+    /// Converts a response's error code and error message to a `Result`.
     ///
     /// # Errors
     /// [`Error::Broker`], unless `code` is 0. A code from a newer protocol version becomes `UNKNOWN_SERVER_ERROR`.

@@ -1,8 +1,8 @@
 //! Asynchronous clients for Ottla, Apache Kafka and any other cluster that speaks the Kafka protocol.
 //!
 //! Each client is configured with a [`Builder`], through typed methods or Kafka's property names, and runs one
-//! background task on the current tokio runtime. All calls fail with an [`Error`], which tells whether to retry, to
-//! abort the transaction or to give up.
+//! background task on the current tokio runtime. A failed call returns an [`Error`], which indicates whether to retry,
+//! to abort the transaction or to give up.
 #![warn(missing_docs)]
 
 pub mod admin;

@@ -29,7 +29,7 @@ pub struct Clients {
     pub producer: ProducerBuilder,
     /// `bootstrap.servers`.
     pub bootstrap: String,
-    /// The URLs of the schema registry, if any source names one.
+    /// The URLs of the schema registry, if configured.
     pub registry: Option<String>,
     /// All properties, including those of the schema registry.
     pub properties: BTreeMap<String, String>,
@@ -38,7 +38,7 @@ pub struct Clients {
 }
 
 impl ClientArgs {
-    /// Makes Ctrl-C and SIGTERM end the process, even if it is the first process of a container. Call this outside of a
+    /// Makes Ctrl-C and SIGTERM end the process, even if it runs as PID 1 in a container. Call this outside of a
     /// runtime.
     ///
     /// # Errors

@@ -96,7 +96,8 @@ impl ConnectionArgs {
         Vec::from_iter([profile, file, bootstrap].into_iter().flatten()).join(" ")
     }
 
-    /// Returns what `--profile`, `--config`, `-X` and the address flags set, in ascending order of precedence.
+    /// Returns the properties from `--profile`, `--config`, `-X` and the address flags, in ascending order of
+    /// precedence.
     pub(crate) fn explicit(&self) -> Result<Connection> {
         let mut connection = Connection { properties: Properties::new(), origin: None };
         if let Some(name) = &self.profile {
@@ -143,7 +144,7 @@ impl Connection {
         value_of(&self.properties, BOOTSTRAP_SERVERS).unwrap_or(DEFAULT_BOOTSTRAP)
     }
 
-    /// Returns the URLs of the schema registry, if any source names one.
+    /// Returns the URLs of the schema registry, if configured.
     pub(crate) fn registry(&self) -> Option<&str> {
         value_of(&self.properties, REGISTRY_URL)
     }
@@ -209,7 +210,7 @@ pub(crate) fn tls_connector(mut properties: BTreeMap<String, String>) -> Result<
     connector(&properties)
 }
 
-/// Returns a property's value as it may be displayed: without a secret, and without the credentials in URLs.
+/// Returns a property's value for display, with secrets and URL credentials hidden.
 pub(crate) fn masked(key: &str, value: &str) -> String {
     const HIDDEN: &str = "(hidden)";
     const SECRET_SUFFIXES: [&str; 6] = ["password", "secret", ".jaas.config", ".key", ".key.pem", ".user.info"];

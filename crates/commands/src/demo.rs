@@ -1,6 +1,6 @@
 //! The workload of `ottla start --demo`: three producers write to the topic `orders`, and two groups read it.
 //!
-//! The values are Avro, which the brokers validate. Without a schema registry, they are plain JSON.
+//! The values are Avro, which the brokers validate. Without a schema registry, the values are plain JSON.
 
 use std::convert::Infallible;
 use std::time::Duration;

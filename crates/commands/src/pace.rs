@@ -38,7 +38,8 @@ impl Pace {
     /// Waits until the next record is due, and returns the time from which to measure its latency.
     ///
     /// The returned time is the scheduled time even if the sender is late, because measuring from the actual send would
-    /// hide a stall (coordinated omission). Only the lateness of the timer itself is excluded.
+    /// hide a stall (coordinated omission). If the timer fires late, the wake-up time is returned instead, so that
+    /// timer delay does not count as latency.
     pub(crate) async fn next(&mut self) -> Instant {
         let due_at = self.due_at();
         if due_at > Instant::now() {

@@ -1,4 +1,4 @@
-//! The producer settings that `produce` and `bench` have flags for, and the hints that name them.
+//! The producer flags that `produce` and `bench` share, and the hints for delivery errors.
 
 use clap::Args;
 use ottla_client::{ErrorCode, ProduceError, Producer, ProducerBuilder};

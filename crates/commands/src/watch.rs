@@ -29,7 +29,7 @@ pub(crate) struct Watch {
 impl Watch {
     /// Prints the result of `query`, once or repeatedly.
     ///
-    /// The command ends with an error only if the first query fails. Later errors are shown in place of the report,
+    /// If the first query fails, the command ends with that error. Later errors are shown in place of the report,
     /// because users watch a cluster precisely when it is failing.
     pub(crate) async fn run(self, cx: &Context, mut query: impl AsyncFnMut() -> Result<Report>) -> Result<()> {
         let mut result: Result<Report> = Ok(query().await?);

@@ -43,19 +43,19 @@ pub struct Console {
 }
 
 impl Console {
-    /// Creates an explorer that serves its page from `bundle`.
+    /// Creates a console that serves its page from `bundle`.
     #[must_use]
     pub fn new(bundle: Bundle) -> Self {
         Self { bundle: Some(bundle), ..Self::off() }
     }
 
-    /// Creates a disabled explorer, which serves only a notice at `/` that lists the port's other endpoints.
+    /// Creates a disabled console, which serves only a notice at `/` that lists the port's other endpoints.
     #[must_use]
     pub fn off() -> Self {
         Self { bundle: None, pool: Arc::default() }
     }
 
-    /// Returns the source of the page's files, or `None` if the explorer is disabled.
+    /// Returns the source of the page's files, or `None` if the console is disabled.
     #[must_use]
     pub const fn bundle(&self) -> Option<&Bundle> {
         self.bundle.as_ref()

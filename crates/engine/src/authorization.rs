@@ -54,8 +54,8 @@ impl<'a> Access<'a> {
         self.authorizer.decide_for_any_resource(self.acls(), &action).is_allowed()
     }
 
-    /// Clears the bits of the denied operations in an authorized operations field (KIP-430). Does nothing if the field
-    /// is omitted (`i32::MIN`).
+    /// Sets an `authorized_operations` bit field (KIP-430) to the operations that the client may perform. Does nothing
+    /// if the field is omitted (`i32::MIN`).
     pub(crate) fn restrict_operations(&self, field: &mut i32, resource_type: ResourceType, name: &str) {
         if *field != i32::MIN {
             let allowed = resource_type.operations().iter().filter(|it| self.may(**it, resource_type, name));

@@ -151,8 +151,8 @@ impl Player {
         self.state.ending.as_ref()
     }
 
-    /// Executes a command at the current time, after the other events at that time. The user's commands after the
-    /// current position, and all events at later times, are discarded.
+    /// Executes a command at the current time, after the other events at that time. Discards all events at later times,
+    /// and any user commands after the current position.
     ///
     /// # Errors
     ///

@@ -71,8 +71,8 @@ pub struct PartitionLag {
     pub age_ms: Option<i64>,
     /// Whether the lag is shrinking or growing; `None` if `bounds` is `None`.
     pub trend: Option<Trend>,
-    /// The offset advances from which `trend` was computed; `None` until two commits have been seen, and while commits
-    /// have stalled.
+    /// The offset advances from which `trend` was computed; `None` until two commits have been seen at least 4 s apart,
+    /// and while commits have stalled.
     pub advance: Option<Advance>,
     /// The reason for the lag.
     pub verdict: Verdict,

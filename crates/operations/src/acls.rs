@@ -1,4 +1,4 @@
-//! Lists, selects and validates ACLs, and writes the commands that change them.
+//! Lists, selects and validates ACLs, and builds the CLI commands that change them.
 
 use ottla_client::access::Principal;
 use ottla_client::access::acl::{

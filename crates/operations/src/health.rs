@@ -52,7 +52,8 @@ struct Snapshot {
 }
 
 /// Runs all checks. If the cluster does not support or permit a request that a check needs, that check is omitted or
-/// incomplete. A warning then gives the reason. Unsupported quorum, reassignment and config requests cause no warning.
+/// incomplete. A warning gives the reason, unless a quorum, reassignment or config request failed with
+/// UNSUPPORTED_VERSION.
 ///
 /// # Errors
 /// Fails if no broker returns the metadata.

@@ -56,8 +56,8 @@ impl Reading {
         self.offsets.rates(&earlier.offsets)
     }
 
-    /// Returns the stored bytes per second, without replication. It is too low if retention or compaction has shrunk a
-    /// log between the readings.
+    /// Returns the growth of the logs in bytes per second, counting one replica per partition. The rate is too low if
+    /// retention or compaction has shrunk a log between the readings.
     #[must_use]
     pub fn byte_rate(&self, earlier: &Self) -> Option<f64> {
         Some(self.sizes.as_ref()?.rates(earlier.sizes.as_ref()?).values().fold(0.0, |total, rate| total + rate))

@@ -90,8 +90,8 @@ impl From<&TopicDescription> for TopicSummary {
     }
 }
 
-/// Adds the offsets, sizes and configs to a topic's metadata. A value that cannot be read is `None`, and a warning
-/// explains why.
+/// Adds the offsets, sizes and configs to a topic's metadata. A value that cannot be read is `None`. Failed requests
+/// are reported as warnings.
 pub async fn describe(admin: &Admin, topic: TopicDescription) -> TopicDetails {
     let (admin, partitions) = (admin.limited_to(DETAIL_TIMEOUT), Vec::from_iter(topic.topic_partitions()));
     let (summary, resource) = (TopicSummary::from(&topic), ConfigResource::Topic(topic.name.to_string()));

@@ -8,7 +8,7 @@ use crate::response::{Decision, Response};
 use crate::state::{State, Version};
 use crate::subject::{DEFAULT_CONTEXT, SubjectName};
 
-/// The space for records in a batch of 1,000,000 bytes, whose header takes 61.
+/// The space for records in a batch: 1,000,000 bytes, minus the 61-byte batch header.
 const MAX_RECORDS_BYTES: usize = 1_000_000 - 61;
 /// An upper bound on what a record takes in addition to its key and value, including the header that the driver adds.
 const RECORD_OVERHEAD_BYTES: usize = 64;

@@ -1,7 +1,7 @@
 //! The records of the `_schemas` topic, in Confluent's format.
 //!
-//! Encoding keeps Confluent's field order, because compaction compares the bytes of keys. Decoding accepts any order,
-//! `null` for an absent field and any `magic`, as other registries have written them.
+//! Encoding keeps Confluent's field order, because compaction compares the bytes of keys. For compatibility with other
+//! registries, decoding accepts any field order and any `magic`, and treats `null` as an absent field.
 
 use ottla_schema::limits::excerpt;
 use serde::de::DeserializeOwned;

@@ -65,8 +65,8 @@ impl State {
             && self.subject(&target).is_some_and(|subject| subject.versions_with(key).next().is_some())
     }
 
-    /// Returns a schema of the default context, or `None` if there is none. The first call parses it, and returns the
-    /// reason if its text or one of its references is unusable.
+    /// Returns a schema of the default context, or `None` if there is none. The schema is parsed on first use, and
+    /// cached. Returns `Some(Err(reason))` if its text or one of its references is unusable.
     #[must_use]
     pub fn schema(&self, key: SchemaKey) -> Option<Result<Arc<Schema>, String>> {
         self.context(DEFAULT_CONTEXT)?.find(key).map(|version| version.parse_and_cache(self))

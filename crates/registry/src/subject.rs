@@ -40,7 +40,7 @@ impl SubjectName {
         self.is_context() && self.context == DEFAULT_CONTEXT
     }
 
-    /// Returns whether `subject` is this subject, or belongs to the context that this stands for.
+    /// Returns whether `self` is either `subject` itself or the context of `subject`.
     pub(crate) fn contains(&self, subject: &Self) -> bool {
         self.context == subject.context && (self.is_context() || self.name == subject.name)
     }

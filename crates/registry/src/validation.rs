@@ -67,8 +67,8 @@ pub fn validate<'a>(
         count += 1;
     }
     errors.into_result(count).map_err(|error| {
-        // Append the first record's error to the partition-level message, because several clients show only that
-        // message.
+        // Append the first invalid record's error to the partition-level message, because several clients show only
+        // that message.
         let message = error.message.zip(first_error).map(|(summary, first)| format!("{summary}; {first}"));
         Rejection { error: ValidationError { message, ..error }, has_unknown_schema }
     })

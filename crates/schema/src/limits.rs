@@ -8,7 +8,8 @@ pub const MAX_SCHEMA_BYTES: usize = 2 << 20;
 pub const MAX_REFERENCED_BYTES: usize = 8 << 20;
 /// The maximum number of a schema's transitive references.
 pub const MAX_REFERENCES: usize = 1_000;
-/// The maximum nesting of a schema or a payload, including nesting through named types and `$ref`.
+/// The maximum nesting of a schema or a payload, including nesting through named types. JSON Schema's validation and
+/// comparison allow a small multiple of this depth, to leave room for combinators.
 pub const MAX_DEPTH: usize = 100;
 /// The maximum number of incompatibilities that one comparison reports.
 pub const MAX_INCOMPATIBILITIES: usize = 100;

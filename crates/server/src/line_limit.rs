@@ -28,7 +28,7 @@ impl LineLimit {
         Self { lines_per_second, burst_seconds, bucket, logged_at_micros, hash, suppressed: 0 }
     }
 
-    /// If the line may be logged, returns the number of lines suppressed since the previous one.
+    /// If the line may be logged, returns the number of lines suppressed since the last logged line.
     pub(crate) fn admit(&mut self, line: impl Hash, now: Mono) -> Option<u64> {
         let (line, now_micros, mut bucket) = (self.hash.hash_one(line), now.as_micros(), self.bucket);
         let is_recent = |at_micros: u64| now_micros.saturating_sub(at_micros) < REPEAT_MICROS;

@@ -79,8 +79,7 @@ pub struct PollResponse {
     pub last_stable_offset: i64,
     /// The first offset that may be read.
     pub log_start_offset: i64,
-    /// Whether the isolation level was `read_committed`. `records` then omits those that the response listed as
-    /// aborted.
+    /// Whether the isolation level was `read_committed`. If so, `records` omits the records of aborted transactions.
     pub is_read_committed: bool,
 }
 
@@ -136,7 +135,7 @@ pub enum OpKind {
     DeleteRecords {
         /// The partition.
         tp: Tp,
-        /// The first offset to keep.
+        /// The first offset to keep, or -1 for the high watermark.
         before: i64,
         /// The returned low watermark.
         low_watermark: Option<i64>,
@@ -165,7 +164,7 @@ pub enum OpKind {
         id: Option<TopicId>,
     },
     /// Own a partition as a group member. Ownership starts with the assignment and ends when the member revokes the
-    /// partition, learns that it was lost, or may have exceeded its session timeout.
+    /// partition, learns that it was lost, or may have exceeded its session or rebalance timeout.
     Own {
         /// The group.
         group: Arc<str>,
@@ -174,7 +173,7 @@ pub enum OpKind {
         /// The coordinator that assigned the partition. The operation's `server` is the member's last coordinator.
         assigned_by: Option<Server>,
     },
-    /// Join, sync with or heartbeat to a group.
+    /// Send JoinGroup, SyncGroup, Heartbeat or ConsumerGroupHeartbeat.
     JoinOrHeartbeat {
         /// The group.
         group: Arc<str>,

@@ -65,7 +65,7 @@ pub(crate) fn items(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
 
-/// Rejects settings that select an implementation that Ottla does not support.
+/// Rejects unsupported settings: Java implementation choices, revocation lists and unknown store types.
 pub(crate) fn check_supported(properties: &Properties) -> Result<(), TlsError> {
     for key in ["ssl.provider", "ssl.engine.factory.class", "ssl.secure.random.implementation", "ssl.crl.location"] {
         if get(properties, key).is_some() {

@@ -1,4 +1,5 @@
-//! Verifies a peer's certificate. Where Java's rules differ from the Web PKI's, Java's apply.
+//! Verifies a peer's certificate. As in Java, and unlike in the Web PKI, a leaf certificate can be trusted directly,
+//! and hostname verification can fall back to the common name.
 
 use std::sync::Arc;
 

@@ -4,7 +4,8 @@ imagePullSecrets: []
 
 # The number of nodes. Every node is a broker, and its id is the ordinal of its pod.
 replicas: 3
-# How many of the first nodes are also voters in the metadata quorum: 1, 3 or 5. It cannot change after installation.
+# The number of voters in the metadata quorum: 1, 3 or 5. It cannot change after installation. The voters are the nodes
+# with the lowest ids.
 controllers: 3
 # The cluster id. By default, it is derived from the namespace and the release name.
 clusterId: ""

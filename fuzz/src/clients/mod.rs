@@ -55,7 +55,8 @@ impl Patch<'_> {
 }
 
 /// # Panics
-/// If a client panics, sends a malformed request, or completes a batch or a request twice.
+/// If a client panics, sends a malformed request, sets a deadline that is already due, or completes a batch or a
+/// request twice.
 pub fn run(input: &[u8]) {
     count_successes(input);
 }

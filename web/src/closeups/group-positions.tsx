@@ -15,7 +15,7 @@ import { capacityFor } from "./scaled-log";
 import "./closeups.css";
 
 export interface PositionsProps extends CloseUpProps {
-  /** Past `consumer.positioned` events, which tell where a group with `auto.offset.reset=latest` began. */
+  /** Past `consumer.positioned` events, which give the starting offset of a group with `auto.offset.reset=latest`. */
   past?: Event[];
 }
 

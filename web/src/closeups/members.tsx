@@ -24,11 +24,11 @@ type SizedProps = MembersProps & { width: number };
 
 /** The distance between rows. The close-up of a partition is dropped if it would squeeze the rows below `compact`. */
 const PITCH = { min: 18, compact: 26, comfortable: 36, max: 52 };
-/** The target height of all rows together when the page scrolls, and the stage therefore has no height limit. */
+/** The target total height of the rows when the available height is unlimited. */
 const UNLIMITED_ROWS_HEIGHT = 300;
 /** Redelivered records stay marked until this many newer records follow them. */
 const RECENT_RECORDS = 30;
-/** Below this height, as when two runs are compared, the stage shows only the grid. */
+/** Only the grid is drawn if less than this height is available, for example when two runs are compared. */
 const LOW_STAGE = 240;
 
 const isSmall = (width: number) => width < 560;

@@ -17,7 +17,7 @@ interface LoadProps extends CloseUpProps {
   group: Group;
 }
 
-/** A full-length log represents this many records. */
+/** The number of records that a full-length log initially represents. It doubles until the longest log fits. */
 const CAPACITY = 280;
 const LOG_X = 42;
 const HEAD = 44;

@@ -142,7 +142,7 @@ export function Progress(props: ProgressProps) {
   );
 }
 
-/** Draws a bar at the log end offset, followed by its value and name. */
+/** Draws a vertical line at the log end offset, with a label to its right. */
 export function LogEnd({
   axis,
   y,

@@ -59,7 +59,7 @@ export function ReplicaProducer(layout: Layout & { producer: Producer }) {
 
 /**
  * Returns the row of the broker that the producer last sent a request to. If that request has finished and leadership
- * has since changed, returns the new leader's row instead.
+ * has since changed, returns the new leader's row instead, unless the old leader is isolated and unaware of the change.
  */
 function connectedRow(layout: Layout & { producer: Producer }) {
   const { producer, part, rows, leader, past } = layout;

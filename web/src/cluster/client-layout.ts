@@ -28,7 +28,7 @@ export const HEADING_HEIGHT = 22;
 export const GROUP_TITLE_HEIGHT = 22;
 const MEMBER_HEIGHT = { min: 17, max: 26 };
 const MIN_GROUP_GAP = 4;
-/** The number of consumers per line if the groups are too tall for one line per consumer. */
+/** How many consumers share a line when there is not enough height to give each its own. */
 const PACKED_MEMBERS = 3;
 
 const sum = (values: number[]) => values.reduce((total, value) => total + value, 0);

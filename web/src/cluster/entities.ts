@@ -93,7 +93,7 @@ export function compactedOn({ tail = [] }: Partial<Replica> = {}) {
 export const brokerProblem = ({ faults, is_running, is_fenced }: Broker, t_us?: number) =>
   processCaption(faults, is_running, t_us) ?? (!is_running ? "stopped" : is_fenced ? "fenced" : null);
 
-/** Returns whether a network partition separates a node from all others, or from all nodes of one kind. */
+/** Returns whether a network partition separates a node from all others, or from any of `sides`. */
 export const isCutOff = (faults: ActiveFault[], ...sides: string[]) =>
   faults.some(({ fault, from }) => fault === "cut" && ["all", ...sides].includes(from ?? "all"));
 

@@ -33,7 +33,8 @@ const KINDS: (keyof Details)[] = [
   "loss.detected",
 ];
 /**
- * The event kinds that result directly from user actions. Such an event and its first consequence are always narrated.
+ * The event kinds that result directly from user actions. Such an event always replaces the current narration, and is
+ * in turn replaced by the next incident.
  */
 const CAUSES: (keyof Details)[] = ["fault.injected", "fault.cleared", "command.rejected"];
 /** The errors that recur whenever a client retries. Only the first of a series is an incident. */

@@ -66,7 +66,7 @@ export interface ClusterLayout {
 
 const STACKED_BELOW = 800;
 const RINGS_FROM = 480;
-/** The live cluster gets more width: real group and member ids are long, and it shows no producers. */
+/** Groups are wider in the live cluster, which has longer group and member ids and needs no space for producers. */
 const GROUP_WIDTH = { sim: 156, live: 260 };
 const NARROWEST_COLUMN = 34;
 /** In columns at least this wide, each replica's caption includes its log end offset. */

@@ -1,5 +1,5 @@
-// Narration for a cluster without scenario steps. In order of priority: an incident, the tracked record, the cluster's
-// status.
+// Narrates the cluster when no scenario provides the text. In order of priority: an incident, the tracked record, the
+// cluster's status.
 
 import type { Event, Filter } from "../contract";
 import { SECOND } from "../text/format";

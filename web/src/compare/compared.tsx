@@ -50,7 +50,7 @@ interface TwoStagesProps {
   player: Player;
   view: View;
   comparison: Comparison;
-  /** Replaces the cluster drawing. It must fit half of the stage, and gets no past events. */
+  /** Replaces the cluster drawing. It must fit in half of the drawing area, and receives no past events. */
   Stage?: ComponentType<StageProps>;
 }
 

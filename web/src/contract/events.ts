@@ -74,9 +74,8 @@ export interface Details {
   /** The producer crashed. `recs` are the records that were still unacknowledged. */
   "producer.stopped": { prod: string };
   /**
-   * When a group produces output, `prod` is the group in this and the other `producer.*` events, and `node` is the
-   * consumer. `input` is the consumed record that the output record was derived from. `is_manual` means that the user
-   * sent the record.
+   * When a group produces output, all `producer.*` events have the group as `prod` and the consumer as `node`. `input`
+   * is the consumed record that the output record was derived from. `is_manual` means that the user sent the record.
    */
   "producer.send": { prod: string; key: string | null; value: string; input: Rec | null; is_manual: boolean };
   "producer.serialized": { prod: string; key_bytes: number | null; value_bytes: number; schema_id: number | null };

@@ -283,7 +283,10 @@ export interface Group {
   skipped: number;
   /** Failed attempts to deserialize a record. */
   deserialization_errors: number;
-  /** Records that were skipped, or copied to the dead letter topic, because they could not be deserialized. */
+  /**
+   * Records that could not be deserialized and were skipped (`discarded`) or copied to the dead letter topic
+   * (`dead_lettered`).
+   */
   discarded: number;
   dead_lettered: number;
   /** Records that were processed after a later record with the same key. */

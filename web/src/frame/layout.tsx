@@ -28,8 +28,8 @@ interface LayoutProps {
 }
 
 /**
- * The page layout: navigation bar, narration, stage, settings, timeline and panel. It does not depend on a player, so
- * the live page uses it too.
+ * The page layout: navigation bar, narration, stage (the drawing area), settings, timeline and panel. It does not
+ * depend on a player, so the live page uses it too.
  */
 export function Layout(props: LayoutProps) {
   const { title, text, selected, isBusy = false, hasEnded, tools, notice, stage, settings, time, panel } = props;

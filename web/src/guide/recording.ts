@@ -18,8 +18,8 @@ export interface RecordedStep {
 const MAX_WAIT_US = 90 * SECOND;
 
 /**
- * The recorded result of running a script in a simulation. A node allows only a few simulations at once, and the page
- * stays open for minutes. So the simulation runs ahead of playback and is closed after the last step.
+ * The recorded result of running a script in a simulation. A node allows only a few simulations at once, so the
+ * simulation runs ahead of playback and closes after the last step, instead of staying open while the user reads.
  */
 export class Recording {
   readonly steps = signal<RecordedStep[]>([]);

@@ -35,8 +35,8 @@ export function useWidth<E extends Element>() {
 }
 
 /**
- * Passes the available size to its child. Drawings are laid out for that size, never scaled. `height` is for the whole
- * stage, and is `Infinity` wherever the page scrolls.
+ * Passes the available size to its child. Drawings are laid out for that size, never scaled. `height` comes from
+ * `HeightContext`: it is the height of the whole drawing area, or `Infinity` if the area can grow to fit its content.
  */
 export function Sized({ children }: { children: (width: number, height: number) => ComponentChildren }) {
   const [ref, width] = useWidth<HTMLDivElement>();

@@ -1,12 +1,15 @@
 import { createContext, type ComponentChildren } from "preact";
 import { useContext, useLayoutEffect, useRef, useState } from "preact/hooks";
 
-/** The height in px that is available to the stage. It is unlimited wherever the page scrolls. */
+/**
+ * The height of the page's drawing area in px, or `Infinity` if the area can grow to fit its content, as in the guide
+ * and in narrow windows.
+ */
 export const HeightContext = createContext(Infinity);
 
 /**
- * Fills the remaining height of a flex column and provides it to the drawings inside. The style sheet decides whether
- * the height is limited, by applying size containment.
+ * Fills the remaining height of a flex column and provides it to the drawings inside. The height is limited only if the
+ * style sheet applies `contain: size`.
  */
 export function FillHeight({ children }: { children: ComponentChildren }) {
   const ref = useRef<HTMLDivElement>(null);
@@ -34,7 +37,7 @@ export function FillHeight({ children }: { children: ComponentChildren }) {
 /** One line of text above a drawing, and the gap between two drawings. */
 const CAPTION_HEIGHT = 32;
 
-/** Divides the stage's height between two captioned drawings. */
+/** Divides the available height between two captioned drawings. */
 export function HalfHeight({ children }: { children: ComponentChildren }) {
   const height = Math.floor(useContext(HeightContext) / 2) - CAPTION_HEIGHT;
   return <HeightContext.Provider value={height}>{children}</HeightContext.Provider>;

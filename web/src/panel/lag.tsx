@@ -11,7 +11,7 @@ interface Series {
   samples: Event[];
   /** The current lag, which may exceed every sample. */
   now?: number;
-  /** The time of `now`. The chart ends there, so that it agrees with the drawing between samples. */
+  /** The current time. The chart ends with `now` at this time, so that it shows the same lag as the drawing. */
   t_us?: number;
   isHighlighted: boolean;
 }

@@ -106,7 +106,7 @@ export class Player {
     void this.runAction(async () => void (await this.sim.watch({})));
   }
 
-  /** Restarts the run without its commands. `change` can override `spec`, `seed`, `variant` and the starting `t_us`. */
+  /** Restarts the run from the beginning, without its commands. `change` can override any field of the new run. */
   restart(change: Partial<Run> = {}): ActionResult {
     return this.open({
       v: 1,

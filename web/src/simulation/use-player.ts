@@ -24,8 +24,9 @@ function usePlayer(playback?: PlaybackConfig): Player {
 
 /**
  * Creates a scene's player and opens `run` (at `run.t_us`, if set) with the URL's overrides applied. If the URL
- * specifies no time, the hook then calls `begin`, which by default starts playback. If the URL has no overrides,
- * `snapshot` is shown instead of `run`. From then on, the URL follows the run.
+ * specifies neither a time nor commands, the hook then calls `begin`, which by default starts playback. If `snapshot`
+ * is given and the URL has no overrides, the snapshot is shown instead of `run`. From then on, the hook keeps the URL
+ * up to date.
  */
 export function useScenePlayer(
   run: Run,

@@ -54,7 +54,7 @@ export function comparisonVariantsOf(setup: Setup | null): ComparisonVariant[] {
   return otherVariants;
 }
 
-/** Runs the compared variant in a second simulation, and keeps it at the same time as the user's run. */
+/** Runs the compared variant in a second simulation, whose clock is kept in sync with the user's run. */
 export class ComparisonRunner {
   private readonly sim = new Simulation();
 

@@ -63,7 +63,7 @@ const FAULT_CAPTIONS: Record<Fault, string> = {
 export const isShuttingDown = (faults: ActiveFault[], isRunning: boolean) =>
   isRunning && faults.some(({ fault }) => fault === "stop");
 
-/** Like `faultCaption`, for a process that keeps running for a moment after its shutdown starts. */
+/** Like `faultCaption`, but returns `shutting down` while a graceful shutdown is in progress. */
 export const processCaption = (faults: ActiveFault[], isRunning: boolean, t_us?: number) =>
   isShuttingDown(faults, isRunning) ? "shutting down" : faultCaption(faults, t_us);
 

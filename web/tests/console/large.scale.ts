@@ -73,7 +73,10 @@ async function fill(cluster: Node) {
 const batches = (total: number, size: number) =>
   Array.from({ length: total / size }, (_, batch) => Array.from({ length: size }, (_, index) => batch * size + index));
 
-/** Runs `action` until the page has loaded, prints its times, and saves a screenshot in the test's output directory. */
+/**
+ * Runs `action` and waits for the page to load. Prints the timings, and saves a screenshot in the test's output
+ * directory.
+ */
 async function step(page: Page, name: string, action: () => Promise<unknown>) {
   await page.evaluate(() => performance.clearMarks());
   const start_ms = Date.now();

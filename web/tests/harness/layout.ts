@@ -35,8 +35,8 @@ export async function expectPresentable(page: Page) {
 }
 
 /**
- * Returns the reasons why a scene does not fit its window. In a wide window nothing may scroll. In a narrow one the
- * page may scroll vertically, and each control is scrolled into view before it is checked.
+ * Returns the reasons why a scene does not fit its window. In a wide window, neither the page nor the stage may scroll.
+ * In a narrow one, the page may scroll vertically, and each control is scrolled into view before it is checked.
  */
 export const findViewportProblems = (page: Page) =>
   page.evaluate(async () => {

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 // use the ports from 20000 upward.
 const FIRST_PORT = Number(process.env.OTTLA_TEST_FIRST_PORT ?? 19_100);
 const PORTS_PER_WORKER = 108;
-/** The number of ports that three nodes need: one each for Kafka, HTTP and the schema registry. */
+/** The number of ports for three nodes. Each node needs a Kafka port, an HTTP port and a schema registry port. */
 const BLOCK_SIZE = 9;
 
 let allocated = 0;

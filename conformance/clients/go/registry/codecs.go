@@ -22,7 +22,7 @@ type codec interface {
 	decode(payload []byte) ([]byte, error)
 }
 
-// newCodec resolves the schema's direct references. The index selects a top-level Protobuf message.
+// newCodec builds a codec from the schema and its direct references. The index selects a top-level Protobuf message.
 func (s *session) newCodec(schema sr.Schema, index []int) (codec, error) {
 	references := map[string]string{}
 	for _, reference := range schema.References {
@@ -103,7 +103,7 @@ func newProtobufCodec(serialized string, references map[string]string, index int
 	return protobufCodec{file.Messages().Get(index)}, nil
 }
 
-// addFile links a FileDescriptorProto, which is given in base64.
+// addFile decodes a base64 FileDescriptorProto, resolves its imports and registers it in files.
 func addFile(files *protoregistry.Files, name, serialized string) (protoreflect.FileDescriptor, error) {
 	data, err := base64.StdEncoding.DecodeString(serialized)
 	if err != nil {

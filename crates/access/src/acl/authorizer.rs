@@ -79,7 +79,7 @@ impl Authorizer {
         entries.map(|entry| Principal::parse(entry).ok_or(entry)).collect()
     }
 
-    /// Decides an action. Any matching ACL that denies takes precedence over all that allow.
+    /// Decides an action. A matching `Deny` ACL takes precedence over any `Allow` ACL.
     #[must_use]
     pub fn decide<'a>(&self, acls: &'a Acls, action: &Action<'_>) -> Decision<'a> {
         if self.super_users.contains(action.principal) {

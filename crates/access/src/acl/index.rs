@@ -93,7 +93,7 @@ impl Acls {
         self.of_principal(principal).flat_map(Patterns::values).flatten().map(|entry| (&*entry.acl, entry.host))
     }
 
-    /// Returns a principal's own ACLs, and then those for every principal.
+    /// Returns a principal's own ACLs, and then those for `User:*`.
     pub(super) fn of_principal<'a>(&'a self, principal: &str) -> impl Iterator<Item = &'a Entries> + use<'a> {
         [principal, WILDCARD_PRINCIPAL].map(|it| self.by_principal.get(it)).into_iter().flatten().map(|it| &**it)
     }

@@ -123,8 +123,8 @@ impl Acl {
         }
     }
 
-    /// Returns whether this ACL applies to `operation`. An ACL that allows an operation implicitly allows describing
-    /// the resource. An ACL that denies an operation has no such side effect.
+    /// Returns whether this ACL applies to `operation`. Allowing `Read`, `Write`, `Delete` or `Alter` also allows
+    /// `Describe`, and allowing `AlterConfigs` also allows `DescribeConfigs`. Denials do not extend in this way.
     #[must_use]
     pub fn covers(&self, operation: Operation) -> bool {
         use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};

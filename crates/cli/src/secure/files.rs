@@ -7,7 +7,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-/// The authority's certificate and key, and the nodes' password. Like `ADMIN_PASSWORD`, it cannot be re-created.
+/// The authority's certificate and key, and the nodes' password. This file cannot be regenerated.
 pub(super) const CLUSTER_SECRETS: &str = "cluster.secrets";
 /// The admin's password. Only the node that created the cluster has it.
 pub(super) const ADMIN_PASSWORD: &str = "admin.password";

@@ -79,7 +79,7 @@ impl Secure {
         Ok(secure)
     }
 
-    /// Issues a new certificate unless the current one is valid for all addresses of `node`.
+    /// Issues a new certificate unless the current one covers all names of `node` and does not expire soon.
     ///
     /// # Errors
     /// Fails if the certificate cannot be issued or written.

@@ -77,7 +77,7 @@ fn conflict(key: &str, value: &str) -> Option<String> {
     is_managed.then(|| "--secure manages this setting".to_owned())
 }
 
-/// Fails if a setting overrides the protocol that HTTP and the registry take from the client listener.
+/// Fails unless the HTTP and registry listeners both use `SASL_SSL`.
 pub(super) fn check_http(node: &NodeConfig) -> anyhow::Result<()> {
     for (name, endpoint) in [("http", &node.security.http), ("registry", &node.security.registry)] {
         ensure!(

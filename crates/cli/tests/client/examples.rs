@@ -15,7 +15,7 @@ use crate::harness::{Cluster, Running, Signal, environment, test_name};
 use crate::help::HelpPage;
 use crate::process::TempDir;
 
-/// How many help pages are tested at once, each on its own cluster. Running several saves time, because a cluster
+/// How many help pages are tested at once, each on its own cluster. This saves time, because a cluster
 /// mostly waits for elections and rebalances.
 const CONCURRENT_CLUSTERS: usize = 4;
 

@@ -66,7 +66,7 @@ impl Cluster {
         Self::controlled("reset").unwrap_or_else(|| Self::own_with(3, args).await_brokers(3))
     }
 
-    /// Like `exclusive`, but without internal topics either. This may restart the whole external cluster.
+    /// Like `exclusive`, but the cluster has no topics at all. This may restart the whole external cluster.
     pub(crate) fn exclusive_and_empty() -> Self {
         Self::controlled("erase").unwrap_or_else(|| Self::own(3))
     }

@@ -203,7 +203,7 @@ fn values_of(batch: &BatchView<'_>) -> Vec<(i64, Bytes)> {
         .collect()
 }
 
-/// Returns every supported API with its version range.
+/// Returns every API that a broker listener supports, with its version range.
 pub(crate) fn supported_apis() -> impl Iterator<Item = (ApiKey, RangeInclusive<i16>)> {
     ApiKey::ALL.iter().filter_map(|api| Some((*api, ListenerType::Broker.supported_versions(*api)?)))
 }

@@ -15,7 +15,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use serde_json::Value;
 
-/// The timeout for waits that have a deadline. It is generous, so reaching it means that the test has failed.
+/// How long a test waits for a condition before it fails.
 pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A temporary directory that is removed when dropped.

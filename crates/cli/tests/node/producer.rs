@@ -14,8 +14,7 @@ use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, Transactio
 use super::client::{Client, error_codes, produce_request};
 use super::process::TEST_TIMEOUT;
 
-/// The version of all requests to the transaction coordinator. In each of the coordinator's APIs, this version predates
-/// KIP-890.
+/// The version of all requests to the transaction coordinator. It predates KIP-890 in each of those APIs.
 const VERSION: i16 = 3;
 /// The last Produce version at which the broker does not implicitly add the partition to the transaction.
 const PRODUCE_VERSION: i16 = 11;

@@ -1,6 +1,5 @@
-//! Offset commits. They are sent one at a time and in order, so that a retry never overwrites a later commit. The
-//! commits that are queued behind the current commit are merged, which keeps the queue short even if the application
-//! commits often.
+//! Offset commits. They are sent one at a time and in order, so that a retry never overwrites a later commit. All
+//! commits queued behind the oldest one are merged, which keeps the queue short even if the application commits often.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -69,7 +69,7 @@ pub enum ConsumerEvent {
     PartitionEnd {
         /// The partition.
         partition: TopicPartition,
-        /// The position.
+        /// The next offset to read.
         offset: Offset,
     },
     /// The cluster reports an error for a subscribed or assigned topic, for example that it does not exist. The

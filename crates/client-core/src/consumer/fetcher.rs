@@ -35,8 +35,7 @@ enum Need {
 struct Demand {
     due: BTreeMap<(Peer, ApiKey), Vec<Slot>>,
     /// The brokers with a partition that is about to become fetchable. The next fetch from such a broker waits for that
-    /// partition. Otherwise the partition could be delayed by a long poll that omits it, because only one fetch per
-    /// broker can be in flight.
+    /// partition. Only one fetch per broker can be in flight, so a long poll that omitted the partition would delay it.
     held_back: BTreeSet<Peer>,
     /// For each broker, the ids of the fetches whose records are still buffered.
     buffered: BTreeMap<Peer, BTreeSet<u64>>,

@@ -74,8 +74,7 @@ pub(super) struct Member {
     pub(super) last_assignment: (Assignment, Option<i32>),
     /// Classic protocol: for each topic, the number of partitions assigned across the whole group. If the metadata has
     /// a different count, the member rejoins. Set only on the group leader, and on a static member after
-    /// DescribeGroups.
-    /// Without a group: the partition counts from which the last target assignment was built.
+    /// DescribeGroups. A consumer without a group stores the counts from which it built its last target assignment.
     pub(super) partition_counts: PartitionCounts,
     /// Classic protocol: DescribeGroups is needed, because this static member may have received its assignment without
     /// a rebalance.

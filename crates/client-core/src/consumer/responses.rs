@@ -31,7 +31,7 @@ impl Consumer {
             if partition.request.take_if(|awaited| *awaited == number).is_none() {
                 continue;
             }
-            // Skip the retry backoff if the response contained records.
+            // Skip the 1 ms delay between requests if the response contained records.
             if has_records {
                 partition.retry_us = 0;
             }

@@ -62,9 +62,9 @@ impl Consumer {
         true
     }
 
-    /// Replaces the assignment immediately, without joining a group and without events. With a `group.id`, the consumer
-    /// still starts at the group's committed offsets and commits offsets for the group. Partitions that remain assigned
-    /// keep their positions.
+    /// Replaces the assignment immediately, without joining a group or reporting `Assigned` and `Revoked` events. With
+    /// a `group.id`, the consumer still starts at the group's committed offsets and commits offsets for the group.
+    /// Partitions that remain assigned keep their positions.
     ///
     /// Returns false if the consumer has subscribed.
     pub fn assign(&mut self, now: Now, partitions: impl IntoIterator<Item = TopicPartition>) -> bool {

@@ -41,16 +41,15 @@ pub enum AppendError {
     /// The producer lacks metadata or memory. Try again after a later step, or pass the error to
     /// [`Producer::give_up`].
     WouldBlock(ProduceError),
-    /// The record has failed, and so has its transaction.
+    /// The record has failed. If it belongs to a transaction, the transaction fails too.
     Failed(ProduceError),
 }
 
 impl Producer {
     /// Copies a record into a batch. The cost does not depend on the number of partitions or buffered records.
     ///
-    /// Unlike the other calls, this one does not step the producer. If a batch needs a step, this call moves
-    /// [`Client::next_deadline`] earlier instead. The resulting deadline may already have passed. The record gets no
-    /// events of its own.
+    /// Unlike `send`, this call does not step the producer. If a batch needs a step, it moves [`Client::next_deadline`]
+    /// earlier instead. The resulting deadline may already have passed. The record gets no events of its own.
     ///
     /// # Errors
     /// See [`AppendError`].

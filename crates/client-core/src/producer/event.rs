@@ -118,7 +118,7 @@ pub enum SendReason {
     Size,
     /// `linger.ms` elapsed.
     Linger,
-    /// The application flushed or closed the producer.
+    /// The application flushed, committed a transaction or closed the producer, or `append` found the buffer full.
     Flush,
 }
 
@@ -147,7 +147,8 @@ pub enum ProduceError {
     /// The buffer is full. Send the record again after earlier records have completed.
     #[error("buffer.memory is exhausted by unacknowledged records")]
     BufferExhausted,
-    /// The record was sent after `close`.
+    /// A record was sent or a transactional call was made after `close`, or `close` stopped waiting for the
+    /// coordinator.
     #[error("the producer is closed")]
     Closed,
     /// A transactional producer had no transaction that accepts records.

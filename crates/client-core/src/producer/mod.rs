@@ -69,8 +69,8 @@ enum Request {
 ///
 /// A producer with a `transactional.id` writes only in transactions. [`TransactionState`] describes the sequence of
 /// calls. A call that needs the coordinator returns at once, and a [`ProducerEvent::Transaction`] reports its outcome.
-/// The producer retries until it has that outcome. An application that cannot wait any longer must create a new
-/// producer, whose `init_transactions` completes or aborts the transaction.
+/// The producer retries until it has that outcome. To stop waiting, the application must create a new producer, whose
+/// `init_transactions` completes or aborts the transaction.
 #[derive(Debug, Clone)]
 pub struct Producer {
     config: ProducerConfig,

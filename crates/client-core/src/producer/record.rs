@@ -38,7 +38,7 @@ impl<'a> Record<'a> {
         Self { topic, partition: None, key: None, value: None, headers: Vec::new(), timestamp: None }
     }
 
-    /// Sets the key. Records with equal keys go to the same partition.
+    /// Sets the key. With a hashing partitioner, such as the default, equal keys go to the same partition.
     #[must_use]
     pub fn key(mut self, key: &'a (impl AsRef<[u8]> + ?Sized)) -> Self {
         self.key = Some(key.as_ref());

@@ -135,8 +135,8 @@ impl Producer {
             let batch = ReadyBatch { id, partition: partition.clone(), topic_id, index, size_bytes, reason };
             list.entry(leader.node).or_default().push(batch);
         }
-        // Add the lingering batches only if some batch's `linger.ms` has elapsed. If they were also sent along with
-        // every full batch, then at high throughput most batches would be sent before they are full.
+        // Add the lingering batches only if some batch's `linger.ms` has elapsed. Adding them whenever a batch fills up
+        // would leave most batches underfilled at high throughput.
         for (leader, batches) in &mut ready {
             if batches.iter().any(|batch| batch.reason == SendReason::Linger) {
                 batches.extend(lingering.remove(leader).unwrap_or_default());

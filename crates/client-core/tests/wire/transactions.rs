@@ -55,7 +55,7 @@ fn written(protocol: TransactionProtocol) -> It {
     it
 }
 
-/// Responds to the oldest request, and describes that request. InitProducerId and EndTxn v5+ responses return the
+/// Responds to the oldest request, and returns a description of it. InitProducerId and EndTxn v5+ responses return the
 /// request's producer epoch plus one.
 #[allow(clippy::wildcard_enum_match_arm, reason = "a producer sends no other requests")]
 fn serve(it: &mut It, error: Option<ErrorCode>) -> Option<String> {

@@ -41,11 +41,11 @@ pub struct Quorum {
 pub struct QuorumReplica {
     /// The `node.id`.
     pub id: NodeId,
-    /// The id of its metadata directory (KIP-853). Also `None` for a static voter.
+    /// The id of its metadata directory (KIP-853). It is always `None` for a static voter.
     pub directory_id: Option<Uuid>,
     /// The end of its log.
     pub log_end_offset: Option<Offset>,
-    /// When it last fetched, by the leader's clock. Also `None` before Kafka 3.3 (KIP-836).
+    /// When it last fetched, by the leader's clock. It is always `None` before Kafka 3.3 (KIP-836).
     pub last_fetch: Option<Timestamp>,
     /// When it was last caught up with the leader, by the leader's clock.
     pub last_caught_up: Option<Timestamp>,

@@ -132,7 +132,7 @@ impl TopicDescription {
         self.partitions.get(self.partitions.binary_search_by_key(&id, |partition| partition.id).ok()?)
     }
 
-    /// Iterates over the names of the partitions.
+    /// Returns a `TopicPartition` for each partition.
     pub fn topic_partitions(&self) -> impl Iterator<Item = TopicPartition> {
         self.partitions.iter().map(|it| TopicPartition { topic: Arc::clone(&self.name), partition: it.id })
     }

@@ -127,7 +127,7 @@ impl Operation<'_> {
         .await
     }
 
-    /// Sends each partition to the controller.
+    /// Sends requests for the partitions to the controller, in batches.
     pub(super) async fn partitions_on_controller<V, S: Future<Output = Result<Results<TopicPartition, V>>>>(
         self,
         partitions: impl IntoIterator<Item = TopicPartition>,

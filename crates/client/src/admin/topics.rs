@@ -109,8 +109,8 @@ impl Admin {
         Ok(())
     }
 
-    /// Increases a topic's partition count to `total`, and waits up to 2 s for all brokers to apply the change. Most
-    /// keys map to a different partition afterwards.
+    /// Increases a topic's partition count to `total`, and waits up to 2 s for all brokers to apply the change.
+    /// Existing keys may map to different partitions afterwards.
     ///
     /// # Errors
     /// INVALID_PARTITIONS if the topic already has `total` partitions or more. The call succeeds despite this error if

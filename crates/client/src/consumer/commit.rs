@@ -14,8 +14,9 @@ use crate::error::{Error, Result};
 ///
 /// # Errors
 /// - [`Error::TimedOut`] after `default.api.timeout.ms`. The coordinator may still have stored the offsets.
-/// - `UNKNOWN_MEMBER_ID`, `ILLEGAL_GENERATION`, `FENCED_MEMBER_EPOCH` or `REBALANCE_IN_PROGRESS` if the group has moved
-///   on, so that another member may receive the records again. Keep receiving, and the consumer rejoins.
+/// - `UNKNOWN_MEMBER_ID`, `ILLEGAL_GENERATION`, `FENCED_MEMBER_EPOCH` or `REBALANCE_IN_PROGRESS` if the group is
+///   rebalancing or has rebalanced. Another member may then receive the records again. Keep receiving, and the consumer
+///   rejoins.
 /// - [`Error::InvalidArgument`] without a `group.id`.
 #[derive(Debug)]
 pub struct Commit(oneshot::Receiver<Result<()>>);

@@ -52,9 +52,9 @@ type RebalanceCallback = Box<dyn FnMut(&mut Consumer, &Rebalance) + Send>;
 /// # Commits
 ///
 /// By default, a consumer with a group commits automatically: periodically, before it gives up a partition, and in
-/// [`close`](Self::close). Receiving a record does not yet make it part of these commits. A commit covers the record
-/// only once the application *makes its next receive call or closes the consumer*. A loop that finishes each record
-/// before it receives the next one therefore processes every record at least once.
+/// [`close`](Self::close). Receiving a record does not yet make it part of these commits. An automatic commit covers
+/// the record only once the application *makes its next receive call or closes the consumer*. A loop that finishes each
+/// record before it receives the next one therefore processes every record at least once.
 ///
 /// If records are handed to other tasks, turn [`auto_commit`](ConsumerBuilder::auto_commit) off and call
 /// [`commit_offsets`](Self::commit_offsets) for the finished ones.

@@ -16,7 +16,7 @@ use crate::error::{Error, Result};
 pub struct TopicPattern(Regex);
 
 impl TopicPattern {
-    /// Compiles an expression in the syntax of the `regex` crate.
+    /// Compiles an expression in the syntax of the `regex-lite` crate.
     ///
     /// # Errors
     /// [`Error::InvalidArgument`] if the expression is invalid.

@@ -54,8 +54,8 @@ impl Consumer {
         self.apply_to(partitions, client_core::Consumer::resume)
     }
 
-    /// Returns the offset at which the application continues to read the partition. If the consumer is still looking
-    /// that offset up, waits for it. Cancel-safe.
+    /// Returns the next offset to read from the partition. Waits if the consumer is still looking up that offset.
+    /// Cancel-safe.
     ///
     /// # Errors
     /// Fails if the partition is not assigned or needs a seek, or if the lookup is not authorized or takes longer than

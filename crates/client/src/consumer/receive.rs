@@ -28,7 +28,7 @@ impl Consumer {
         poll_fn(|cx| self.poll_record(cx)).await
     }
 
-    /// Waits like [`Self::recv`], then appends the buffered records to `records`, at most `limit` and at most
+    /// Waits like [`Self::recv`], then appends buffered records to `records`, up to the smaller of `limit` and
     /// `max.poll.records`. Returns the number of appended records, which is 0 only if `limit` is 0. No rebalance and no
     /// automatic commit happens between these records.
     ///

@@ -27,7 +27,7 @@ impl FrameReader {
         self.has_frame
     }
 
-    /// Returns the buffer to append to, which has spare capacity.
+    /// Returns the buffer for the next read. It always has spare capacity.
     pub(super) fn buffer(&mut self) -> &mut BytesMut {
         let missing_bytes = self.frame_bytes().ok().flatten().map(|total| total.saturating_sub(self.buffer.len()));
         let spare_bytes = self.buffer.capacity() - self.buffer.len();

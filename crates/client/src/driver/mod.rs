@@ -102,7 +102,7 @@ impl<M: Machine> Driver<M> {
         result
     }
 
-    /// Calls the client now and after each of its steps, until `call` returns a value. Cancel-safe.
+    /// Calls the client now and after each of its steps, until `call` returns `Some`. Cancel-safe.
     ///
     /// Fails with [`Error::Closed`] if the task ends first.
     pub(crate) async fn until<R>(&self, mut call: impl FnMut(&mut M, Now) -> Option<R>) -> Result<R> {

@@ -11,7 +11,7 @@ const FAILURES_MAX: usize = 256;
 pub(crate) struct Status {
     /// The size of the requests that have not been written to a socket yet.
     pub(crate) unwritten_bytes: usize,
-    /// How often Produce requests were dropped, because their connection ended before they were written.
+    /// The number of times that Produce requests were dropped because their connection ended before they were written.
     pub(crate) dropped_count: u64,
     bootstrap_servers: Vec<Address>,
     /// Whether any broker has accepted the client. A broker counts once it has responded, unless it requires SASL and
@@ -69,7 +69,8 @@ impl Status {
         first.filter(|_| failures.all(|failure| failure.is_some()))
     }
 
-    /// Returns `None` until a broker has responded, a handshake is rejected or every bootstrap address has failed.
+    /// Returns `None` until a broker has accepted the client, a handshake is rejected or every bootstrap address has
+    /// failed.
     pub(super) fn bootstrap_result(&self) -> Option<Result<(), ConnectionError>> {
         if self.is_admitted {
             return Some(Ok(()));

@@ -58,7 +58,8 @@ impl ProducerBuilder {
         self.edit(|config| config.partitioner = partitioner)
     }
 
-    /// Sets `delivery.timeout.ms`, the time after which an accepted record fails. The default is two minutes.
+    /// Sets `delivery.timeout.ms`, the time limit for delivering a record that `send` has accepted. The default is two
+    /// minutes.
     pub fn delivery_timeout(self, timeout: Duration) -> Self {
         self.set_ms("delivery.timeout.ms", timeout)
     }
@@ -68,7 +69,8 @@ impl ProducerBuilder {
         self.set_ms("max.block.ms", timeout)
     }
 
-    /// Sets `buffer.memory`, the size of unacknowledged records at which `send` waits. The default is 32 MiB.
+    /// Sets `buffer.memory`, the limit on the total size of unacknowledged records. `send` waits while the buffer is
+    /// full. The default is 32 MiB.
     pub fn buffer_memory(self, size_bytes: u32) -> Self {
         self.edit(|config| config.buffer_memory = size_bytes)
     }

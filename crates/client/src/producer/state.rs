@@ -28,7 +28,7 @@ struct Batch {
 pub(super) struct State {
     pub(super) core: Producer,
     pub(super) calls: PendingCalls,
-    /// The batches from `first_batch` on, whose ids are consecutive. The entry of a completed batch is `None`.
+    /// One entry per batch id, starting at `first_batch`. The entry of a completed batch is `None`.
     batches: VecDeque<Option<Batch>>,
     first_batch: BatchId,
     pub(super) failures: Failures,

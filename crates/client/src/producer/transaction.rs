@@ -80,9 +80,9 @@ impl PendingCalls {
 /// # Ok(()) }
 /// ```
 ///
-/// A call that needs a coordinator fails with [`Error::TimedOut`] after `max.block.ms`, but continues in the
-/// background, as it does if its future is dropped. Repeat the same call to learn the outcome. In particular, a commit
-/// that has timed out cannot be aborted.
+/// A call that needs a coordinator fails with [`Error::TimedOut`] after `max.block.ms`, but the operation continues in
+/// the background. It also continues if the future is dropped. Repeat the same call to learn the outcome. In
+/// particular, a commit that has timed out cannot be aborted.
 impl Producer {
     /// Registers the `transactional.id`. This fences earlier producers with that id and ends their last transaction.
     /// Call it once, before the first transaction.

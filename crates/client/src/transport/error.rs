@@ -8,8 +8,8 @@ use ottla_sasl::SaslConfigError;
 use ottla_tls::TlsError;
 use ottla_tls::rustls::{self, AlertDescription, CertificateError};
 
-/// A connection could not be set up, or has broken. The message includes the cause, and the property to
-/// check if a setting may be wrong.
+/// A connection could not be set up, or has broken. The message includes the cause. If a setting may be wrong, the
+/// message also names that property.
 #[derive(Debug, Clone, thiserror::Error)]
 pub struct ConnectionError {
     /// The address, as it was configured or advertised.

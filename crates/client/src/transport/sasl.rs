@@ -71,8 +71,8 @@ pub(crate) struct Exchange {
 pub(crate) enum Progress {
     /// Write this request.
     Send(Bytes),
-    /// Pass the result of [`Session::token`] to [`Exchange::first_request`]. The token is obtained only now, because it
-    /// could expire while the handshake waits behind a long poll.
+    /// Pass the result of [`Session::token`] to [`Exchange::first_request`]. The token is obtained after the handshake,
+    /// because it could otherwise expire while the handshake waits behind a long poll.
     NeedsToken,
     Authenticated(Session),
 }

@@ -99,8 +99,8 @@ async fn describe_settings(cx: &Context) -> Result<Vec<ConfigEntry>> {
     Ok(described.ok_or(ErrorCode::BrokerNotAvailable)??)
 }
 
-/// Returns the broker's authorizer settings, together with a note for each value that had to be assumed. Assumptions
-/// are needed because Apache Kafka hides the values of these settings. It omits a setting that is not set.
+/// Returns the broker's authorizer settings, together with a note for each value that had to be assumed. Apache Kafka
+/// hides the values of these settings if they are set, and omits the settings otherwise.
 fn authorizer(entries: &[ConfigEntry]) -> (Authorizer, Vec<String>) {
     let (mut authorizer, mut assumptions) = (Authorizer::default(), Vec::new());
     let mut assume = |name, what| assumptions.push(format!("the broker does not reveal {name}; assuming that {what}"));

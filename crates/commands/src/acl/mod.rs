@@ -129,7 +129,7 @@ pub(crate) async fn run(args: AclArgs, cx: &Context) -> Result<()> {
     }
 }
 
-/// Returns the ACLs that name `principal`, or all ACLs, in order.
+/// Returns the ACLs that name `principal`, or all ACLs if it is `None`. The result is sorted.
 pub(crate) async fn load(cx: &Context, principal: Option<&Principal>) -> Result<Vec<Acl>> {
     let acls = acls::list(&cx.admin().await?, principal).await;
     acls.map_err(|error| Error::from(error).context("cannot list the ACLs"))

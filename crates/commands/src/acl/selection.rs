@@ -61,7 +61,7 @@ impl Operations {
     /// Pairs each resource with its operations. The result is never empty.
     ///
     /// # Errors
-    /// Fails if a resource or an operation is missing, or if they do not fit together.
+    /// Fails if a resource or an operation is missing, or if an operation does not apply to a resource's type.
     pub(super) fn on<'a>(&self, resources: &'a Resources) -> Result<BTreeSet<(ResourceType, &'a str, Operation)>> {
         if self.is_empty() {
             return Err(Error::usage("name the operations").hint("add --operation, --producer or --consumer"));

@@ -14,7 +14,7 @@ use crate::error::{Error, Exit, Result};
 /// Progress is not updated for every record, because reading the clock costs as much as receiving a record.
 const RECORDS_PER_PROGRESS_UPDATE: u64 = 1024;
 
-/// Returns a consumer that is assigned every partition of the topic, and those partitions. The consumer has no group.
+/// Creates a consumer without a group, and assigns it every partition of the topic. Also returns those partitions.
 pub(super) async fn connect(bench: &Bench<'_>, start: AutoOffsetReset) -> Result<(Consumer, Vec<TopicPartition>)> {
     let topic = bench.cx.admin().await?.describe_topic(bench.topic).await?;
     let partitions: Vec<TopicPartition> = topic.topic_partitions().collect();
@@ -30,7 +30,7 @@ pub(super) async fn connect(bench: &Bench<'_>, start: AutoOffsetReset) -> Result
     Ok((consumer, partitions))
 }
 
-/// Reads `records` records, or up to the end of every partition.
+/// Reads until it has received `records` records or reached the end of every partition.
 pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measurement> {
     let (mut consumer, partitions) = connect(bench, AutoOffsetReset::Earliest).await?;
     let mut unfinished = BTreeSet::from_iter(partitions);

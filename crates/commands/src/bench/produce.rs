@@ -17,7 +17,7 @@ use crate::pace::Pace;
 use crate::producer_args::{ProducerArgs, delivery_error};
 use crate::units::parse_bytes;
 
-/// The maximum number of records to time. A longer run times only every n-th record, so that the measurement does not
+/// The maximum number of latency samples. A longer run samples only every n-th record, so that the measurement does not
 /// limit the throughput.
 const SAMPLES: u64 = 50_000;
 /// Values repeat after this many bytes, which is more than a batch holds.
@@ -83,7 +83,7 @@ pub(super) async fn measure(
     let mut measurement = Measurement::new("produce");
     let (started_at, mut pace, stride) = (Instant::now(), rate.map(Pace::new), records.div_ceil(SAMPLES));
     let send_all = async {
-        // `time_deliveries` closes `samples` if a timed record has failed.
+        // `time_deliveries` closes `samples` if a sampled record has failed.
         while measurement.records < records && !samples.is_closed() && bench.interrupt.received().is_none() {
             let due_at = match &mut pace {
                 Some(pace) => Some(pace.next().await),

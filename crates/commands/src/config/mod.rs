@@ -162,7 +162,7 @@ impl From<ResourceArgs> for ConfigResource {
     }
 }
 
-/// Returns all configs of a resource that the user named. `keys` are the configs that the user is interested in.
+/// Returns all configs of a resource. For a topic, also requests any of `keys` that the broker's full list omits.
 async fn describe(cx: &Context, resource: &ConfigResource, keys: &[String]) -> Result<Vec<ConfigEntry>> {
     let admin = cx.admin().await?;
     let mut resources = vec![resource.clone()];

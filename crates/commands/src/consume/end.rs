@@ -98,8 +98,8 @@ impl Ends {
         progress.is_finished
     }
 
-    /// If the time bound has passed, marks every caught-up partition as finished. A partition may have grown since it
-    /// caught up, so call this only after the consumer has waited for records and received none.
+    /// Once the clock reaches the `--to` time, marks every caught-up partition as finished. A partition may have grown
+    /// since it caught up, so call this only after the consumer has waited for records and received none.
     pub(super) fn expire(&mut self, now_ms: i64) {
         if self.bounds.has_passed(now_ms) {
             self.partitions.values_mut().for_each(|it| it.is_finished |= it.is_caught_up);
@@ -112,12 +112,12 @@ impl Ends {
         unread.map(|(partition, _)| partition).min().filter(|_| self.bounds.is_bounded())
     }
 
-    /// Returns whether there are partitions, and none of them has unread records.
+    /// Returns whether every partition is caught up or finished. Returns false if no partition is assigned.
     pub(super) fn is_caught_up(&self) -> bool {
         self.all(|it| it.is_caught_up || it.is_finished)
     }
 
-    /// Returns whether there are partitions, and all have reached a bound.
+    /// Returns whether every partition has reached a bound. Returns false if no partition is assigned.
     pub(super) fn is_finished(&self) -> bool {
         self.all(|it| it.is_finished)
     }

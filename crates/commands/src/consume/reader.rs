@@ -1,7 +1,8 @@
 //! The loop that receives, prints and commits.
 //!
-//! The consumer's positions cover exactly the records that were handed to the printer. Automatic commits are off, and
-//! every commit directly follows a successful flush, so no commit covers a record that was not printed.
+//! At each commit, the consumer's positions cover exactly the records that were handed to the printer. Automatic
+//! commits are off, and every commit directly follows a successful flush, so no commit covers a record that was not
+//! printed.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -20,7 +21,7 @@ use crate::error::{Error, Exit, Result};
 use crate::interrupt::Interrupt;
 use crate::units::{Position, format_duration, now_ms, plural};
 
-/// While no records arrive, the loop checks at this interval for a closed pipe, a due commit and a passed time bound.
+/// How often the idle loop checks whether the output pipe is closed, a commit is due, or the `--to` time has passed.
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
 /// The number of partitions that a note lists by name.
 const LISTED_PARTITIONS_MAX: usize = 8;
@@ -80,8 +81,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Prints records until a bound, the limit, an error or a signal. Then commits and leaves the group, which
-    /// together take at most `--timeout`.
+    /// Prints records until every partition reaches a bound, `--limit` is reached, an error occurs or a signal arrives.
+    /// Then commits and leaves the group, which together take at most `--timeout`.
     pub(super) async fn run(mut self) -> Result<()> {
         let interrupt = self.cx.catch_interrupt("the latest records may be consumed again");
         let read = tokio::select! {
@@ -108,8 +109,8 @@ impl<'a> Reader<'a> {
         if committed.is_ok() && (read.is_ok() || interrupt.received().is_some()) {
             self.cx.note(format!("Consumed {}.", plural(self.count, "record")));
         }
-        // After a signal, report a failed commit first. After a read error, report that error first, because it usually
-        // caused the commit to fail.
+        // A commit error takes precedence over a signal. A read error takes precedence over a commit error, because it
+        // usually caused the commit to fail.
         if interrupt.received().is_some() { committed.and(read) } else { read.and(committed) }
     }
 

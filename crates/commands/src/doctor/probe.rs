@@ -105,7 +105,7 @@ impl Probe {
         })
     }
 
-    /// Returns whether the client's `security.protocol` includes `step`.
+    /// Returns whether the probe runs `step`. The TLS and SASL steps run only if `security.protocol` uses them.
     pub(super) fn takes(&self, step: Step) -> bool {
         !matches!(step, Step::Tls | Step::Sasl) || self.layers.iter().any(|(layer, _)| *layer == step)
     }

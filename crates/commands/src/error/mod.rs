@@ -102,7 +102,7 @@ impl Error {
         error
     }
 
-    /// Converts an error from accessing a file. `action` is a verb.
+    /// Converts an error from accessing a file. `action` is a verb, such as "read".
     pub(crate) fn file(action: &str, path: &std::path::Path, error: &io::Error) -> Self {
         let exit = if error.kind() == io::ErrorKind::NotFound { Exit::NotFound } else { Exit::Failure };
         Self::new(exit, format!("cannot {action} {}", path.display())).why(error)

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::table::align;
 use super::{Cell, Format, HEADING, JSON_VERSION, Table, printable_lines};
 
-/// Items for the JSON formats, and sections that present the same items to people.
+/// A command's result in two forms: items for the JSON formats, and sections for the text formats.
 #[derive(Debug, Clone)]
 pub(crate) struct Report {
     kind: &'static str,

@@ -42,7 +42,8 @@ impl Table {
     }
 }
 
-/// Pads rows of equal length into columns. A column that contains numbers is aligned to the right.
+/// Aligns rows in columns. All rows must have the same number of cells. A column that contains numbers is aligned to
+/// the right.
 pub(super) fn align(rows: &[&[Cell]]) -> String {
     let column = |index: usize| {
         let width = rows.iter().map(|row| row[index].text.width()).max().unwrap_or(0);

@@ -1,4 +1,4 @@
-//! Shows a reassignment plan, starts it, and follows its progress.
+//! Shows a reassignment plan, starts it, and tracks its progress.
 
 use std::time::{Duration, Instant};
 
@@ -121,8 +121,8 @@ fn note_remaining_throttle(cx: &Context, moves: &[Move]) {
     }
 }
 
-/// Waits until the moves have ended, and removes their throttles. If this fails or is interrupted, the moves continue
-/// and stay throttled.
+/// Waits until the moves have ended, and removes their throttles. If polling fails or is interrupted, the moves
+/// continue and stay throttled.
 pub(super) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
     let (admin, interrupt, started) = (cx.admin().await?, cx.catch_interrupt("the moves continue"), Instant::now());
     let progress = tokio::select! {

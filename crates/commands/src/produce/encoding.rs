@@ -75,7 +75,7 @@ impl Encoders {
 }
 
 impl Encoder {
-    /// `subject` is the topic's own subject.
+    /// `subject` is `TOPIC-key` or `TOPIC-value`. It is used if `source` is a file or `latest`.
     async fn load(source: &Source, message: Option<&str>, subject: String, cx: &Context) -> Result<Self> {
         let registry = &mut crate::registry::locate(cx.connection()?, cx.timeout())?;
         let entry = match source {

@@ -117,7 +117,7 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
     // incomplete.
     let sent = sent.and(interrupt.check());
     let mut result = if is_transactional {
-        // Prefer the error in `sent`: it is the first one, and makes the transaction's other records fail too.
+        // Prefer the error in `sent`: it came first, and any error in `flushed` is likely to be its consequence.
         end_transaction(&producer, sent.and(flushed), started_at, cx).await
     } else {
         // Prefer the error in `flushed`, because a lost record matters more than the reason why sending stopped.

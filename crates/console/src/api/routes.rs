@@ -28,8 +28,8 @@ use super::{Api, ApiError, Change, Code, NoQuery, Result, User, policy};
 
 /// Maximum number of concurrent POST requests. The same limit applies separately to concurrent reads of large bodies.
 pub(super) const MAX_POSTS: usize = 8;
-/// Large enough for a JSON-escaped record of `max.request.size`. The limit is kept low because a body is parsed before
-/// any ACL is checked, and the parsed form can use many times more memory.
+/// Twice the default `max.request.size`, to allow for the JSON escapes in a record. The limit is kept low because a
+/// body is parsed before any ACL is checked, and the parsed form can use many times more memory.
 const MAX_BODY_BYTES: usize = 2 << 20;
 /// A body up to this size is read without a permit, so that stalled uploads cannot block other users' changes.
 const SMALL_BODY_BYTES: u64 = 64 << 10;

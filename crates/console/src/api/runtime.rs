@@ -9,8 +9,8 @@ use tokio::runtime::{Builder, Handle, Runtime};
 
 use super::{ApiError, Code, Result};
 
-/// The runtime for handlers. It starts on first use, and stops together with the runtime that first used it. Otherwise
-/// its tasks, which hold references to the node, would keep the log directories locked.
+/// The runtime for handlers. It starts on first use, and stops when the caller's runtime stops. If it kept running, its
+/// tasks would hold on to the node and keep the log directories locked.
 #[derive(Default)]
 pub(super) struct HandlerRuntime(Mutex<Option<Handle>>);
 

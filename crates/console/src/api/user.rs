@@ -86,12 +86,12 @@ impl User {
         }
     }
 
-    /// Returns `None` in `ottla console`. Anything read from the node must be filtered with [`Self::may`].
+    /// Returns the node, or `None` in `ottla console`. Anything read from the node must be filtered with [`Self::may`].
     pub(super) fn node(&self) -> Option<&NodeView> {
         self.api.backend.node().map(|node| &**node)
     }
 
-    /// Checks a permission with the node's authorizer. `ottla console` has no node, so there it always returns true and
+    /// Checks a permission with the node's authorizer. Always returns true in `ottla console`, which has no node and
     /// leaves authorization to the brokers.
     pub(super) fn may(&self, operation: Operation, resource_type: ResourceType, name: &str) -> bool {
         self.sender.as_ref().is_none_or(|sender| sender.may(operation, resource_type, name))

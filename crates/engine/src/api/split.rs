@@ -20,7 +20,7 @@ use super::table;
 use crate::effect::Response;
 use crate::input::Request;
 
-/// The number of entries (topics or partitions) of a splittable request that are served per step.
+/// The number of entries (such as topics, partitions or groups) of a splittable request that are served per step.
 pub const ENTRIES_PER_STEP: usize = 1000;
 
 /// How a request is served.

@@ -103,8 +103,8 @@ impl Broker {
         CreatableTopic {
             name,
             num_partitions: definition.partitions,
-            // Cap the replication factor at the number of brokers. The controller adds the missing replicas as brokers
-            // join.
+            // Cap the replication factor at the number of active brokers. The controller adds the missing replicas as
+            // brokers join.
             replication_factor: definition.replication_factor.min(i16::try_from(brokers).unwrap_or(i16::MAX).max(1)),
             configs: configs.collect(),
             ..Default::default()

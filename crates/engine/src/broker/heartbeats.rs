@@ -25,7 +25,7 @@ pub(super) struct Heartbeats {
     backoff_until: Option<Mono>,
     /// Whether the active controller is on this node.
     has_local_controller: bool,
-    /// When the controller last accepted a heartbeat, or when the controlled shutdown began if that is later.
+    /// When the controller last accepted a heartbeat, or when the controlled shutdown began, whichever is later.
     pub(super) last_contact: Mono,
 }
 

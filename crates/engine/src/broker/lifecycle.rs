@@ -261,8 +261,8 @@ impl Broker {
         self.shut_down(cx);
     }
 
-    /// Abandons the controlled shutdown at its deadline, or after a whole session timeout without a heartbeat response.
-    /// After such a timeout, the controller has either fenced this broker or is down itself.
+    /// Abandons the controlled shutdown at its deadline, or after a whole session timeout without an accepted
+    /// heartbeat. After such a timeout, the controller either has fenced this broker or is down itself.
     pub(super) fn check_controlled_shutdown_timeout(&mut self, cx: &mut Context<'_>) {
         if self.state != BrokerState::ControlledShutdown {
             return;

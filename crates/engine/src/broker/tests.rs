@@ -139,7 +139,8 @@ fn produce(cluster: &mut Cluster) {
     cluster.node.request(9, ProduceRequest { acks: 1, timeout_ms: 1000, topic_data, ..Default::default() });
 }
 
-/// Builds a Fetch request from `broker`, whose log holds the offsets in `log`. It does not wait or use a session.
+/// Builds a Fetch request from `broker`, whose log holds the offsets in `log`. The request has no wait time and no
+/// session.
 fn follower_request(cluster: &Cluster, broker: i32, topic_id: TopicId, log: Range<i64>) -> FetchRequest {
     let replica_epoch = cluster.brokers[&broker].epoch;
     let replica_state = ReplicaState { replica_id: broker, replica_epoch, ..Default::default() };

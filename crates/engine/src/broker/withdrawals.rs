@@ -36,7 +36,7 @@ use crate::replica::{Advance, Replica};
 
 /// The interval for measuring free space and for retrying rejected requests and failed disk jobs.
 const CHECK_INTERVAL_MS: i64 = 5_000;
-/// A replica is restored once the disk has room for the failed write plus some headroom. The headroom is 1% of the
+/// A replica is restored once the disk has space for the failed write plus some headroom. The headroom is 1% of the
 /// volume's size, but at most this many bytes. Without headroom, the replica would soon have to withdraw again.
 const MAX_HEADROOM_BYTES: u64 = 64 << 20;
 

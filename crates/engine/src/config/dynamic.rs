@@ -26,8 +26,8 @@ const RECONFIGURABLE: [&str; 13] = [
     TRANSACTIONS_AUTO_REPLICATION,
 ];
 
-/// Returns whether this property can change without a restart. Topic defaults are not covered: they can change without
-/// a restart too, but callers must check for them separately.
+/// Returns whether this property can change without a restart. Returns `false` for topic defaults even though they are
+/// dynamic, so callers must check for those separately.
 pub(crate) fn is_reconfigurable(name: &str) -> bool {
     RECONFIGURABLE.contains(&name)
 }

@@ -66,9 +66,8 @@ impl fmt::Display for Listener {
     }
 }
 
-/// Sets the default for `listeners` in the cases where that default depends on other properties. A controller-only node
-/// gets just a controller listener. If `advertised.listeners` is set, the node has remote clients, so it binds all
-/// interfaces as Kafka does.
+/// Derives the default for `listeners` from other properties. A controller-only node gets just a controller listener.
+/// If `advertised.listeners` is set, the node has remote clients, so it binds all interfaces as Kafka does.
 pub(super) fn apply_defaults(properties: &mut Properties) {
     let roles = properties.get("process.roles").map_or("broker", String::as_str);
     if !items(roles).iter().any(|role| role == "broker") {

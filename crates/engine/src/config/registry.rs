@@ -23,7 +23,7 @@ pub struct RegistryConfig {
 }
 
 impl RegistryConfig {
-    /// The replication factor of the topic, once there are enough brokers.
+    /// The replication factor of the registry's topic, once there are enough brokers.
     pub const REPLICATION_FACTOR: i16 = 3;
 }
 

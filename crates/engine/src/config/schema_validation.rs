@@ -8,10 +8,10 @@ use super::Status::Supported;
 use super::Validator::{Any, OneOf};
 use super::topic::key;
 
-/// The configs for keys: id validation, subject name strategy and payload validation.
+/// The configs for record keys: id validation, subject name strategy and payload validation.
 pub(super) const FOR_KEYS: [&str; 3] =
     ["confluent.key.schema.validation", "confluent.key.subject.name.strategy", "ottla.key.payload.validation"];
-/// The same for values.
+/// The same for record values.
 pub(super) const FOR_VALUES: [&str; 3] =
     ["confluent.value.schema.validation", "confluent.value.subject.name.strategy", "ottla.value.payload.validation"];
 

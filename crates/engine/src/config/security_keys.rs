@@ -87,7 +87,7 @@ fn split_listener(name: &str) -> Option<(&str, &str)> {
     name.strip_prefix(LISTENER_PREFIX)?.split_once('.')
 }
 
-/// Removes a leading mechanism name, which is in lower case.
+/// Removes a lowercase mechanism prefix, such as `plain.`.
 pub(super) fn without_mechanism(key: &str) -> &str {
     let is_mechanism = |prefix: &str| prefix == "gssapi" || MECHANISMS.iter().any(|it| it.to_lowercase() == prefix);
     key.split_once('.').filter(|(prefix, _)| is_mechanism(prefix)).map_or(key, |(_, rest)| rest)

@@ -27,8 +27,8 @@ pub(crate) enum LocalMessage {
 #[derive(Debug, Default)]
 pub(crate) struct Requests {
     open: IdMap<RequestId, ()>,
-    /// Requests on the controller listener. A shutdown waits only for the client requests in `open`, because this set
-    /// is rarely empty: other nodes long-poll the metadata log.
+    /// Requests on the controller listener. A shutdown does not wait for these, because other nodes continuously
+    /// long-poll the metadata log.
     from_peers: BTreeSet<RequestId>,
     /// The local requests in flight, each with the call id under which its sender expects the response.
     local: BTreeMap<RequestId, CallId>,

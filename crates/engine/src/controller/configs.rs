@@ -370,8 +370,8 @@ fn check_client_metrics(name: &str, value: &str) -> Outcome {
 
 /// Validates a dynamic broker config. Only topic defaults and a few other keys can change at runtime.
 ///
-/// As in Kafka, a value of the wrong type fails with `INVALID_REQUEST` here, but with `INVALID_CONFIG` for other
-/// resources. A value that is out of range also fails with `INVALID_REQUEST`.
+/// A value of the wrong type fails with `INVALID_REQUEST`, as in Kafka, and so does an out-of-range value. Topic and
+/// group configs use `INVALID_CONFIG` for both.
 fn check_broker_value(name: &str, value: &str) -> Outcome {
     let reject = |message| ApiError::new(ErrorCode::InvalidConfig, message);
     if is_security_property(name) {

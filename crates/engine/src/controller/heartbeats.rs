@@ -4,11 +4,10 @@
 //! - A fenced broker that sends `want_shut_down` may shut down immediately.
 //! - An unfenced broker that sends `want_fence` is fenced.
 //! - An unfenced broker that sends `want_shut_down` enters controlled shutdown if it leads partitions or runs on the
-//!   controller's node. Its leaderships then move. If neither condition holds, the broker is fenced and may shut down
-//!   immediately.
-//! - A broker in controlled shutdown waits until all other active brokers have applied the leader changes. At its next
-//!   heartbeat it is fenced and may shut down. The broker on the controller's node also waits until no other broker is
-//!   in controlled shutdown.
+//!   controller's node. Otherwise it is fenced and may shut down immediately.
+//! - A broker in controlled shutdown loses its leaderships, and waits until all other active brokers have applied those
+//!   changes. At its next heartbeat it is fenced and may shut down. The broker on the controller's node also waits
+//!   until no other broker is in controlled shutdown.
 //! - A broker that is unfenced or in controlled shutdown is fenced when its session expires or its listener refuses
 //!   connections.
 //!
@@ -162,8 +161,8 @@ impl Controller {
     }
 
     /// Removes the broker's replicas in failed log directories from their ISRs, and moves their leaderships. Returns
-    /// whether any directory is still online. If all directories have failed, this method changes nothing. The caller
-    /// then fences the broker or lets it shut down.
+    /// whether any directory is still online. If none is, this method changes nothing, and the caller fences the broker
+    /// or lets it shut down.
     fn handle_failed_log_dirs(&mut self, node: NodeId, offline: &[Uuid]) -> bool {
         let known = &self.image.brokers[&node].log_dirs;
         let (failed, online): (Vec<Uuid>, Vec<Uuid>) = known.iter().partition(|log_dir| offline.contains(log_dir));

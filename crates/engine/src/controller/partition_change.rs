@@ -78,8 +78,8 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
     build_change_record(before, &next)
 }
 
-/// Returns the last known ELR: the replicas that left the ISR or the ELR because of an unclean shutdown, provided that
-/// nothing has been committed since.
+/// Returns the last known ELR: the replicas that left the ISR or the ELR because they may have lost records, provided
+/// that nothing has been committed since.
 fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<NodeId> {
     // If the partition was able to commit records, its previous last known ELR is stale, so discard it. A stale list
     // can come from Apache Kafka's controller, which does not clear the list when the ISR grows.

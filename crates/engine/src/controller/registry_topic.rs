@@ -13,8 +13,8 @@ use crate::config::ConfigMap;
 use crate::metadata::ConfigResource;
 
 impl Controller {
-    /// Rejects `action` with `code` if `topic` is the registry's topic. `action` completes the phrase "you are not
-    /// allowed to".
+    /// Rejects `action` with `code` if the registry is enabled and `topic` is its topic. `action` completes the phrase
+    /// "you are not allowed to".
     pub(super) fn protect_registry_topic(&self, topic: &str, action: &str, code: ErrorCode) -> Result<(), ApiError> {
         if !self.config.registry.is_enabled || self.config.registry.topic != topic {
             return Ok(());

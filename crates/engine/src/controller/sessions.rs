@@ -81,8 +81,7 @@ impl Sessions {
         self.unconfirmed.insert(node);
     }
 
-    /// Records a broker's heartbeat. Returns `true` for the first heartbeat of a session that was started by
-    /// `assume_alive`.
+    /// Marks a broker as confirmed by a heartbeat. Returns whether it was unconfirmed before.
     pub(super) fn confirm(&mut self, node: NodeId) -> bool {
         self.unconfirmed.remove(&node)
     }

@@ -68,8 +68,9 @@ pub(crate) trait Shard: Debug + Default {
         cx: &mut Context<'_>,
     );
 
-    /// Called for each record of a failed write. The record will never be passed to [`Self::on_committed`]. Normally
-    /// the record is not in the log. It may be in the log only if the write failed because the shard is being unloaded.
+    /// Called for each record of a failed write. The record will never be passed to [`Self::on_committed`]. If the
+    /// write failed because the shard is being unloaded, the record may still be in the log. After any other failure,
+    /// it is not.
     fn on_discarded(shard: &mut ShardHandle<'_, Self>, record: Self::Record, cx: &mut Context<'_>);
 
     /// Reports the result of a write, exactly once. After a timeout, its records may still be committed.

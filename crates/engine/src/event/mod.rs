@@ -1,7 +1,7 @@
 //! The event stream: every state change is reported as an event with a cause.
 //!
-//! Metrics, logs, the history checkers and the console consume only this stream. If the observer is disabled, events
-//! are not built. Skipped events still consume sequence numbers, so numbering does not depend on the observer.
+//! Metrics, logs, the history checkers and the console consume this stream. If the observer is disabled, events are not
+//! built. Skipped events still consume sequence numbers, so numbering does not depend on the observer.
 
 pub(crate) mod classic_group;
 pub(crate) mod consumer_group;

@@ -7,7 +7,7 @@
 //! - This node leads in the requested epoch, but is still opening or truncating the log.
 //!
 //! An Apache Kafka follower backs off for a second after an error (`replica.fetch.backoff.ms`), which stalls `acks=all`
-//! writes. A waiting partition's error is therefore returned only after `max_wait_ms`. A waiting partition does not
+//! writes. A waiting partition's error is therefore held back for up to `max_wait_ms`. A waiting partition does not
 //! delay the other partitions of the request. If they are ready first, an incremental response omits the waiting
 //! partition (KIP-227). A full response must include every partition, so it includes the waiting partition's error.
 

@@ -63,7 +63,8 @@ pub(super) struct Slot {
     pub(super) denial: Option<ErrorCode>,
     pub(super) lookup: Result<PartitionLookup, ErrorCode>,
     /// The log that this partition waits for, if any. A partition waits if the follower has newer metadata than this
-    /// node, or if the log is still being opened or truncated. While it waits, the error in `lookup` is not returned.
+    /// node, or if the log is still being opened or truncated. While it waits, the error in `lookup` does not complete
+    /// the request.
     pub(super) awaits: Option<LogId>,
     pub(super) read: Option<ReadSlice>,
 }
@@ -73,8 +74,8 @@ impl Slot {
         self.read.as_ref().map_or(0, |read| read.records.size_bytes() as u64)
     }
 
-    /// Returns whether the result is an error, a diverging epoch or a preferred read replica. These are returned
-    /// without waiting for `min_bytes`.
+    /// Returns whether the result must be sent without waiting for `min_bytes`: a diverging epoch, a preferred read
+    /// replica, or an error (unless `awaits` is set).
     pub(super) fn is_urgent(&self) -> bool {
         self.lookup.as_ref().map_or(self.awaits.is_none(), |found| found.redirect.is_some())
     }
@@ -127,8 +128,7 @@ impl Fetch {
         self.requester.authorize(&mut self.slots[first..], cx);
     }
 
-    /// Moves the request's deadline up to `deadline` if that is earlier. Must not be called while the request's timer
-    /// is set.
+    /// Makes the request stop waiting at `deadline` at the latest. Must not be called while the request's timer is set.
     pub(super) fn limit_wait(&mut self, deadline: Mono) {
         self.deadline = self.deadline.map(|it| it.min(deadline));
     }

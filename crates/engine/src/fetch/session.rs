@@ -54,7 +54,7 @@ impl Visit {
 #[derive(Debug, Default)]
 pub(super) struct IdleIndex {
     pub(super) partitions: BTreeMap<(LogId, i32), PartitionKey>,
-    /// The last follower fetch of each partition that is no longer idle.
+    /// For each newly activated partition of a follower, the last fetch while the partition was idle.
     pub(super) fetches: Vec<IdleFetch>,
 }
 
@@ -129,8 +129,8 @@ impl Session {
         }
     }
 
-    /// Returns the fetch of an idle partition that the latest request implies, even though the request did not visit
-    /// that partition. Returns `None` for a consumer.
+    /// Returns the follower's latest fetch of an idle partition. Every request in a session counts as a fetch of its
+    /// idle partitions. Returns `None` for a consumer.
     pub(super) fn idle_fetch(&self, log: LogId, key: &PartitionKey) -> Option<IdleFetch> {
         let node = self.requester.follower?.node;
         let log_end_offset = Offset::from_wire(self.partitions.get(key)?.request.fetch_offset)?;

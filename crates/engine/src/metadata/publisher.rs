@@ -32,7 +32,7 @@ struct PriorState {
     isr: Vec<NodeId>,
     is_hosted: bool,
     value: Option<String>,
-    /// The audit event of a security record. A removal record holds only an id, so the event needs the prior image.
+    /// The audit event of a security record. It needs the prior image to look up a deleted ACL or a quota's old value.
     event: Option<MetadataEventKind>,
 }
 
@@ -54,8 +54,8 @@ struct BatchDelta {
 #[derive(Debug)]
 pub(crate) struct Publisher {
     node: NodeId,
-    /// Shared with deferred responses and snapshot jobs. Applying a record to a shared image copies the image first,
-    /// but does not copy the partitions of unchanged topics.
+    /// Shared with deferred responses and snapshot jobs. While it is shared, the image is cloned before a record is
+    /// applied. The clone shares unchanged topics with the original.
     image: Arc<Image>,
     /// The buffered records of an open metadata transaction (KIP-868).
     transaction: Option<Vec<(Offset, MetadataRecord)>>,

@@ -44,8 +44,8 @@ impl CatchUp {
         *self = Self::new(self.node);
     }
 
-    /// Continues the pass. Call this only while the broker is serving: an earlier image may still show the ISRs of the
-    /// broker's previous incarnation.
+    /// Continues the pass. Call this only while the broker is serving: before that, the image may still show the ISRs
+    /// of the broker's previous incarnation.
     pub fn advance(&mut self, image: &Image) -> CatchUpStatus {
         let Some((first_topic, first_index)) = self.next.take() else { return CatchUpStatus::Complete };
         let partitions = image.topics.iter_from(&first_topic).flat_map(|topic| {

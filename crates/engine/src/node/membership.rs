@@ -12,8 +12,8 @@ use crate::metadata::MetadataEventKind;
 
 impl Node {
     /// Ends the recovery from a lost metadata log once this incarnation's registration is committed. The registration
-    /// is the only record that this node knows was appended after the loss. A log that contains the registration
-    /// therefore also contains everything that was committed before the loss.
+    /// was certainly appended after the loss, so a log that contains it also contains everything that was committed
+    /// before the loss.
     pub(super) fn finish_voter_recovery(&mut self, io: &mut Io<'_>) {
         if !self.raft.is_recovering() {
             return;

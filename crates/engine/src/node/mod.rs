@@ -351,8 +351,8 @@ impl Node {
         (&mut self.broker, cx)
     }
 
-    /// Completes the shutdown once the broker is stopping and its client requests and pending writes have finished.
-    /// Unless the whole cluster is stopping, a quorum leader first tries to hand over its leadership.
+    /// Completes a requested shutdown once all client requests and pending writes have finished. Unless the whole
+    /// cluster is stopping, a quorum leader first tries to hand over its leadership.
     fn stop_when_idle(&mut self, io: &mut Io<'_>) -> Result<(), Fatal> {
         let is_idle = self.broker.is_stopping()
             && self.raft.is_idle()

@@ -7,8 +7,8 @@
 //! | in flight | `NOT_CONTROLLER`, a network failure or a leader change | queued |
 //! | queued | a client request times out | fails with `REQUEST_TIMED_OUT` |
 //!
-//! The broker's own requests are sent directly. Client requests are wrapped in an Envelope with the client's identity
-//! (KIP-590).
+//! The node's own requests are sent directly. Requests made on a client's behalf are wrapped in an Envelope with the
+//! client's identity (KIP-590).
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -129,7 +129,7 @@ struct Requester {
 }
 
 impl Requester {
-    /// Responses include the leader epoch since version 4.
+    /// Responses include the leader epoch in version 4 and later.
     const fn supports_leader_epoch(&self) -> bool {
         self.version >= 4
     }

@@ -26,7 +26,7 @@ pub(super) struct KeepAlive {
 }
 
 impl Raft {
-    /// Schedules the repetition of the last fetch. Call this before appending that fetch's records.
+    /// Schedules a repeat of the last fetch. Call this before appending the fetched records.
     pub(super) fn start_keep_alive(&mut self, now: Now) {
         let (log_end, request) = (self.log.end(), RequestState::Due(self.next_keep_alive(now)));
         if let Role::Follower(it) = &mut self.role {

@@ -93,7 +93,7 @@ use voters::VoterHistory;
 /// The name of the metadata topic, and the prefix of its directory name.
 pub const TOPIC: &str = "__cluster_metadata";
 
-/// How long a leader waits before starting another election after it has resigned because of a full disk, in ms.
+/// A leader that resigns because its disk is full waits this many ms before it starts another election.
 const NO_SPACE_BACKOFF_MS: i64 = 5000;
 
 /// An unrecoverable error that stops the node, with a message for the operator.
@@ -138,7 +138,7 @@ pub enum AppendError {
     NotLeader,
     /// The metadata log directory has failed.
     Offline,
-    /// The metadata log directory is full.
+    /// The log is being rolled back after a disk-full error, or is being truncated.
     Full,
     /// The records do not fit in one batch, so they cannot be appended atomically.
     TooLarge,
@@ -372,7 +372,7 @@ impl Raft {
     }
 
     /// Handles a log directory failure. If the directory holds the metadata log, this member can no longer append. The
-    /// node keeps serving from its other directories, and stops only if an in-flight write to the metadata log fails.
+    /// node keeps serving from its other directories, and stops only if one of this member's disk jobs fails.
     pub fn on_log_dir_failed(&mut self, log_dir: Uuid) {
         if self.log.directory() == Some(log_dir) {
             self.log.go_offline();

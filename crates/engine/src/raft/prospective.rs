@@ -17,9 +17,8 @@ impl Raft {
         }
     }
 
-    /// Ends a failed pre-vote. If another node is known to be this epoch's leader and its endpoint is known too, this
-    /// member follows that leader again, because the leader may still be alive. Otherwise this member becomes
-    /// unattached.
+    /// Ends a failed pre-vote. This member follows the epoch's leader again, because that leader may still be alive. It
+    /// becomes unattached instead if it does not know the leader's endpoint, or was the leader itself.
     pub(super) fn abandon_pre_vote(&mut self, now: Now, effects: &mut Effects) {
         let epoch = self.leader_and_epoch.epoch;
         match (self.leader_and_epoch.leader, self.leader_and_epoch.endpoint.clone()) {

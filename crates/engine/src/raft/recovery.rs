@@ -42,8 +42,8 @@ impl Raft {
         Ok(())
     }
 
-    /// Ends recovery if the log is durable up to `end_offset`. Call this once the log below `end_offset` has a
-    /// committed record that was appended after this process started. Returns whether recovery has ended.
+    /// Ends recovery if the log is durable up to `end_offset`. The caller must have seen a committed record below
+    /// `end_offset` that was appended after this process started. Returns whether recovery has ended.
     pub fn finish_recovery(&mut self, end_offset: Offset, effects: &mut Effects) -> bool {
         let is_finished = self.is_recovering && self.is_persisted(end_offset);
         if is_finished {

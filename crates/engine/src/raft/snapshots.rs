@@ -1,5 +1,5 @@
 //! Snapshot scheduling (KIP-630). A snapshot is due after enough bytes have been appended, or when the snapshot
-//! interval has passed and at least one record has been appended.
+//! interval has elapsed. In both cases, at least one record must have been committed since the newest snapshot.
 
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -153,7 +153,7 @@ impl Raft {
             }
             self.snapshots.postponed_until = None;
             self.snapshots.schedule_next(now);
-            // Retain the log since the previous snapshot, so that slightly lagging replicas do not need to fetch a
+            // Retain the records after the previous snapshot, so that slightly lagging replicas do not need to fetch a
             // snapshot.
             if let Some(before) = before {
                 self.log.trim(before.end_offset, effects);

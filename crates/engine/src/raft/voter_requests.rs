@@ -13,7 +13,7 @@ use super::{Raft, Role, messages};
 use crate::peer::CallId;
 use crate::time::Now;
 
-/// Poll interval while this member waits to catch up and register, in ms.
+/// How often this member checks whether it has caught up and registered, in ms.
 const RETRY_MS: i64 = 100;
 
 impl Raft {

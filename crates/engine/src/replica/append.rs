@@ -75,8 +75,8 @@ impl Replica {
         if self.is_reopening() {
             return Err(ErrorCode::KafkaStorageError);
         }
-        // Reject the batch while this new leader is still writing batches that it fetched as a follower. Those may
-        // include the producer's batch, and the duplicate cannot be detected until they are written.
+        // Reject the batch while this new leader is still writing batches that it fetched as a follower. This batch may
+        // duplicate one of them, which cannot be detected until they are written.
         if self.in_flight.front().is_some_and(|oldest| oldest.is_fetched) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }

@@ -133,7 +133,7 @@ pub(crate) struct Replica {
     ackable_offset: Offset,
     high_watermark: Offset,
     last_stable_offset: Offset,
-    /// The bytes committed since `last_stable_offset` was last equal to `high_watermark`.
+    /// The number of bytes committed since `last_stable_offset` was last equal to `high_watermark`.
     unstable_bytes: u64,
     /// All written records below this offset are durable. This offset may be ahead of `log_end_offset`, because a flush
     /// can cover appends that the storage has not reported yet.

@@ -93,7 +93,7 @@ impl Replica {
             to: end,
             bytes: 0,
         });
-        // Committed records were truncated, which only an unclean leader election can cause.
+        // Report the loss if committed records were truncated, for example after an unclean leader election.
         if end < visible && !was_empty {
             let (expected, got) = (visible, end);
             let (part, node) = (self.name.clone(), self.node);

@@ -24,7 +24,7 @@ impl TransactionCoordinator {
         TransactionReport {
             ids: shards().map(|shard| shard.entries.len()).sum(),
             open: shards().map(|shard| shard.open.len()).sum(),
-            // Skip entries without partitions: with KIP-890, a producer can abort although no transaction has begun.
+            // Skip entries without partitions: with KIP-890, a producer can abort without an open transaction.
             oldest_started_at: open.filter(|it| !it.partitions.is_empty()).filter_map(|it| it.started_at).min(),
         }
     }

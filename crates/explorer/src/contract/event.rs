@@ -147,7 +147,7 @@ details! {
     "producer.redirected" Info Redirected { prod: Name, part: Part, from: i32, to: i32 }
     /// A send failed. `message` is set if the serializer caused the failure.
     "producer.failed" Alarm Failed { prod: Name, batch: Option<Rec>, code: &'static str, message: Option<String> }
-    /// A source connector has read `rows` rows in total, or has returned to its stored source offset.
+    /// A source connector read a row, or rewound to its stored source offset. `rows` is its new position.
     "source.read" Trace SourceRead { prod: Name, rows: u32 }
     "source.stored" Info SourceStored { prod: Name, rows: u32 }
     /// The leader recognized a duplicate batch by its sequence number and did not append it.

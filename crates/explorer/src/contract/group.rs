@@ -93,7 +93,7 @@ pub struct Rebalance {
     pub ended_us: Option<u64>,
     pub reason: Name,
     pub moved: Vec<PartitionMove>,
-    /// The time without an owner, summed over all partitions.
+    /// The time without a running owner, summed over all partitions.
     pub paused_us: u64,
 }
 
@@ -144,7 +144,7 @@ pub struct GroupOffset {
     pub owner: Option<Name>,
     /// The current or most recent owner.
     pub last_owner: Option<Name>,
-    /// When the partition lost its owner, if it has none now.
+    /// When the partition's owner stopped or lost the partition. Cleared when the partition is assigned again.
     pub unread_since_us: Option<u64>,
     /// The broker that the owner last fetched from.
     pub from: Option<i32>,

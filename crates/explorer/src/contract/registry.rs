@@ -48,7 +48,7 @@ pub struct Registry {
     pub leader: Option<i32>,
     pub compatibility: Compatibility,
     pub subjects: Vec<Subject>,
-    /// The number of responses that serializers and deserializers have received from the registry.
+    /// The number of serializer and deserializer requests that succeeded or were rejected as incompatible.
     pub requests: usize,
     /// The last schema that was rejected as incompatible.
     pub rejection: Option<SchemaRejection>,

@@ -91,7 +91,7 @@ pub struct Step {
     pub commands: Vec<Command>,
 }
 
-/// The narration of a step that has started, before its placeholders are filled in.
+/// The narration template of a step that has started.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Script {
     pub(crate) text: [String; 2],

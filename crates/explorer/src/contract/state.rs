@@ -223,7 +223,7 @@ pub struct Producer {
     /// The producer id, if the producer is idempotent.
     pub pid: Option<i64>,
     pub epoch: Option<i16>,
-    /// The next sequence number of producer id `pid`, indexed by partition. Missing entries are 0.
+    /// The producer's next sequence numbers, indexed by partition. Missing entries are 0.
     pub sequences: Vec<usize>,
     pub faults: Vec<ActiveFault>,
     /// Open and in-flight batches, oldest first.

@@ -20,7 +20,7 @@ const MAX_TRANSIT_US: u64 = LATENCY_MAX_US + 50_000;
 pub(super) struct Acknowledgements {
     /// The records that each partition must contain, and whether each was acknowledged.
     records: BTreeMap<Part, BTreeMap<Rec, bool>>,
-    /// The partitions whose leader may lack some of `records`, each with the time at which it was marked for a check.
+    /// The partitions whose leader may lack some of `records`. The value is the time when the check was scheduled.
     unverified: BTreeMap<Part, u64>,
     /// Batches sent with acks=0 that no broker has stored yet.
     in_flight: Vec<CompletedBatch>,

@@ -48,12 +48,12 @@ impl Observer {
     }
 }
 
-/// Maps each record of a batch, together with its offset.
+/// Calls `map` with each record in a pending batch and its offset, and collects the results.
 pub(super) fn records_of<T>(batch: &PendingBatch, map: impl Fn(i64, Record<'_>) -> T) -> Vec<T> {
     read(&batch.bytes, Some(batch.base_offset), map)
 }
 
-/// Maps each record of stored batches, together with its offset.
+/// Like `records_of`, but for batches that were read from a log.
 pub(crate) fn read_batches<T>(bytes: &Bytes, map: impl Fn(i64, Record<'_>) -> T) -> Vec<T> {
     read(bytes, None, map)
 }

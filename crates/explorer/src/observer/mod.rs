@@ -178,8 +178,8 @@ impl Observer {
         }
     }
 
-    /// Returns a broker's leader state for a partition and the origin of the broker's monotonic clock. Returns `None`
-    /// if the broker is not acting as the leader.
+    /// Returns a broker's leader state for a partition, together with the origin of the broker's monotonic clock.
+    /// Returns `None` if the broker is not acting as the leader.
     fn leader_report(&self, part: &Part, broker: i32, sim: &ManualSimulation) -> Option<(LeaderReport, u64)> {
         let (node, started_at) = sim.node(sim.machine_of(NodeId::new(broker))?)?;
         let log = LogId { topic_id: *self.topics.get(&part.topic)?, partition: PartitionId::new(part.partition) };

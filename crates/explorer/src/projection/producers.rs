@@ -73,8 +73,8 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
             batch.bytes = *bytes;
         }
         Request { batch, part, to, pid, epoch, base_seq, attempt, .. } => {
-            // A retry may carry an outdated producer id, so ignore a retry here unless its id is newer than the stored
-            // id.
+            // A retry may carry an outdated producer id, so it updates these fields only if its id is newer than the
+            // stored id.
             if *attempt == 1 || *pid > producer.pid {
                 if producer.pid != *pid {
                     producer.sequences.clear();

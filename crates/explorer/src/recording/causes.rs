@@ -255,7 +255,7 @@ impl Recording {
         self.latest_notable(|event| is(&event.detail) && about.contains(&event.subject()))
     }
 
-    /// Like `latest`, but also considers per-record events, and therefore looks back over a shorter time.
+    /// Like `latest`, but considers events of every level, and therefore looks back over a shorter time.
     fn recent(&self, about: &Id, is: impl Fn(&Detail) -> bool) -> Option<Seq> {
         let mut events = self.events.iter().rev().take(LOOK_BACK).take_while(|event| event.seq > self.first());
         events.find(|event| is(&event.detail) && event.is_about(about)).map(|event| event.seq)

@@ -9,7 +9,7 @@ pub(super) struct Record {
     writer: Name,
     key: Option<Name>,
     schema_id: Option<i32>,
-    /// The first record that carried this record's business event, such as one order.
+    /// The original record from which this one derives, directly or indirectly. An original is its own origin.
     origin: Rec,
     /// The later records that have this one as their origin.
     derived: Vec<Rec>,

@@ -11,7 +11,7 @@ use super::expression::{Condition, Scope, placeholders};
 use crate::contract::{Author, Detail, Id, Script, State, Step};
 
 /// Builds the event that starts a step's narration. Call this after executing the step's commands. `trigger` is the
-/// scope from before the commands, when the step's trigger fired.
+/// scope in which the step's trigger fired, before the commands ran.
 pub(super) fn start(step: Step, trigger: &Scope, state: &State, t_us: u64) -> Option<Detail> {
     let Step { id, text, requires, highlight, .. } = step;
     let (text, then) = (text?, Scope::of(state, t_us));

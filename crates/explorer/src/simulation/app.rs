@@ -25,8 +25,8 @@ pub(super) trait ClientApp {
         None
     }
 
-    /// Does all currently possible work and records the clients' events. Returns the time of the application's next
-    /// wakeup, if any, on the clock of `cx.now.mono_us`. This excludes the clients' own deadlines.
+    /// Runs the application until it has to wait, and records the clients' events. Returns the time of the
+    /// application's next wakeup, if any, on the clock of `cx.now.mono_us`. This excludes the clients' own deadlines.
     fn work(&mut self, cx: &mut Context<'_>) -> Option<u64>;
 
     fn has_exited(&self) -> bool;

@@ -1,7 +1,7 @@
 //! A producer application. It sends records at a configured rate and on command.
 //!
 //! With a `source`, it stands in for a Kafka Connect source task: it sends the rows of an external table, periodically
-//! stores the source offset up to which they are acknowledged, and rewinds to that offset after a failure.
+//! stores the source offset of the acknowledged rows, and rewinds to that offset after a failure.
 
 use ottla_client_core::{Client, Now, Producer};
 

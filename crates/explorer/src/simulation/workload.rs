@@ -6,7 +6,7 @@ use ottla_sim::random::Random;
 
 use crate::contract::{Keys, Name, ProducerSpec, Rec};
 
-/// How often a source connector stores its source offset (`offset.flush.interval.ms`, which defaults to 60 s).
+/// How often a source connector stores its source offset (`offset.flush.interval.ms`). Kafka Connect's default is 60 s.
 const STORE_INTERVAL_US: u64 = 2_000_000;
 
 /// A producer's records. The workload survives a restart of the client.
@@ -67,7 +67,7 @@ impl Workload {
         Some(*next_at.get_or_insert_with(|| from + mean_us / 2 + random.below(mean_us)))
     }
 
-    /// Moves past the record that is due. If it is a row that was sent before, returns the record that first held it.
+    /// Moves past the record that is due. If a row is being resent, returns the record that first carried the row.
     pub(super) fn advance(&mut self) -> Option<Rec> {
         self.cursor.sent += 1;
         self.cursor.previous_at = self.cursor.next_at.take();

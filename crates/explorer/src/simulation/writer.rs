@@ -19,9 +19,9 @@ use crate::recording::{NewRecord, Recording};
 pub(super) struct Writer {
     pub(super) producer: Producer,
     pub(super) transaction_events: VecDeque<TransactionEvent>,
-    /// The client that the events occur on.
+    /// The id of the producer or consumer, for the `node` field of events.
     node: Id,
-    /// The producer or group that the events name.
+    /// The name of the producer or group, for the `prod` field of events.
     name: Name,
     /// The records that cannot be serialized until the registry responds.
     unserialized: VecDeque<(Rec, Outgoing)>,

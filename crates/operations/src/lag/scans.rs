@@ -1,5 +1,5 @@
-//! Finds the next record that a group will consume in each partition. That record's timestamp gives the time lag.
-//! Transaction markers and aborted records before it do not count as lag.
+//! Finds the next record that a group will consume in each partition. That record's timestamp gives the time lag. If
+//! only transaction markers and aborted records are left, the lag is 0.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -177,7 +177,7 @@ impl Move {
         self.added().next().is_some()
     }
 
-    /// Records the intended throttle, without changing the cluster. A move that copies no data has none.
+    /// Records the intended throttle, without changing the cluster. A move that copies no data is not throttled.
     pub fn set_throttle(&mut self, bytes_per_second: Option<u64>) {
         self.throttle_bytes_per_second = bytes_per_second.filter(|_| self.copies_data());
     }

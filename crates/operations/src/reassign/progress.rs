@@ -42,7 +42,7 @@ impl Progress {
             moves.iter().map(Move::topic_partition).filter(|it| running.contains_key(it)).collect();
         let mut log_dirs = Results::new();
         if !partitions.is_empty() {
-            // Ignore a failure to read the sizes. A move then adds to `copied_bytes` only once it is complete.
+            // Ignore a failure to read the sizes. A move then adds to `copied_bytes` only once it has ended.
             log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await.unwrap_or_default();
         }
         let mut progress = Self::new(moves, &running, &metadata, &log_dirs);

@@ -49,7 +49,7 @@ pub(super) struct Cursor {
     unstable_offsets: u64,
     /// The offsets that have not been examined.
     unread: Range<i64>,
-    /// The timestamp at the boundary of `unread`; `None` before the first record.
+    /// The timestamp of the last examined record, or of the first released match; `None` before the first record.
     timestamp_ms: Option<i64>,
     /// The matches that have not been returned, in scan order.
     matches: VecDeque<Match>,
@@ -109,7 +109,7 @@ impl Cursor {
         self.matches_bytes
     }
 
-    /// Frees the buffered matches. The cursor keeps its priority, and reads them again when its turn comes.
+    /// Frees the buffered matches. The cursor keeps its priority, and fetches the records again when its turn comes.
     pub(super) fn release(&mut self) {
         self.unread = self.remaining();
         self.timestamp_ms = self.matches.front().map(|it| it.record.timestamp.get()).or(self.timestamp_ms);

@@ -4,8 +4,8 @@
 //! {"topic":"t","partition":0,"offset":5,"timestamp":1700000000000,"key":"k","value":{"base64":"/wA="},"headers":[]}
 //! ```
 //!
-//! A key, a value, and the `key` and `value` of a header are each `null`, a string if the bytes are valid UTF-8, or an
-//! object with the bytes in base64. Any record therefore survives the round trip.
+//! Keys and values, including those of headers, are written as a string if the bytes are valid UTF-8, and otherwise as
+//! an object with the bytes in base64. An absent key or value is `null`. Any record therefore survives the round trip.
 //!
 //! A key or value that was decoded with its schema also appears as JSON, in `decoded_key` or `decoded_value`. The
 //! parser ignores these fields, because only the original bytes are lossless.

@@ -20,7 +20,7 @@ const TIME_SLICE: Duration = Duration::from_millis(10);
 pub struct Omissions {
     /// The number of records that the filter may have rejected only because they could not be decoded.
     pub undecoded_records: u64,
-    /// The new offsets that [`Scan::follow`](super::Scan::follow) has skipped.
+    /// The number of new offsets that [`Scan::follow`](super::Scan::follow) has skipped.
     pub skipped_offsets: u64,
 }
 

@@ -175,7 +175,7 @@ impl Scan {
         self.cursors.iter().map(Cursor::coverage).collect()
     }
 
-    /// Returns what the scan may have missed in the offsets that it has passed.
+    /// Returns what the scan may have missed so far.
     #[must_use]
     pub const fn omissions(&self) -> Omissions {
         self.matcher.omissions

@@ -31,7 +31,7 @@ pub use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, SASL_INHERIT, USE
 use self::security::{Security, connector};
 pub use self::url::Url;
 
-/// A client that connects on its first request. Every call fails if no server responds, or if the registry rejects it;
+/// A client that connects on its first request. A call fails if no server responds or the registry rejects it;
 /// [`ErrorKind`] lists the reasons.
 #[derive(Debug)]
 pub struct Registry(Transport);
@@ -86,7 +86,7 @@ impl Registry {
         Ok(Self(Transport::Http(HttpClient::new(urls, security, timeout))))
     }
 
-    /// Returns a client for a registry in this process, which applies its own timeout.
+    /// Returns a client for a registry in this process. The registry applies its own timeout.
     #[must_use]
     pub const fn in_process(registry: Box<dyn InProcess>) -> Self {
         Self(Transport::InProcess(registry))

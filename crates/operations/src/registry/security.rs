@@ -15,7 +15,7 @@ pub const USER_INFO: &str = "basic.auth.user.info";
 pub const CREDENTIALS_SOURCE: &str = "basic.auth.credentials.source";
 /// The value of [`CREDENTIALS_SOURCE`] that reuses the credentials of the Kafka connection.
 pub const SASL_INHERIT: &str = "SASL_INHERIT";
-/// Precedes the `ssl.*` properties that apply only to the registry.
+/// The prefix of the `ssl.*` properties that apply only to the registry.
 pub const PREFIX: &str = "schema.registry.";
 
 /// Where the URLs of a registry come from.

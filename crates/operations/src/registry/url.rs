@@ -28,7 +28,7 @@ impl Url {
         text.split(',').map(|url| Self::parse(url.trim())).collect()
     }
 
-    /// Returns the URLs of the default port on each host of a `bootstrap.servers` list.
+    /// Returns one URL per host in a `bootstrap.servers` list, with the registry's default port.
     pub(super) fn defaults(scheme: &str, bootstrap: &str) -> String {
         let mut urls = Vec::new();
         for address in bootstrap.split(',').map(str::trim) {

@@ -66,9 +66,9 @@ pub struct LogState {
     pub created: bool,
     /// The number of bytes that recovery truncated from a torn tail. Zero after a clean shutdown.
     pub truncated_bytes: u64,
-    /// Set if flushed records were lost. The value is the checkpointed recovery point, and the records from the log end
-    /// offset up to it are missing. The device may have acknowledged flushes without performing them, or files may have
-    /// been deleted by hand.
+    /// Set if flushed records were lost. The value is the checkpointed recovery point, and the records between the log
+    /// end offset and that point are missing. The device may have acknowledged flushes without performing them, or
+    /// files may have been deleted by hand.
     pub lost_below: Option<Offset>,
 }
 

@@ -172,8 +172,8 @@ impl ProducerTable {
         [open, unreplicated].into_iter().flatten().min()
     }
 
-    /// Copies from `other` the completed transactions whose markers the high watermark has not passed yet. A snapshot
-    /// omits these transactions, so recovery finds them by replaying the log into a second table.
+    /// Copies `other`'s unreplicated transactions: those whose marker is written but not yet below the high watermark.
+    /// A snapshot omits these transactions, so recovery finds them by replaying the log into a second table.
     pub fn add_unreplicated_from(&mut self, other: &Self) {
         self.unreplicated.extend(&other.unreplicated);
     }

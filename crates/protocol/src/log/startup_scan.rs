@@ -20,7 +20,7 @@ pub struct StartupScan {
     pub has_metadata_checkpoint: bool,
     /// Every partition directory.
     pub logs: Vec<ScannedLog>,
-    /// The broker epoch of the last shutdown, if it was clean in every log directory (KIP-966).
+    /// The broker epoch at the last shutdown, if that shutdown was clean in every log directory (KIP-966).
     pub clean_broker_epoch: Option<i64>,
 }
 

@@ -21,7 +21,7 @@
 //! differently. If such a batch is uncompressed, Kafka stores it unchanged and consumers see wrong offsets. If it is
 //! compressed with the topic's codec, Kafka returns UNKNOWN_SERVER_ERROR.
 //!
-//! The following checks are stricter than Kafka's, in ways that affect no client. A producer may set neither the delete
+//! Steps 8 and 9 are stricter than Kafka's checks, in ways that affect no client. A producer may set neither the delete
 //! horizon bit nor `LogAppendTime`. A batch with a producer id must have a producer epoch. A transactional batch must
 //! have a producer id.
 
@@ -46,8 +46,8 @@ const FIRST_ZSTD_PRODUCE_VERSION: i16 = 7;
 /// treat a batch above this limit as corrupt.
 pub const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
 
-/// The maximum decompressed size of a batch whose offset deltas must be renumbered, unless `max.message.bytes` allows
-/// more. Renumbering has its own limit because, unlike validation, it holds all records in memory.
+/// The maximum decompressed size of a batch whose offset deltas must be renumbered. If `max.message.bytes` is larger,
+/// it applies instead. Renumbering has its own limit because, unlike validation, it holds all records in memory.
 const MAX_RENUMBERED_BYTES: u64 = 8 << 20;
 /// The maximum number of headers in a renumbered record. A header of 2 bytes takes 32 bytes of memory.
 const MAX_RENUMBERED_HEADERS: usize = 100_000;

@@ -15,7 +15,7 @@ pub trait Payload: Any + fmt::Debug + Send + Sync {
     fn as_any(&self) -> &dyn Any;
 }
 
-/// Zero or more consecutive, complete record batches.
+/// Zero or more consecutive record batches. In a decoded message they are not validated, and the last may be truncated.
 #[derive(Clone)]
 pub enum Records {
     /// Batches in memory. In a decoded request, this is a slice of the request's buffer.

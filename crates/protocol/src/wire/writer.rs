@@ -210,7 +210,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a string, or null if `allowed`.
+    /// Writes a nullable string. `None` is accepted only if `allowed` is true.
     ///
     /// # Errors
     /// The string is too long, or is null when not allowed.
@@ -234,7 +234,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a byte string, or null if `allowed`.
+    /// Writes a nullable byte string. `None` is accepted only if `allowed` is true.
     ///
     /// # Errors
     /// The value is too long, or is null when not allowed.
@@ -275,7 +275,7 @@ impl Writer {
         items.iter().try_for_each(|item| element(self, item))
     }
 
-    /// Writes an array, or null if `allowed`.
+    /// Writes a nullable array. `None` is accepted only if `allowed` is true.
     ///
     /// # Errors
     /// `element` fails, the array is too long, or it is null when not allowed.
@@ -292,7 +292,7 @@ impl Writer {
         }
     }
 
-    /// Writes a struct preceded by a presence byte, or null if `allowed`.
+    /// Writes a nullable struct, preceded by a presence byte. `None` is accepted only if `allowed` is true.
     ///
     /// # Errors
     /// `write` fails, or the struct is null when not allowed.

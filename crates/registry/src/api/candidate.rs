@@ -30,7 +30,7 @@ pub(super) struct Candidate<'a> {
     /// The hash of the text.
     fingerprint: [u8; 16],
     parsed: Result<Schema, String>,
-    /// Why the schema cannot be registered although it can be parsed.
+    /// Why the schema cannot be registered, even if it parses.
     violation: Option<String>,
 }
 

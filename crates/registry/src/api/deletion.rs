@@ -44,7 +44,8 @@ pub(super) fn delete_subject(call: &Call<'_>) -> ApiResult<Decision> {
 pub(super) fn delete_version(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Decision> {
     let (state, subject, is_permanent) = (call.state, &call.subject, call.query.flag("permanent"));
     let visibility = if is_permanent { Visibility::All } else { Visibility::Live };
-    // A number also selects a soft-deleted version, so that deleting it again gets its own error code.
+    // An explicit version number can select a soft-deleted version, so that a repeated soft delete fails with
+    // `VersionSoftDeleted` instead of "not found".
     let selectable = if selector == VersionSelector::Latest { visibility } else { Visibility::All };
     let version = select(state, subject, selector, selectable)?;
     let name = format!("Version {} of subject '{subject}'", version.number);

@@ -13,7 +13,7 @@ use crate::subject::split_context;
 
 /// The start of a `subjectPrefix` that matches in every context.
 const ANY_CONTEXT: &str = ":*:";
-/// The maximum size of a list of schemas, which repeats a schema for each version that has it.
+/// The maximum size of a `GET /schemas` response. The response repeats a schema for each version that uses it.
 const MAX_LISTING_BYTES: usize = 128 << 20;
 
 /// `GET /subjects`

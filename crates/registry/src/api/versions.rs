@@ -65,10 +65,10 @@ pub(super) fn find_by_metadata(call: &Call<'_>) -> ApiResult<Response> {
     Ok(Response::json(&Entry::formatted(state, found.ok_or_else(schema_not_found)?, query, call.guard)?))
 }
 
-/// Returns a version of exactly this subject.
+/// Returns the selected version of a subject, without falling back to other contexts.
 ///
 /// # Errors
-/// The subject has no visible versions, or not this one.
+/// The subject has no visible versions, or the selected version is not one of them.
 pub(super) fn select<'a>(
     state: &'a State,
     subject: &SubjectName,

@@ -21,7 +21,7 @@ pub(crate) enum Operation {
     ListSubjects,
     ListSchemas,
     Schema(SchemaKey, SchemaView),
-    /// An operation on a subject, as it is written in the path.
+    /// An operation on a subject. The subject's context and alias are not yet resolved.
     Subject(String, SubjectOperation),
     GetConfig(SubjectName),
     UpdateConfig(SubjectName, Box<ConfigUpdate>),
@@ -58,7 +58,7 @@ pub(crate) enum SubjectOperation {
     DeleteVersion(VersionSelector),
 }
 
-/// A version in a path.
+/// A version in a request's path or body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum VersionSelector {
     Latest,

@@ -32,7 +32,7 @@ impl StoredSchema {
 #[derive(Debug)]
 struct Forms {
     own: Fingerprints,
-    /// For an Avro schema with references, the text that has them inlined.
+    /// For an Avro schema with references, the hashes of its text with the references inlined.
     inlined: Option<Fingerprints>,
 }
 

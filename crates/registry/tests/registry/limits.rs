@@ -9,7 +9,7 @@ fn padded(request: &Value) -> Value {
     avro(&format!("{}{}", request["schema"].as_str().unwrap(), " ".repeat(2_000_000)))
 }
 
-/// Returns a registry in which each of the `count` small versions of `s` references the same 2 MB.
+/// Returns a registry in which each of the `count` small versions of `s` references one 2 MB schema.
 fn with_large_reference(count: i32) -> Registry {
     let mut registry = Registry::default();
     registry.append_version("A", 1, 1, padded(&record("A", "")));

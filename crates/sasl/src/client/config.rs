@@ -132,14 +132,15 @@ fn mechanism(properties: &Properties) -> Result<Mechanism, SaslConfigError> {
     }
 }
 
-/// The two places that a part of the login can come from.
+/// The two sources of login settings: properties and JAAS options.
 struct Sources<'a> {
     properties: &'a Properties,
     jaas: Option<Entry>,
 }
 
 impl Sources<'_> {
-    /// Returns the first of `keys` that is set, or else the JAAS `option`. A secret keeps its spaces.
+    /// Returns the first of `keys` that is set, or else the JAAS `option`. The value is not trimmed, because a secret
+    /// may start or end with a space.
     fn optional(&self, keys: &[&str], option: &str) -> Option<String> {
         let option = self.jaas.as_ref().and_then(|entry| entry.options.get(option));
         keys.iter().filter_map(|key| self.properties.get(*key)).chain(option).find(|value| !value.is_empty()).cloned()

@@ -1,4 +1,4 @@
-//! Splits text into words and punctuation, with the comments and strings of Java's `StreamTokenizer`.
+//! Splits text into words and punctuation, using the comment and string syntax of Java's `StreamTokenizer`.
 
 pub(super) struct Scanner<'a> {
     length: usize,

@@ -1,7 +1,7 @@
 //! A provider's public keys (RFC 7517), and the signature algorithms that use them (RFC 7518, RFC 8037).
 //!
-//! Only asymmetric algorithms can be represented, so a token that uses `none`, or an HMAC keyed with a public key,
-//! always fails verification.
+//! Only asymmetric algorithms are supported. Verification therefore fails for a token that uses the algorithm `none`,
+//! or an HMAC keyed with a public key.
 
 use std::ops::RangeInclusive;
 
@@ -29,7 +29,7 @@ static ALGORITHMS: [(&str, Algorithm); 9] = [
     ("EdDSA", Algorithm::Curve(Curve::Ed25519, &signature::ED25519)),
 ];
 
-/// The keys that may sign tokens. The default is empty, and accepts no token.
+/// The public keys that verify token signatures. The default is empty, and accepts no token.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KeySet(Vec<Key>);
 

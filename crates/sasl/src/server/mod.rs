@@ -31,7 +31,7 @@ const INVALID_TOKEN: &[u8] = br#"{"status":"invalid_token"}"#;
 pub struct Environment<'a> {
     /// The listener's settings.
     pub config: &'a ServerConfig,
-    /// The keys that may sign tokens.
+    /// The public keys that verify token signatures.
     pub keys: &'a KeySet,
     /// Milliseconds since the Unix epoch.
     pub now_ms: i64,

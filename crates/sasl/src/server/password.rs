@@ -20,7 +20,7 @@ pub fn inspect_password(user: &str, password: &str, environment: Environment<'_>
 }
 
 /// Checks a password against the listener's static users, and then against the user's SCRAM credentials. The second
-/// check is left out if the listener has static users and enables no SCRAM mechanism.
+/// check is skipped if the listener has static users and enables no SCRAM mechanism.
 ///
 /// # Errors
 /// If the user is unknown or the password is wrong. Both take the same time at the default iteration count.
@@ -45,7 +45,7 @@ pub fn verify_password(user: &str, password: &str, environment: Environment<'_>)
     Err(AuthError::new(Some(user), if exists { "wrong password" } else { "unknown user" }))
 }
 
-/// The passwords that a listener can check without hashing. Only their keyed hashes are kept.
+/// The passwords that a listener can check without running PBKDF2. Only their keyed hashes are kept.
 pub(super) struct Passwords {
     static_users: BTreeSet<String>,
     static_logins: BTreeSet<Vec<u8>>,

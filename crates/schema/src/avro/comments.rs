@@ -1,4 +1,4 @@
-//! The `//` and `/* */` comments that Java accepts in the JSON of a schema.
+//! The `//` and `/* */` comments that Avro's Java parser accepts in the JSON of a schema.
 
 /// Replaces each comment with spaces, so that errors keep their line and column. An unclosed comment is left for the
 /// JSON parser to reject.

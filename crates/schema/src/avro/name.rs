@@ -55,13 +55,14 @@ impl fmt::Display for Name {
     }
 }
 
-/// Checks a name without dots. `role` says what it names.
+/// Checks a name without dots. `role` describes it in the error, for example as "field name".
 pub(super) fn check_identifier(role: &str, text: &str, strictness: Strictness) -> Result<(), SchemaError> {
     check_length(role, text)?;
     if strictness == Strictness::New && !is_identifier(text) { Err(invalid(role, text)) } else { Ok(()) }
 }
 
-/// Checks only the size of a name. An alias has no other rule, so that it can replace an invalid name.
+/// Checks only the size of a name. This is the only check on an alias, because an alias may hold an old name that is
+/// invalid.
 pub(super) fn check_length(role: &str, text: &str) -> Result<(), SchemaError> {
     if text.len() > MAX_NAME_BYTES {
         return Err(SchemaError::new(format!(

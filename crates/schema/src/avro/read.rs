@@ -6,7 +6,7 @@ use super::tree::{Kind, Primitive, Record, Tree, TypeId, Union};
 use crate::limits::descend;
 use crate::{Budget, PayloadError, TooComplex};
 
-/// Checks that `payload` is exactly one value of the schema, and returns what `builder` makes of it.
+/// Checks that `payload` is exactly one value of the schema, and returns the result that `builder` assembles.
 pub(super) fn read<B: Builder>(
     tree: &Tree,
     payload: &[u8],

@@ -18,7 +18,7 @@ pub(super) type Attributes = Vec<(String, Json)>;
 pub(super) struct Tree {
     /// The types that the references define, followed by the schema's own.
     pub(super) types: Vec<Type>,
-    /// How many of the types the references define.
+    /// The number of entries at the start of `types` that come from referenced schemas.
     pub(super) referenced_count: usize,
     pub(super) by_name: BTreeMap<Name, TypeId>,
     pub(super) root: TypeId,

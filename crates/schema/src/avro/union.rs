@@ -1,4 +1,5 @@
-//! Chooses the branch of a union for a JSON value. Encoding follows this choice, and decoding predicts it.
+//! Chooses the branch of a union for a JSON value. The encoder writes that branch. The decoder uses the same rules to
+//! decide whether a value needs a `{"type": value}` wrapper.
 //!
 //! The choice depends only on the outermost level of the value. Trying each branch in full would take exponential time.
 

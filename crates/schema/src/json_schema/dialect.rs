@@ -35,7 +35,7 @@ pub(super) struct Translation {
     pub(super) is_misread: bool,
 }
 
-/// Translates any text. An invalid pattern has an invalid outline.
+/// Translates a pattern without validating it. A malformed pattern yields an outline that does not compile.
 pub(super) fn translate(source: &str) -> Translation {
     let mut translator = Translator { rest: source, output: Translation::default() };
     while let Some(character) = translator.take_char() {

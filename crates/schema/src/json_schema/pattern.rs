@@ -17,7 +17,8 @@ use crate::{Budget, Strictness, TooComplex};
 
 /// The maximum size of one compiled pattern.
 pub(super) const MAX_PROGRAM_BYTES: usize = 1 << 20;
-/// The sizes that are tried in turn. The library does not report a program's size, only whether it fits a limit.
+/// The size limits to try, in order, when compiling a pattern. The library does not report a program's size, only
+/// whether it fits a limit.
 const PROGRAM_BYTES: [usize; 5] = [4 << 10, 16 << 10, 64 << 10, 256 << 10, MAX_PROGRAM_BYTES];
 /// The work allowed for compiling all patterns of a schema, in bytes of program.
 const TOTAL_PROGRAM_BYTES: u64 = 32 << 20;
@@ -114,7 +115,7 @@ impl<'a> Patterns<'a> {
     }
 
     /// Returns the compiled pattern, or the reason why it is rejected. A stored schema's pattern is never rejected,
-    /// because another registry may have accepted it. Such a pattern is marked as unsupported instead.
+    /// because another registry may have accepted it. If it does not compile, it is marked as unsupported.
     pub(super) fn compile(&mut self, source: &'a str) -> Result<Arc<Pattern>, String> {
         if let Some(pattern) = self.compiled.get(source) {
             return Ok(Arc::clone(pattern));
@@ -129,7 +130,7 @@ impl<'a> Patterns<'a> {
         Ok(pattern)
     }
 
-    /// Returns `None` for a pattern that is well formed, but that no engine can run.
+    /// Compiles a pattern. Returns `None` if it is well formed but neither engine supports it.
     fn build(&mut self, source: &str) -> Result<Option<Program>, String> {
         if source.len() > MAX_SOURCE_BYTES {
             return Err(format!("is longer than {MAX_SOURCE_BYTES} bytes"));

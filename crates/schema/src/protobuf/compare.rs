@@ -138,7 +138,8 @@ impl<'a> Comparer<'a> {
         Ok(())
     }
 
-    /// Reports a oneof in the reader if the writer can set several of its members at once.
+    /// Reports each plain field of the writer that the reader has moved into a oneof, if the writer also has another
+    /// member of that oneof. The writer could then set both at once.
     fn moves_into_oneofs(&mut self, messages: Pair<&'a Message>) {
         let (mut moved, mut with_older_members) = (BTreeMap::<usize, Vec<u32>>::new(), BTreeSet::new());
         for field in &messages.reader.fields {

@@ -13,7 +13,7 @@ use crate::{Budget, PayloadError};
 /// Builds a pool from linked files.
 ///
 /// # Errors
-/// The files break a rule that the registry does not enforce, such as that field numbers are unique.
+/// The files break a rule that the registry does not enforce, such as the rule that field numbers must be unique.
 pub(super) fn pool(files: &[FileDescriptorProto]) -> Result<DescriptorPool, PayloadError> {
     // The linker makes every file visible to all others. Emulate that with one file that re-exports them all.
     const ALL: &str = "all";

@@ -37,7 +37,7 @@ pub(super) fn link(files: &mut [FileDescriptorProto]) -> Result<Model, SchemaErr
 
 struct Linker {
     model: Model,
-    /// The position of the file that declares each message and enum.
+    /// For each message and enum, the index of the last file that declares it.
     declared_in: BTreeMap<String, usize>,
     /// The next message to resolve. Both passes visit the messages in the same order.
     next_id: MessageId,

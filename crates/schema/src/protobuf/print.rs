@@ -47,7 +47,7 @@ type Printed = Result<(), SchemaError>;
 struct Printer {
     text: String,
     level: usize,
-    /// Whether a blank line is due before the next line, unless that is the first of its block.
+    /// Whether to print a blank line before the next line. Ignored at the start of the file or of a block.
     starts_section: bool,
     is_proto3: bool,
     order: Order,

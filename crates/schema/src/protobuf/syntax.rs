@@ -95,7 +95,7 @@ pub(super) fn camel_case(name: &str) -> String {
     letters.collect()
 }
 
-/// Returns a copy of a linked file in which every map is folded, as if it had been written as `map<K, V>`.
+/// Returns a copy of a linked file in which maps are folded where possible, as if written as `map<K, V>`.
 pub(super) fn with_folded_maps(file: &FileDescriptorProto) -> FileDescriptorProto {
     let mut folded = file.clone();
     folded.message_type.iter_mut().for_each(|message| fold_maps(message, file.package()));

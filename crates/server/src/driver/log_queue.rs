@@ -6,7 +6,7 @@ use std::mem;
 use ottla_protocol::log::DiskJob;
 use parking_lot::Mutex;
 
-/// The queue of one log's ordered jobs.
+/// The queue of one log's jobs that must run in order.
 ///
 /// | state | `push` | `take` |
 /// |---|---|---|

@@ -10,7 +10,7 @@
 //!
 //! - Ordered disk jobs go through their log's [`log_queue`], which one thread drains at a time. Cheap jobs run inline,
 //!   unless the disk is congested ([`job`]).
-//! - Flushes of all logs share a small pool, with group commit ([`flush`]).
+//! - Flushes of all partition logs share a small pool, with group commit ([`flush`]).
 //! - Records are validated inline, or on a pool if that is expensive ([`check`]).
 //! - Responses go to their connections, which send them in request order.
 //! - Large Metadata responses and metadata snapshots are built on a pool ([`pools`]).
@@ -293,7 +293,7 @@ impl Driver {
         self.inspect(|core| read(core.machine.image().unwrap_or(&Image::default())))
     }
 
-    /// Describes all of the node's replicas. They are read in slices, and the core runs between the slices.
+    /// Describes all of the node's replicas. They are read in chunks, and the core lock is released between chunks.
     pub(crate) fn replicas(self: &Arc<Self>) -> Vec<ReplicaReport> {
         const SLICE: usize = 512;
         let mut replicas: Vec<ReplicaReport> = Vec::new();
@@ -475,7 +475,7 @@ impl Driver {
         }
         self.steps.fetch_add(1, Ordering::Relaxed);
         let now = self.clock.now();
-        // Process the inbox before this thread's reports. If both have reports about one log, the inbox's are older.
+        // Process the inbox before this thread's reports. For any one log, the reports in the inbox are older.
         let entries = inbox_batch.drain(..).chain(reports.drain(..).map(InboxEntry::Input));
         let mut inputs = entries.map(|entry| match entry {
             InboxEntry::Input(input) => {

@@ -39,9 +39,9 @@ impl Strangers {
         strangers.push(Stranger { network: network_of(address), peer, task });
     }
 
-    /// Finds the address with the most unauthenticated connections, and closes the oldest of them. Does nothing if the
-    /// port has only one such connection. Otherwise, on a full port, each new connection would evict the previous one
-    /// before it could log in.
+    /// Finds the IPv4 address or IPv6 /64 network with the most unauthenticated connections, and closes the oldest of
+    /// them. Does nothing if the port has only one such connection, so that on a full port each new connection does not
+    /// evict the previous one before it can log in.
     pub(super) fn evict(&self) {
         let mut strangers = self.0.lock();
         strangers.retain(Stranger::is_pending);

@@ -84,8 +84,8 @@ pub struct Measurement {
 }
 
 impl LagMonitor {
-    /// Starts measuring every `interval_ms` until the node stops. This runs on every node, because any node may receive
-    /// an HTTP request, and verdicts depend on earlier measurements.
+    /// Starts measuring every `interval_ms` until the node stops. This runs on every node with an HTTP port, because
+    /// any of them may receive a request, and verdicts depend on earlier measurements.
     pub(crate) fn start(driver: Arc<Driver>, endpoints: Endpoints, interval_ms: i64) -> Arc<Self> {
         let state = State {
             tracker: Tracker::default(),

@@ -41,7 +41,7 @@ impl Timestamps {
         self.known.extend(scans.into_iter().map(|scan| (scan.position, scan.timestamp)));
     }
 
-    /// Sets the time lag wherever the timestamp is known.
+    /// Sets the time lag of each partition whose timestamp is known.
     pub(super) fn fill(&self, groups: &mut [GroupLag], now: Timestamp) {
         for lag in groups.iter_mut().flat_map(|group| &mut group.partitions) {
             if let Some(Some(timestamp)) = lag.next_record().and_then(|position| self.known.get(&position)) {

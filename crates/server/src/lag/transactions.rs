@@ -27,7 +27,7 @@ type Blocked = BTreeMap<TopicPartition, Offset>;
 /// The first offset of an open transaction, and its producer.
 type Start = (Offset, ProducerId);
 
-/// Sets `blocked_by` wherever the verdict is `open_transaction` and the transaction is still open.
+/// Sets `blocked_by` on each partition with the verdict `open_transaction`, if the transaction is still open.
 pub(super) async fn identify(groups: &mut [GroupLag], metadata: &Metadata, brokers: &mut Brokers) {
     let is_blocked = |lag: &PartitionLag| lag.verdict == Verdict::OpenTransaction;
     let mut blocked = Blocked::new();

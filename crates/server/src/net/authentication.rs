@@ -28,7 +28,7 @@ use super::Net;
 use super::frame::Frame;
 use crate::security::ListenerSecurity;
 
-/// The minimum time between re-authentications. As in Kafka, an earlier handshake is an error.
+/// The minimum time between re-authentications. As in Kafka, a handshake within this interval is an error.
 const MIN_REAUTHENTICATION_INTERVAL_MS: i64 = 1000;
 
 /// Bounds the memory and time for decoding a request from a client that is not authenticated.

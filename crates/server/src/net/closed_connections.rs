@@ -1,4 +1,4 @@
-//! Rate-limited logging of connections that the node closes because of an error, a stall or the per-IP limit.
+//! Rate-limited logging of connections that the node closes because of an error, a stall or a per-IP limit or quota.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

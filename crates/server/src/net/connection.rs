@@ -226,7 +226,7 @@ impl Connection {
     }
 
     /// Sends completed responses in request order, stopping at the first request that is still pending. Returns true if
-    /// there is more to send, or if the deferred frame may no longer have to wait.
+    /// more can be sent without blocking, or if the deferred frame should be retried.
     fn send_responses(&mut self) -> Result<bool, CloseReason> {
         let mut has_responses = false;
         while let Some(slot) = self.registration.peer.outbox.pop() {

@@ -53,7 +53,7 @@ pub enum FrameError {
     /// The length prefix is negative.
     #[error("invalid request size {0}")]
     Negative(i32),
-    /// The length prefix exceeds `socket.request.max.bytes`.
+    /// The length prefix exceeds the reader's limit, which is usually `socket.request.max.bytes`.
     #[error("request size {size} exceeds socket.request.max.bytes ({max})")]
     TooLarge {
         /// The declared size.

@@ -117,7 +117,8 @@ pub struct NetStats {
     pub connections_max: u32,
     /// Connections accepted since startup.
     pub connections_accepted: u64,
-    /// Connections that the node closed because of an invalid request, an I/O error, a stall or the per-IP limit.
+    /// Connections that the node closed because of an invalid request, an I/O error, a stall, `max.connections.per.ip`
+    /// or a connection rate quota.
     pub connections_rejected: u64,
     /// Requests received since startup.
     pub requests: u64,

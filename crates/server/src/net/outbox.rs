@@ -5,7 +5,7 @@
 //! - If the task is running, the response stays here until the task polls for it.
 //! - If the task is waiting and idle, the thread that completes the request sends the response, which is faster than
 //!   waking the task. An idle task has no unsent bytes and no deferred frame, and is not draining. A Fetch response is
-//!   never sent this way and always wakes the task.
+//!   never sent this way, and neither is any response over TLS. Both always wake the task.
 //! - If the task is waiting in any other state, the response wakes it.
 
 use std::collections::VecDeque;
@@ -69,7 +69,7 @@ struct State {
     waker: Option<Waker>,
     /// The task is waiting and has no unsent bytes, so other threads may send responses.
     may_send: bool,
-    /// The socket's write half, until the connection closes.
+    /// The socket's write half. `None` with TLS, and after the connection has closed.
     socket: Option<OwnedWriteHalf>,
 }
 
@@ -121,7 +121,7 @@ impl Outbox {
         Poll::Pending
     }
 
-    /// Wakes the connection's task so that it sees a close signal.
+    /// Wakes the connection's task so that it sees a close signal or a quota change.
     pub(super) fn notify(&self) {
         let mut state = self.state.lock();
         state.is_notified = true;

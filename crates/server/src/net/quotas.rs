@@ -41,7 +41,8 @@ pub(super) struct QuotaManager {
 pub(super) struct Throttle {
     /// The limits of the most recent request.
     limits: Mutex<Option<Arc<ClientLimits>>>,
-    /// When the connection is unmuted, in microseconds since startup, or 0 if it is not muted.
+    /// When the connection is unmuted, in microseconds since startup, or 0 if it has not been muted under the current
+    /// quotas.
     muted_until: AtomicU64,
     /// Whether a request quota applies, so that the connection must report its busy time.
     is_timed: AtomicBool,

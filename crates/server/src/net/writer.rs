@@ -47,7 +47,7 @@ pub(super) enum WriteStatus {
 #[derive(Debug)]
 pub(super) struct Writer {
     parts: VecDeque<Part>,
-    /// The memory charge for the unsent parts.
+    /// The memory charge for the unsent in-memory parts.
     charge: Charge,
     /// Bytes sent on this connection.
     sent_bytes: u64,

@@ -41,7 +41,7 @@ impl TrafficCounters {
         self.0.lock().by_topic.get(topic).copied().unwrap_or_default()
     }
 
-    /// Applies `count` to the total and to the topic. Allocates only for a topic's first traffic.
+    /// Applies `count` to the total and to the topic. Allocates only the first time that a topic is counted.
     pub(super) fn add(&self, topic: &Arc<str>, count: impl Fn(&mut Traffic)) {
         let mut state = self.0.lock();
         count(&mut state.total);

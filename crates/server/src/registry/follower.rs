@@ -20,7 +20,7 @@ use super::writer::{WRITE_HEADER, WriteId};
 use super::{RETRY_BACKOFF, Registry, Replica};
 use crate::peers::Reconnecting;
 
-/// Bounds how long the state is locked to apply one response.
+/// Limits the size of a Fetch response, and thus how long applying it holds the state's write lock.
 const FETCH_MAX_BYTES: i32 = 256 * 1024;
 /// A full fetch that creates no session (KIP-227).
 const SESSIONLESS: i32 = -1;
@@ -135,7 +135,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Whether compaction may have removed a tombstone while the follower was unable to fetch for this long.
+    /// Whether compaction may have removed a tombstone during `interruption`, the time since the last successful fetch.
     fn may_have_missed_tombstones(&self, interruption: Duration) -> bool {
         let retention = || self.topic.describe().map_or(0, |(_, config)| config.log.delete_retention_ms.unsigned_abs());
         interruption > MIN_STALE_AFTER && interruption > Duration::from_millis(retention() / 2)

@@ -99,7 +99,7 @@ struct Counters {
     rejected_batches: AtomicU64,
 }
 
-/// The registry's metrics. The counters run from the start of the node.
+/// The registry's metrics. The counters are totals since the node started.
 #[derive(Debug)]
 pub(crate) struct Stats {
     pub(crate) counts: Counts,

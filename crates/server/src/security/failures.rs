@@ -3,9 +3,9 @@
 //! Failures count per address and user. An attacker therefore cannot lock a user out from other addresses, and a
 //! misconfigured client does not affect the other users behind its gateway.
 //!
-//! An attempt is charged as a failure in advance, and refunded unless it fails. Otherwise a client could guess for
-//! free: a cached password is accepted without hashing, so the client could treat any slow attempt as a wrong guess and
-//! disconnect before it is counted.
+//! An attempt is charged as a failure in advance, and the charge is refunded if the credentials are accepted. Otherwise
+//! a client could guess for free: a cached password is accepted without hashing, so the client could treat any slow
+//! attempt as a wrong guess and disconnect before it is counted.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};

@@ -26,7 +26,7 @@ use super::login::{Attempt, Logins};
 use super::{ListenerSecurity, SecurityError, Shared};
 use crate::driver::{NodeState, wall};
 
-/// How long a connection may repeat its credentials without a new check. Otherwise every request would hash a password.
+/// How long a connection caches an accepted `Authorization` header, to avoid verifying it on every request.
 const LOGIN_REUSE_MS: i64 = 5_000;
 const BASIC_CHALLENGE: &str = r#"Basic realm="Ottla", charset="UTF-8""#;
 const BEARER_CHALLENGE: &str = r#"Bearer realm="Ottla""#;

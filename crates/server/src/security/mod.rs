@@ -90,7 +90,7 @@ struct Shared {
     jwks_failures: AtomicU64,
 }
 
-/// The security metrics. The counters run from the start of the node.
+/// The security metrics. The counters are totals since the node started.
 #[derive(Debug)]
 pub(crate) struct Stats {
     /// For each listener with TLS, when its certificate chain expires, in Unix time.

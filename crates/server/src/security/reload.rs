@@ -1,4 +1,4 @@
-//! Applies replaced certificates without a restart, and warns about those that expire soon.
+//! Applies replaced certificates without a restart, and warns about certificates that expire soon.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -24,7 +24,7 @@ pub(super) struct Reloader {
 /// The files behind one TLS configuration.
 struct Files {
     what: String,
-    /// Returns whether the files have changed.
+    /// Reloads the files, and returns whether they had changed.
     reload: Box<dyn Fn() -> Result<bool, String> + Send>,
     last_error: Option<String>,
 }

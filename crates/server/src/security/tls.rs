@@ -17,7 +17,7 @@ use super::Shared;
 #[derive(Debug)]
 pub(crate) struct ListenerTls {
     listener: Arc<str>,
-    /// Whether SASL follows the handshake, and determines the principal.
+    /// Whether SASL follows the handshake. If so, the SASL login determines the principal.
     precedes_sasl: bool,
     pub(super) server: ServerTls,
     shared: Arc<Shared>,

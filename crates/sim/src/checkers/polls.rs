@@ -66,9 +66,9 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
     done
 }
 
-/// Returns whether an assignment, a seek or an offset fetch shows that its client discarded its position in `tp`.
+/// Returns whether an assignment, a seek or an OffsetFetch shows that its client discarded its position in `tp`.
 ///
-/// An offset fetch counts only if it is for another topic of the same name, because the consumer has then switched
+/// An OffsetFetch counts only if it is for another topic of the same name, because the consumer has then switched
 /// topics. Topic ids have no order, so stale metadata can make the consumer switch back to the deleted topic. Apache
 /// Kafka's clients behave the same way (KIP-516). The consumer then resumes that topic at the committed offset.
 fn discards_position(op: &Operation, tp: &Tp) -> bool {

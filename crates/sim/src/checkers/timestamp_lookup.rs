@@ -43,8 +43,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 }
 
 /// Returns whether a DeleteRecords request may have been in effect during `lookup`, although the final log has the
-/// records. As in Apache Kafka, a leader deletes before its followers do. If the leader fails in between, the request
-/// is not acknowledged, and the next leader still has the records.
+/// records. As in Apache Kafka, a leader deletes records before its followers do. If the leader fails in between, the
+/// request is not acknowledged, and the next leader still has the records.
 fn may_be_undone_after(history: &History, deletion: &Operation, lookup: &Operation) -> bool {
     history.is_replicated
         && deletion.outcome == Outcome::Unknown

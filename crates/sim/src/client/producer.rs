@@ -31,7 +31,7 @@ impl Producer {
 
     fn start(&self, io: &mut ClientIo<'_>) -> client::Producer {
         let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
-        // Favor no compression: with a uniform choice, compression took a seventh of the run time.
+        // Favor uncompressed batches: with a uniform choice, compression took a seventh of the run time.
         let compression = if io.random.chance(1, 2) { Compression::None } else { *io.random.pick(&codecs) };
         let oldest = [(ApiKey::Produce, FIRST_VERSION_WITH_ZSTD), (ApiKey::InitProducerId, 0)];
         let config = ProducerConfig {

@@ -26,8 +26,8 @@ const FIRST_DELETE_VERSION_WITH_ID: i16 = 6;
 /// The first Metadata version whose response has topic ids.
 const FIRST_METADATA_VERSION_WITH_ID: i16 = 10;
 
-/// How long a DeleteTopics request may stay in flight, in µs. A request may still be in flight if it got no response.
-/// If its response was slow, a duplicate of it may still be in flight (see `SLOW_US`).
+/// How long a deletion may still take effect after its DeleteTopics request lost its connection or got a slow response
+/// (see `SLOW_US`), in µs.
 const MAX_IN_FLIGHT_US: u64 = 10_000_000;
 /// The threshold for a slow response, in µs. A broker that takes longer may have forwarded the request to the
 /// controller twice.

@@ -100,7 +100,7 @@ pub struct Marker {
 }
 
 impl TransactionalBatch {
-    /// Returns whether a commit marker follows the batch.
+    /// Returns whether the batch's transaction ended with a commit marker.
     #[must_use]
     pub fn is_committed(&self) -> bool {
         self.marker.is_some_and(|marker| marker.is_commit)

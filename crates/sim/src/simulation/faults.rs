@@ -167,7 +167,7 @@ impl Simulation {
         self.history.fault_windows.push(FaultWindow { machine, kind, from: now, until: u64::MAX });
     }
 
-    /// Records that a machine is isolated until the given time, plus the time to catch up.
+    /// Records an `Isolated` fault window that ends `CATCH_UP_WITHIN_US` after `until`.
     pub(super) fn record_isolation(&mut self, machine: usize, until: u64) {
         let until = until + CATCH_UP_WITHIN_US;
         self.history.fault_windows.push(FaultWindow { machine, kind: MachineFault::Isolated, from: self.now, until });

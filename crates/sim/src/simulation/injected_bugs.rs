@@ -112,7 +112,7 @@ pub enum InjectedBug {
 }
 
 impl InjectedBug {
-    /// The bugs that are detectable on a single node.
+    /// The bugs that are detectable on a single node without transactional clients.
     pub const ALL: &'static [Self] = &[
         Self::FlushIsSkipped,
         Self::AppendIsSkipped,

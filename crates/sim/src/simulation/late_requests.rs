@@ -7,8 +7,8 @@
 //! | duplicated | the request, and later a copy | nothing |
 //!
 //! To a node, a duplicate looks like the delayed first attempt of a request that the client has since retried.
-//! Duplicates simulate clients that keep their producer epoch after a lost response. Kafka's Java client keeps its
-//! epoch, whereas `client-core` bumps the epoch.
+//! Duplicates simulate Kafka's Java client, which keeps its producer epoch after a lost response. `client-core` bumps
+//! the epoch instead.
 //!
 //! Most late requests arrive just after the first write of the next transaction. The others arrive after a random time.
 

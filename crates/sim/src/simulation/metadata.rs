@@ -28,7 +28,7 @@ pub(super) struct MetadataTracker {
     applied: Vec<(Offset, bool)>,
     /// Partitions that have had an unclean leader election (KIP-704).
     unclean: BTreeSet<LogId>,
-    /// The leader's high watermark when it applied the partition's latest ISR shrink.
+    /// Each partition's high watermark just before its leader applied the latest ISR shrink.
     committed_at_shrink: BTreeMap<LogId, Offset>,
     /// ISR shrinks that the leader has not applied yet, each with the metadata end offset that includes it.
     unapplied_shrinks: BTreeMap<LogId, Offset>,
@@ -115,7 +115,8 @@ impl MetadataTracker {
 
     /// Advances `committed_at_shrink` for leaders that have not applied an ISR shrink yet. As in Apache Kafka
     /// (KIP-497), a leader keeps committing with its former ISR until it learns that the controller has committed a
-    /// shrink. Those records are on every replica of the former ISR, so acknowledging them is correct.
+    /// shrink. The records that it commits in the meantime are on every replica of the former ISR, so acknowledging
+    /// them is correct.
     fn track_unapplied_shrinks(&mut self, machines: &[Machine]) {
         self.unapplied_shrinks.retain(|log, shrunk_at| {
             let leader = self.partitions.get(log).and_then(|(_, partition)| partition.leader);

@@ -89,7 +89,7 @@ const SETUP: ConnectionId = ConnectionId(u64::MAX);
 enum ScheduledEvent {
     /// A machine boots.
     Boot { machine: usize },
-    /// A task of one incarnation of a machine's node is due.
+    /// A node's task is due. It is ignored if `incarnation` is no longer the current one.
     Machine { machine: usize, incarnation: u32, task: machine::Task },
     /// A packet reaches one end of a connection.
     Arrival { connection: ConnectionId, packet: Packet },
@@ -100,7 +100,7 @@ enum ScheduledEvent {
     /// The caller disconnects if a packet delayed by a network partition has not arrived yet. `sent` is that packet's
     /// scheduled arrival time.
     PartitionTimeout { connection: ConnectionId, sent: u64 },
-    /// A paused incarnation of a machine's node resumes.
+    /// A paused node resumes, if `incarnation` is still the current one.
     Resume { machine: usize, incarnation: u32 },
     /// Setup is retried.
     SetUp,
@@ -160,8 +160,9 @@ pub struct Simulation {
     metadata: MetadataTracker,
     images: Images,
     ledger: Ledger,
-    /// The fsync losses, as (log, first lost offset, recovered log end offset, detection time). They are resolved to
-    /// topic names at the end, because clients may not have seen the topic yet.
+    /// The data lost to dropped fsyncs, as (log, first lost offset, recovered log end offset, detection time). Topic
+    /// names are looked up at the end of the run, because clients may not have seen a topic yet when its loss is
+    /// detected.
     losses: Vec<(LogId, Offset, Offset, u64)>,
     anomalies: Vec<Anomaly>,
     events: Vec<String>,

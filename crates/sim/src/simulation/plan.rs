@@ -137,7 +137,7 @@ pub struct PlannedTransactions {
     pub protocols: &'static [TransactionProtocol],
     /// Whether two transactional producers share a transactional id, and so fence each other.
     pub has_rival: bool,
-    /// The number of consume-transform-produce applications.
+    /// The number of copiers, which are consume-transform-produce applications.
     pub copiers: u32,
     /// Whether copiers often stall in a transaction for longer than `max.poll.interval.ms`, and so lose their
     /// partitions. If set, `max.poll.interval.ms` is also shortened, so that a stalled copier usually resumes and tries
@@ -208,8 +208,8 @@ const LOG_DIRS: &[&[&str]] = &[&["/data"], &["/data"], &["/data", "/more"], &["/
 pub struct Plan {
     /// The number of machines. Each runs one node.
     pub machines: usize,
-    /// The number of machines, starting from the first, that are voters in the metadata quorum. They are also brokers,
-    /// except in a manual simulation.
+    /// The number of voters in the metadata quorum. They run on the first machines, and are also brokers, except in a
+    /// manual simulation.
     pub voters: usize,
     /// The topics to create.
     pub topics: Vec<PlannedTopic>,

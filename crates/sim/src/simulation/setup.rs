@@ -28,7 +28,7 @@ use crate::history::TopicIncarnation;
 const SETUP_RETRY_US: u64 = 100_000;
 /// The config resource type of topics.
 const TOPIC: i8 = 2;
-/// The FindCoordinator key types, each with a key and the internal topic that the lookup creates.
+/// The FindCoordinator lookups, as (key type, key, internal topic that the lookup creates).
 const GROUP: (i8, &str, &str) = (0, "group", "__consumer_offsets");
 const TRANSACTION: (i8, &str, &str) = (1, "transaction", "__transaction_state");
 

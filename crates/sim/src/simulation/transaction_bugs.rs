@@ -47,8 +47,8 @@ impl InjectedBug {
         }
     }
 
-    /// Applies the bug to a late request. The request was held back until `producer` sent `trigger`, a Produce request
-    /// of a later transaction, to `machine`.
+    /// Applies the bug to a late request. The request was held back until `producer` sent `trigger` to `machine`.
+    /// `trigger` is a Produce request of a later transaction.
     pub(super) fn tamper_with_late_request(
         self,
         late: &mut DelayedRequest,

@@ -128,7 +128,8 @@ impl Simulation {
 
     pub(super) fn with_client(&mut self, client: usize, action: impl FnOnce(&mut dyn Client, &mut ClientIo<'_>)) {
         let (now, wall) = (self.now, self.wall());
-        // Also wait until no deposed leader is left. It would report a stale end offset, and readers would stop early.
+        // Writing does not count as done while a deposed leader remains. That leader would report a stale end offset,
+        // and readers would stop early.
         let is_written = self.is_draining
             && !self.clients.iter().any(|entry| entry.client.is_writing())
             && !self.machines.iter().any(|machine| self.metadata.is_deposed(machine));

@@ -164,7 +164,8 @@ pub trait DiskFile: Any + fmt::Debug + Send + Sync {
         Ok(())
     }
 
-    /// Returns the file descriptor for `sendfile`, if all of `range` is in an operating system file.
+    /// Returns the file descriptor for `sendfile`, or `None` if the file is in memory or part of `range` is only in the
+    /// journal.
     fn descriptor(&self, range: Range<u64>) -> Option<Descriptor<'_>>;
 }
 

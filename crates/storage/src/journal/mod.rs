@@ -41,7 +41,8 @@ use crate::{Disk, DiskFile, FileMode};
 const NAME: &str = "ottla.journal";
 /// The file name used while the journal is being created.
 const TMP_NAME: &str = "ottla.journal.tmp";
-/// Maximum number of segment files with entries in one area. Appends to further files bypass the journal.
+/// Maximum number of segment files with entries in one area. Once it is reached, appends to other files bypass the
+/// journal.
 const MAX_FILES_PER_AREA: usize = 500;
 /// Minimum and maximum preallocation step for a segment file. The step starts small and grows with the file's length,
 /// so that thousands of nearly idle files do not each reserve the maximum.
@@ -362,8 +363,8 @@ impl Journal {
         }
     }
 
-    /// Makes all of a file's entries durable. Does not wait for the later entries of other files, because those files
-    /// are flushed separately.
+    /// Makes all of a file's entries durable. Skips the fsync if only other files have unsynced entries, because those
+    /// files are flushed separately.
     fn flush(&self, tail: &Tail) -> io::Result<()> {
         let journal = match &self.state.lock().lifecycle {
             Lifecycle::Ready(journal) => Arc::clone(journal),

@@ -139,7 +139,7 @@ impl Tail {
         self.state.read().binding.is_some()
     }
 
-    /// Returns the segment file's handle, which is kept open while the journal has entries for the file.
+    /// Returns the segment file's handle, which is kept open while the journal has live entries for the file.
     pub(super) fn file(&self) -> Option<Arc<dyn DiskFile>> {
         self.state.read().binding.as_ref().map(|binding| Arc::clone(&binding.file))
     }
@@ -241,7 +241,7 @@ impl Tail {
     }
 
     /// Records that a flush is about to be acknowledged after syncing only the journal. Returns `false` if the file has
-    /// no journal entries.
+    /// no live journal entries.
     pub(super) fn mark_acked_via_journal(&self) -> bool {
         let mut state = self.state.write();
         state.is_acked_via_journal |= state.binding.is_some();

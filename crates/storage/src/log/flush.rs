@@ -74,7 +74,8 @@ impl Log {
     }
 
     /// Advances the checkpoint past the sealed segments. Also advances it into the active segment if new data was
-    /// flushed and the time or size interval has passed. Returns whether the checkpoint moved.
+    /// flushed and either `CHECKPOINT_INTERVAL_MS` or `CHECKPOINT_INTERVAL_BYTES` has been reached. Returns whether the
+    /// checkpoint moved.
     pub(crate) fn maybe_advance_checkpoint(&self, now: Timestamp) -> Result<bool, StorageError> {
         let _flushing = self.flushing.read();
         let active = {
@@ -227,8 +228,8 @@ impl Log {
 
     /// Flushes and checkpoints the log for a clean shutdown, so that the next startup reads almost nothing.
     ///
-    /// A checkpoint takes several fsyncs, so it is skipped if the log is unmodified and either empty or already
-    /// checkpointed.
+    /// A checkpoint takes several fsyncs, so it is skipped for an unmodified log that either was closed cleanly last
+    /// time or ends at offset 0.
     pub(crate) fn close(&self) -> Result<(), StorageError> {
         let _cleaning = self.stop_cleaning();
         let _flushing = self.flushing.read();

@@ -148,8 +148,8 @@ impl Log {
         self.derived().producer(id)
     }
 
-    /// Returns the last stable offset: every transaction that began below it has a marker below the high watermark. May
-    /// be below the log start offset.
+    /// Returns the last stable offset: every transaction that began below it has a marker below the high watermark. The
+    /// result may be below the log start offset.
     fn last_stable_offset(&self) -> Offset {
         let high_watermark = self.offsets().high_watermark;
         self.derived().first_unstable_offset(high_watermark).map_or(high_watermark, |first| first.min(high_watermark))

@@ -84,8 +84,8 @@ impl Log {
         Ok(ReadSlice { records, next_offset: range.next_offset, first_timestamp: range.time, aborted })
     }
 
-    /// Reads whole batches into memory, starting with the batch that contains `from`. Returns at least one batch,
-    /// except at the log end.
+    /// Reads whole batches into memory, starting with the batch that contains `from`. Returns at least one batch if
+    /// `from` is within the log.
     pub(crate) fn load(&self, from: Offset, max_bytes: u32) -> Result<Bytes, StorageError> {
         let upper = self.offsets().end;
         let read = LogRead { log: self.id, from, upper, max_bytes, at_least_one: true, with_aborted: false };

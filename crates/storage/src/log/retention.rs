@@ -39,7 +39,7 @@ impl Log {
         if paused_round.exists() && self.config().cleanup_policy.compact {
             return Ok(Removed::default());
         }
-        // Abandon any paused round: `cleanup.policy` no longer includes `compact`, so the engine will not resume it.
+        // If a round is paused here, `cleanup.policy` no longer includes `compact`, so the engine will not resume it.
         paused_round.abandon();
         let _writer = self.writer.lock();
         let mut removal = Removal { save_start, removed: Removed::default() };

@@ -58,8 +58,9 @@ impl Log {
         if found.is_some() || !self.allows_gaps() { Ok(found) } else { self.first_with_max_record_timestamp(start) }
     }
 
-    /// Finds the first record with the largest timestamp by reading the records. This is the fallback for compacted
-    /// logs, where the largest timestamp in the batch headers may belong to an empty batch whose records were removed.
+    /// Finds the first record with the largest timestamp by scanning the non-empty batches. This is the fallback for
+    /// compacted logs, where the largest timestamp in the batch headers may belong to an empty batch whose records were
+    /// removed.
     fn first_with_max_record_timestamp(&self, start: Offset) -> Result<Option<TimestampAndOffset>, StorageError> {
         let mut newest: Option<(Arc<Segment>, Timestamp)> = None;
         for segment in self.segments_from(start) {

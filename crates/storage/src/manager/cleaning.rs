@@ -17,9 +17,9 @@ impl LogManager {
     /// Appends, reads and flushes run concurrently. Retention skips the log during the round. Truncation, deletion and
     /// shutdown abort the round and wait for it to end.
     ///
-    /// A round ends below the last stable offset. If an open transaction keeps a sealed segment from being cleaned, the
-    /// report sets `next_check_at`. Otherwise, the log would be checked again only at the next segment roll, which may
-    /// come long after the transaction has ended.
+    /// A round covers only offsets below the last stable offset. If an open transaction keeps a sealed segment from
+    /// being cleaned, the report sets `next_check_at`. Without it, the log would be checked again only at the next
+    /// segment roll, which may come long after the transaction has ended.
     ///
     /// # Errors
     /// Fails on an I/O error, a full disk, or a corrupt batch or transaction index. An I/O error takes the log

@@ -200,8 +200,8 @@ impl LogManager {
     /// # Errors
     /// On error, none of the batches becomes readable, although after an I/O error recovery may find some of them on
     /// disk. After [`StorageErrorKind::Full`](ottla_protocol::log::StorageErrorKind::Full), every append fails with the
-    /// same error until the caller learns the log end offset by calling [`LogManager::open`] again. This stops appends
-    /// that are already in flight from leaving a hole.
+    /// same error until the caller learns the log end offset, by calling [`LogManager::open`] again or by truncating
+    /// the log. This stops appends that are already in flight from leaving a hole.
     pub fn append(&self, write: &LogWrite) -> Result<AppendReport, StorageError> {
         self.modify_log(write.log, |_, log| log.append(write))
     }
@@ -217,8 +217,8 @@ impl LogManager {
     /// If syncing the journal is enough to flush this log, returns the id of the journal's log directory. Returns
     /// `None` if the log needs its own fsync.
     ///
-    /// One journal sync covers all logs that use the same journal. After that sync, the earlier appends to any of those
-    /// logs need no further fsync.
+    /// One journal sync covers all logs that use the same journal. After that sync, their earlier journaled appends
+    /// need no further fsync.
     #[must_use]
     pub fn journal_of(&self, log: LogId) -> Option<Uuid> {
         let (log_dir, log) = self.find(log).ok()?;

@@ -89,8 +89,8 @@ impl LogManager {
             }
         });
         for (name, topic, partition, id) in partitions {
-            // A directory without a topic id is not reported. It is deleted or renamed to a stray when a log with its
-            // name is opened.
+            // A directory without a topic id is not reported. When a log with the same name is opened, the directory is
+            // deleted or becomes a stray.
             if let Some(topic_id) = id.into_inner().expect("`run_parallel` runs the job for every index")? {
                 let (topic, log) = (Arc::from(topic), LogId { topic_id, partition });
                 logs.push(ScannedLog { log, topic, log_dir: log_dir.id });

@@ -525,7 +525,7 @@ fn check_after_crash(disk: &MemDisk, acked: &Acked, kind: CrashKind, context: &s
     check(&node, &model, cleaned.first_dirty_offset.get(), context);
 }
 
-/// Runs the workload on a disk that stops after `stop_after` mutations.
+/// Runs the workload on a disk that fails from mutation number `stop_after` onward.
 fn run_until_crash(stop_after: u64, is_journaled: bool) -> (MemDisk, Acked) {
     let disk = MemDisk::new(stop_after);
     disk.set_faults(FaultPlan { stop_after: Some(stop_after), ..FaultPlan::default() });

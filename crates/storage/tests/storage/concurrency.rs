@@ -219,8 +219,8 @@ impl Drop for DoneGuard<'_> {
     }
 }
 
-/// Reads, lookups, flushes, housekeeping and compaction run during truncations, and must see neither errors nor partial
-/// state.
+/// Runs reads, lookups, flushes, housekeeping and compaction during truncations. They must see neither errors nor
+/// partial state.
 #[test]
 fn concurrent_operations_are_unaffected_by_truncation() {
     for is_compacted in [false, true] {

@@ -74,7 +74,7 @@ fn housekeep(manager: &LogManager) -> Result<(), StorageError> {
     Ok(())
 }
 
-/// Runs the script on a disk that stops after `stop_after` mutations.
+/// Runs the script on a disk that fails from mutation number `stop_after` onward.
 fn run(seed: u64, is_journaled: bool, stop_after: Option<u64>) -> (MemDisk, Acked) {
     let disk = MemDisk::new(seed);
     disk.set_faults(FaultPlan { stop_after, ..FaultPlan::default() });
@@ -123,8 +123,8 @@ fn check(after_crash: MemDisk, acked: Acked, kind: CrashKind, context: &str) {
 
 /// Checks that the indexes cover all batches below `end`, the log end offset after recovery. With an index interval of
 /// 0, a segment's offset index has an entry for every batch except the first. Its time index has an entry for every
-/// batch that raised the largest timestamp. A batch at or above `end` may lack an offset index entry, because the index
-/// interval restarts after a clean shutdown.
+/// later batch that raised the largest timestamp. A batch at or above `end` may lack an offset index entry, because the
+/// index interval restarts after a clean shutdown.
 fn check_indexes(harness: &Harness, end: Offset, context: &str) {
     let dir = harness.root.join("d0/t-0");
     let content = |name: &str| {

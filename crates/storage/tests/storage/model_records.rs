@@ -38,7 +38,7 @@ enum Op {
     AdvanceStart(u8),
     RetainBytes(u16),
     Truncation(Truncation),
-    /// A truncation that crashes after the given number of disk mutations.
+    /// A truncation that crashes at its nth disk mutation, where n is the `u8`.
     InterruptedTruncation(Truncation, u8, CrashKind),
     Restart,
     Crash(CrashKind),
@@ -542,7 +542,7 @@ fn truncated_records_stay_invalid_while_their_journal_area_is_reused() {
 }
 
 /// Regression test: the log start offset advanced to a segment that was rolled right after a flush. That segment's
-/// snapshot was the only record of the earlier producers, and it was not durable.
+/// snapshot was the only copy of the earlier producers' state, and it was not durable.
 #[test]
 fn producer_state_is_durable_when_the_log_start_offset_advances() {
     let by_producer = |value_bytes| Spec { producer: Some(1), ..plain(&[0; 2], value_bytes) };
@@ -563,7 +563,7 @@ fn producer_state_is_durable_when_the_log_start_offset_advances() {
 }
 
 /// Regression test: the log start offset advanced to the log end offset, and the log then rolled there. The snapshot
-/// written by that roll must be durable, because it is the only record of the earlier producers.
+/// written by that roll must be durable, because it is the only copy of the earlier producers' state.
 #[test]
 fn producer_state_is_durable_when_rolling_at_the_log_start_offset() {
     let by_producer = |value_bytes| Spec { producer: Some(1), ..plain(&[0; 2], value_bytes) };

@@ -73,7 +73,7 @@ impl Harness {
         self
     }
 
-    /// Starts a node on an in-memory disk, with the journal enabled about half of the time.
+    /// Starts a node on an in-memory disk, with the journal enabled if the disk's mutation count is odd.
     pub(crate) fn start_maybe_journaled(disk: &MemDisk) -> LogManager {
         Self::on(disk).journaled_if(disk.mutation_count() % 2 == 1).start()
     }
@@ -281,7 +281,7 @@ pub(crate) fn log_id(topic: u128) -> LogId {
     LogId { topic_id: Uuid::from_u128(topic), partition: PartitionId::new(0) }
 }
 
-/// Returns a configuration with small segments and an index entry for every batch.
+/// Returns a configuration with small segments and an index interval of 0.
 pub(crate) fn small_config() -> LogConfig {
     LogConfig { segment_bytes: 1000, index_interval_bytes: 0, retention_ms: None, ..flush_config() }
 }

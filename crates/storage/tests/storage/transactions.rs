@@ -132,8 +132,8 @@ impl Fixture {
         self.set_segment_bytes(compacted().segment_bytes);
     }
 
-    /// Makes all batches so far cleanable. Compaction always retains the last batch of a segment, so a filler record is
-    /// appended to take that position.
+    /// Makes all batches so far cleanable. Compaction always retains the header of an output segment's last batch, so
+    /// this appends a filler record as that batch.
     fn seal(&self) {
         self.plain(FILLER);
         self.roll();

@@ -1,4 +1,4 @@
-# A pod is ready once its replicas are in sync, so draining machines also waits for replication.
+# A pod is ready once its replicas are in sync, so `kubectl drain` also waits for replication.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

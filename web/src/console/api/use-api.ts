@@ -18,7 +18,7 @@ export interface Resource<T> {
 
 const revision = signal(0);
 
-/** Reloads every resource on the page at once, such as after a change. */
+/** Immediately reloads every resource on the page, for example after a change. */
 export const refresh = () => void revision.value++;
 
 /**

@@ -19,7 +19,7 @@ export interface ScanState {
   records: RecordView[];
   /** The exported lines. */
   parts: Blob[];
-  /** The number of matches, including those that `records` no longer has. */
+  /** The number of matches, including those dropped from `records`. */
   matches: number;
   /** The latest update. Its totals include the scans that this one continues. */
   progress?: ScanUpdate;

@@ -7,7 +7,9 @@ import { Meter, Problem } from "../ui/status";
 import { Table } from "../ui/table";
 import { REPLICATION_COLUMNS } from "./replication";
 
-/** The minimum skew ratio and topic size for reporting a hot partition. In a smaller topic, skew may be random. */
+/**
+ * A partition is reported as hot only at or above this skew and record count. With fewer records, skew may be random.
+ */
 const HOT_PARTITION = { skew: 1.8, records: 1000 };
 
 /** A topic's partitions: their replicas, offsets and share of the records. */

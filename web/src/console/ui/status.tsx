@@ -4,7 +4,7 @@ import { Icon } from "./icon";
 /** `busy` is a transition that needs no action, and `idle` is a deliberate stop. */
 export type Tone = "ok" | "busy" | "idle" | "bad";
 
-/** A state as an icon and a word, so that color is never the only signal. */
+/** Shows a state as an icon and a word, so that color is never the only signal. */
 export function Status({ tone, children }: { tone: Tone; children: ComponentChildren }) {
   return (
     <span class={`status ${tone}`}>

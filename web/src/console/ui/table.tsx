@@ -32,7 +32,7 @@ interface TableProps<Row> {
   rows: readonly Row[];
   columns: Column<Row>[];
   rowKey(row: Row): string | number;
-  /** The name of the column to sort by at first, with a leading `-` for descending order. */
+  /** The name of the column to sort by initially, with a leading `-` for descending order. */
   sort?: string;
   /** The query parameter that keeps the sort order. Without one, the order is lost on reload. */
   sortParam?: string;

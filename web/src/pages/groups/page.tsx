@@ -66,8 +66,7 @@ export default function Page() {
 
 /**
  * Returns the fault menu for the selected consumer. If no consumer is selected, the menu targets the last healthy
- * consumer that owns partitions. In that case, the menu also offers to replace that consumer and to heal each faulty
- * consumer.
+ * consumer that owns partitions, and also offers to replace it and to heal each faulty consumer.
  */
 function faults(state: State, player: Player) {
   if (player.selected.value?.startsWith("cons:")) return faultMenu(state, player);

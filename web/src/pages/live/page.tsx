@@ -11,10 +11,7 @@ import "./live.css";
 const feed = new Feed();
 if (!IS_SITE) void feed.run();
 
-/**
- * Shows the live cluster above the landing section if it has topics or problems. Otherwise shows only the landing
- * section.
- */
+/** Shows the landing section. If the live cluster has topics or problems, shows the cluster above that section. */
 export default function Page() {
   useTitle(IS_SITE ? "Watch a Kafka cluster work" : "Topology");
   const [live, loss] = [feed.live.value, feed.loss.value];

@@ -11,7 +11,7 @@ const STACKED_BELOW = 800;
 const NAME_COLUMN = 234;
 const LINE_COLUMN = 32;
 const COUNT_COLUMN = 128;
-/** The margin for write lines that run along the right edge. */
+/** The margin for writers' arrows that run along the right edge. */
 const MARGIN = 16;
 const PLATE_HEIGHT = 42;
 export const EXTERNAL_HEIGHT = 30;
@@ -80,7 +80,7 @@ function arrange(state: State, fullWidth: number, spacing: number): Layout {
       .filter((group) => group.topic === topic.id)
       .toSorted((a, b) => outputsOf(a).length - outputsOf(b).length);
     const writers = state.producers.filter((producer) => producer.topic === topic.id);
-    // Reserve the line for the records' status in advance, so that rows do not move when it is first needed.
+    // Reserve the status line in advance, so that the rows do not move when the first status caption appears.
     const hasStatus =
       state.registry !== null ||
       writers.some(({ source }) => source) ||

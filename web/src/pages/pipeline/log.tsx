@@ -116,7 +116,7 @@ export function Log({ state, block, isStacked, highlight }: LogProps) {
         <RunCaption {...run} axis={axis} y={bottom + 13 + LINE_HEIGHT} />
       ))}
       {leo === 0 && !problem && (
-        // Keep the text above the middle, because a write line may run through the middle.
+        // Keep the text above the middle of the row, where a writer's arrow may be drawn.
         <text x={left + 10} y={cells.y + cells.height / 2 - 8}>
           no records yet
         </text>
@@ -132,7 +132,7 @@ export function Log({ state, block, isStacked, highlight }: LogProps) {
   );
 }
 
-/** Draws a run's caption, and a bracket that shows which cells it covers if there is room. */
+/** Draws a run's caption. If there is space, adds a bracket that spans the run's cells. */
 function RunCaption({ status, from, length, axis, y }: Run & { axis: Block["axis"]; y: number }) {
   const [x, width] = [axis.x(from), length * axis.pitch - 4];
   const caption = fit([...status.words, ""], width + 3);

@@ -21,7 +21,7 @@ export default function Page({ slug = "kafka-101" }: PageProps) {
   const player = useScenePlayer({ v: 1, scenario: slug }, PLAYBACK, begin);
   const spec = player.setup?.spec;
   const Stage = STAGES[`../${spec?.stage ?? "cluster"}/stage.tsx`]?.default;
-  // A key skew scenario keeps its own drawing when two runs are compared, because two such drawings fit the stage.
+  // In a comparison, a key skew scenario uses its usual drawing, which is small enough to show once for each run.
   const isAboutSkew = spec?.stage === "groups" && spec.producers?.some(({ keys }) => keys?.dist === "hot");
   const narration = (view: View): NarrationText =>
     view.state.narration ? narrate(view).text : [`${spec?.name}.`, spec?.summary ?? ""];

@@ -36,7 +36,7 @@ export interface SandboxContext {
   producer?: Producer;
   group?: Group;
   set(target: Id, key: string): (value: string | number | boolean | Keys) => ActionResult;
-  /** Restarts the run with the current topology plus a change that cannot be applied to a running cluster. */
+  /** Applies a change that a running cluster does not support, by restarting the run with the updated topology. */
   rebuild(change: { cluster?: Partial<Spec["cluster"]>; rf?: number }): ActionResult;
 }
 

@@ -49,7 +49,7 @@ public final class ExactlyOnceLoad {
         readAll(bootstrap, isolationLevel);
     }
 
-    /** Reads record counts from stdin until it is closed, and extends every input stream to each count. */
+    /** For each number on stdin, produces until every input stream has that many records. */
     private static void produce(String bootstrap) throws Exception {
         BufferedReader stdin = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         // One request at a time avoids the out-of-sequence retries that Load.produce describes.

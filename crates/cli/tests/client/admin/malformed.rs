@@ -48,7 +48,7 @@ fn seed_of(request: &[u8]) -> Option<u64> {
     Some(split_mix(&mut seed) ^ u64::from_be_bytes(*header))
 }
 
-/// Changes one field or byte in half of the responses. The other half lets commands reach their later requests.
+/// Changes one field or byte in half of the responses. The rest stay intact, so that commands make progress.
 fn mutate(body: &mut [u8], mut seed: u64) {
     let mut below = |bound: usize| usize::try_from(split_mix(&mut seed) % bound as u64).unwrap();
     if body.is_empty() || below(2) == 0 {

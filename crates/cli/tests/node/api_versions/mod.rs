@@ -23,7 +23,7 @@ use requests::{Names, Resources, Sample};
 #[allow(clippy::wildcard_enum_match_arm, reason = "a new API must succeed unless it is listed")]
 fn can_succeed(listener: ListenerType, api: ApiKey, version: i16) -> bool {
     match api {
-        // These need a group member from an earlier request. The `hostile::groups` tests send them at every version.
+        // These need a group member from an earlier request. The `hostile::groups` tests cover them.
         ApiKey::SyncGroup | ApiKey::Heartbeat | ApiKey::LeaveGroup | ApiKey::ConsumerGroupDescribe => false,
         // From v4, a join without a member id succeeds only with a group instance id, which needs v5 (KIP-394).
         ApiKey::JoinGroup => version != 4,

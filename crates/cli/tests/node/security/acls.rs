@@ -108,7 +108,7 @@ fn assert_only_open_is_served<'a>(results: impl Iterator<Item = (&'a str, i32, i
 
 #[test]
 fn acls_users_and_quotas_survive_a_restart_and_a_snapshot() {
-    // This setting exposes a node that serves requests before loading its ACLs: such a node would allow everything.
+    // With this setting, a node that served requests before loading its ACLs would allow everything and fail the test.
     let mut cluster = Cluster::start(&["--set=allow.everyone.if.no.acl.found=true"]);
     cluster.create_topic("payroll", &[1]);
     cluster.create_user("alice");

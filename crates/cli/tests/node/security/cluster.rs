@@ -49,7 +49,7 @@ pub(super) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
     }
 }
 
-/// The super users are `admin`, which has a certificate and a password, and the nodes themselves.
+/// A secured cluster. Its super users are the nodes and `admin`, which has both a certificate and a password.
 pub(super) struct Cluster {
     process: KillOnDrop,
     pub(super) lines: Arc<LogLines>,

@@ -16,7 +16,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 
 #[test]
 fn clients_without_credentials_are_rejected() {
-    // The ACLs allow anybody to write to the topic, so that only authentication protects it.
+    // The topic has no ACLs, so this setting lets any principal write to it. Only authentication protects it.
     let cluster = Cluster::start(&["--set=allow.everyone.if.no.acl.found=true"]);
     cluster.create_topic("orders", &[1]);
     cluster.while_healthy(|| {

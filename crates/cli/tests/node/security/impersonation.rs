@@ -132,7 +132,7 @@ fn transaction_markers_are_denied(cluster: &Cluster) {
     assert_eq!(mallory.produce("marked", batch(&["first"])).unwrap(), Ok(0), "no marker was appended");
 }
 
-/// Returns the error codes of the response.
+/// Sends a follower fetch that claims to come from broker 2. Returns the error codes of the response.
 fn fetch_as_broker_2(client: &mut TlsClient, version: i16, topic: &str, offset: i64) -> Vec<i16> {
     let RequestBody::Fetch(mut request) = fetch_request(topic, offset, 0) else { panic!("unexpected request type") };
     if version < 15 {

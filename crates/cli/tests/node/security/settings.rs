@@ -69,7 +69,7 @@ fn secrets_appear_in_no_output() {
     }
 }
 
-/// Logs in with right and wrong credentials in every way. Returns the secret strings that must not leak.
+/// Presents valid and invalid credentials over SASL and HTTP. Returns the secret strings that must not leak.
 fn use_secrets(cluster: &Cluster) -> Vec<String> {
     cluster.create_user("alice");
     cluster.log_in(0, "alice");

@@ -49,7 +49,7 @@ fn served_certificate(cluster: &Cluster) -> CertificateDer<'static> {
 /// The responses are larger than the socket buffers, so the node must resume in the middle of a TLS record.
 fn slow_reader_gets_every_byte(cluster: &Cluster) {
     cluster.create_topic("large", &[1]);
-    // Every four bytes are unique, so that a repeated or skipped range cannot go unnoticed.
+    // The values consist of unique 32-bit integers, so that a repeated or skipped range cannot go unnoticed.
     let value = |index: u32| (index << 20..).take(220_000 + index as usize).flat_map(u32::to_be_bytes).collect();
     let values: Vec<Vec<u8>> = (0..14).map(value).collect();
     let mut client = cluster.log_in(0, "admin");

@@ -26,7 +26,8 @@ pub enum TransactionState {
     Ready,
     /// A transaction is open and accepts records and offsets.
     InTransaction,
-    /// The transaction is being committed. It cannot be aborted, because the commit may already have taken effect.
+    /// The transaction is being committed. The application cannot abort it, because the commit may already have taken
+    /// effect.
     Committing,
     /// The transaction cannot be committed because of the given error.
     AbortRequired(ProduceError),

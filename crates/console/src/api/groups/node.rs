@@ -15,7 +15,7 @@ use crate::api::User;
 /// Kafka's node id for a coordinator that is not available.
 pub(super) const NO_COORDINATOR: i32 = -1;
 
-/// `only` is the group that the measurement was limited to.
+/// Converts a node's measurement to the client's types. `only` is set if just that group was measured.
 pub(super) fn convert(measurement: &Measurement, only: Option<&str>) -> Listing<GroupLag> {
     let group = |lag: &tracked::GroupLag| GroupLag {
         group: lag.group.id.to_string(),

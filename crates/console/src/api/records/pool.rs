@@ -36,7 +36,7 @@ static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
 #[derive(Debug)]
 pub(crate) struct ScanPool {
     slots: Arc<Semaphore>,
-    /// By principal, or by address for anonymous users.
+    /// Each user's slots, keyed by principal, or by address for anonymous users.
     user_slots: Mutex<BTreeMap<String, Weak<Semaphore>>>,
 }
 

@@ -112,7 +112,7 @@ impl Payload {
         if let Some(text) = str::from_utf8(data).ok().filter(|_| !data.contains(&0)) {
             return Self::text(text, limit_bytes);
         }
-        // A hex dump takes four characters per byte.
+        // `text` has two characters per byte, but the hex dump that the page makes of it has about four.
         let shown = &data[..data.len().min(limit_bytes / 4)];
         let text = shown.iter().map(|byte| format!("{byte:02x}")).collect();
         Self {

@@ -11,8 +11,8 @@ use crate::api::lists::{append_topics, by_partition, nested, push_unique};
 use crate::api::parts::{Budget, Plan, SplitOptions};
 use crate::api::{Api, ApiError, Size};
 
-/// The maximum number of partitions that one step serves. A larger request is split. A follower's session may hold
-/// more partitions, which it adds over several requests. Each request then visits at most this many of them.
+/// The maximum number of partitions that one step serves. A larger request is split. A follower's session may hold more
+/// partitions, added over several requests, but each request still visits at most this many.
 pub(crate) const MAX_PARTITIONS_PER_FETCH: usize = 10_000;
 
 /// Caps the `max_wait_ms` of a split request. The server serves only a limited number of split requests at a time, so a

@@ -17,8 +17,8 @@ use crate::api::lists::by_item;
 use crate::api::parts::{Budget, Plan, SplitOptions};
 use crate::api::{Api, ApiError, ENTRIES_PER_STEP, Size};
 
-/// When a Metadata request is split, only this many parts may auto-create topics. The number is derived from the
-/// maximum number of records in a controller operation, given that each topic needs at least two records.
+/// When a Metadata request is split, only this many parts may auto-create topics. At two metadata records per topic,
+/// the minimum, these parts together reach the record limit of one controller operation.
 const MAX_AUTO_CREATE_PARTS: usize = MAX_RECORDS_PER_OPERATION / 2 / ENTRIES_PER_STEP;
 
 /// The first FindCoordinator version that looks up several keys (KIP-699).

@@ -42,10 +42,12 @@ pub(crate) use transactions::{
     FIRST_BATCHED_ADD_PARTITIONS, add_partitions_results, init_producer_id_response, txn_offset_commit_error,
 };
 
-/// The maximum number of records in one controller operation, as in Kafka. It also limits all other atomic requests.
+/// The maximum number of records in one controller operation, as in Kafka. It is also the default step limit of an
+/// atomic request.
 pub(crate) const MAX_RECORDS_PER_OPERATION: usize = 10_000;
 
-/// Returns the error for an atomic request that exceeds [`MAX_RECORDS_PER_OPERATION`].
+/// Returns the error for an atomic request that exceeds its step limit, or a CreateTopics request that exceeds
+/// [`MAX_RECORDS_PER_OPERATION`].
 pub(super) fn too_many_changes() -> ApiError {
     let message = format!("Too many changes in one request: at most {MAX_RECORDS_PER_OPERATION}.");
     ApiError::new(ErrorCode::PolicyViolation, message)

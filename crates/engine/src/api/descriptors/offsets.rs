@@ -97,7 +97,8 @@ fn group_cost(group: &OffsetFetchRequestGroup) -> usize {
     nested(group.topics.iter().flatten().map(|topic| topic.partition_indexes.len()))
 }
 
-/// Splits an OffsetFetch request: by topic before version 8, and by group from version 8 on.
+/// Splits an OffsetFetch request: by partition before version 8, and by group from version 8 on. A group that is too
+/// large for one step is split further by partition.
 fn split(mut request: OffsetFetchRequest) -> Vec<Part<OffsetFetchRequest>> {
     if request.topics.as_ref().is_some_and(|topics| !topics.is_empty()) {
         return by_partition(request, |it| it.topics.get_or_insert_default(), |topic| &mut topic.partition_indexes);

@@ -38,7 +38,7 @@ impl Api for ProduceRequest {
     }
 }
 
-/// Ends a split request once a part has timed out, because the client's timeout has passed.
+/// Ends a split request once a part has timed out, because the client's timeout has expired.
 ///
 /// Serving the remaining parts would also be unsafe: all parts have the same request id, so a late acknowledgement for
 /// the timed-out part would be attributed to the next part.

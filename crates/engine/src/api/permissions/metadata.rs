@@ -30,8 +30,8 @@ impl Authorize for MetadataRequest {
         topics.sort_unstable_by(|one, other| (one.topic_id, &one.name).cmp(&(other.topic_id, &other.name)));
         topics.dedup();
         let denied = Denied::extract(topics, |topic| deny_topic(&mut check.guard, topic, may_auto_create));
-        // If all requested topics were denied, the list is now empty. In version 0 that selects all topics, so they
-        // must be removed from the response.
+        // If all requested topics were denied, the list is now empty. In version 0, an empty list selects all topics,
+        // so discard every topic that the handler returns.
         let is_nothing_left = topics.is_empty() && !denied.is_empty();
         amend(move |response: &mut Self::Response, access| {
             response.topics.retain_mut(|topic| {
@@ -45,7 +45,8 @@ impl Authorize for MetadataRequest {
     }
 }
 
-/// Returns an error result if the client may not describe the topic, or would auto-create it without permission.
+/// Returns an error result if the client may not describe the topic, or if the request would auto-create a topic that
+/// the client may not create.
 fn deny_topic(
     guard: &mut Guard<'_>,
     topic: &MetadataRequestTopic,

@@ -206,7 +206,7 @@ impl Broker {
         self.fetchers.follow(log, leader.filter(|_| !self.withdrawals.is_awaiting_space(log)));
     }
 
-    /// Ends a step by sending the next request of every fetcher that is ready.
+    /// Sends the next request of every fetcher that is ready. Called at the end of a step.
     pub(crate) fn fetch_from_leaders(&mut self, cx: &mut Context<'_>) {
         self.propagate_replica_changes();
         while let Some(id) = self.fetchers.due.pop_first() {

@@ -17,9 +17,9 @@ use crate::replica::FetchPosition;
 
 /// The number of partition entries in each request that are reserved for partitions joining the session.
 const MIN_ADDITIONS: usize = MAX_PARTITIONS_PER_FETCH / 10;
-/// If the leader declines to create a session, the follower lists all partitions in each request. Such a request may be
-/// too large to create a session, so after this many declines the follower tries again to create one with a smaller
-/// request.
+/// If the leader declines to create a session, the follower lists all partitions in each request. Such a request may
+/// itself be too large to create a session. After this many declines, the follower therefore sends one request with at
+/// most `MAX_PARTITIONS_PER_FETCH` partitions.
 const DECLINES_PER_ATTEMPT: u32 = 32;
 
 /// A partition's new position, or `None` to remove the partition from the session.

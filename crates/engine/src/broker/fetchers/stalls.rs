@@ -48,8 +48,8 @@ impl Stalls {
         self.since.remove(&log);
     }
 
-    /// Returns whether the next fetch should keep waiting for a pending job. The first such call starts the grace
-    /// period.
+    /// Returns whether the next fetch should keep waiting for a pending job. The first call that finds such a job
+    /// starts the grace period.
     pub(super) fn is_in_grace_period(&mut self, now: Mono) -> bool {
         !self.busy.is_empty() && now < *self.grace_deadline.get_or_insert(now.plus_ms(GRACE_MS))
     }

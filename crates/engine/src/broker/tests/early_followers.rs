@@ -1,4 +1,4 @@
-//! Tests for early followers. A follower is early if it has newer metadata than its leader. Node 1 is the leader.
+//! Tests for early followers, which have newer metadata than their leader. Node 1 is the leader.
 
 use alloc::vec;
 use alloc::vec::Vec;

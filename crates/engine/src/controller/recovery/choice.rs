@@ -64,7 +64,7 @@ impl fmt::Display for ReplicaLog {
 pub(super) struct Candidate {
     pub(super) node: NodeId,
     pub(super) log: ReplicaLog,
-    /// The replica had every committed record until its broker shut down.
+    /// Whether the replica had every committed record until its broker shut down.
     pub(super) was_complete: bool,
 }
 

@@ -3,7 +3,7 @@
 //!
 //! A broker that restarts after a crash may have lost the unflushed end of its logs, so it leaves the ISR and the ELR.
 //! Once that has happened to every available replica, the metadata cannot identify a safe leader. The controller then
-//! has each replica report where its log ends, and elects the replica with the best log ([`choice`]).
+//! queries each replica for the end of its log, and elects the replica with the best log ([`choice`]).
 //!
 //! | reports | election |
 //! |---|---|
@@ -11,8 +11,8 @@
 //! | from at least half, including a member of the last known ELR | after `ottla.unclean.recovery.timeout.ms` |
 //! | fewer | none, until a replica returns or an operator requests an unclean election |
 //!
-//! The timeout does not run while a broker that has yet to report its replica is starting up. The reports are not
-//! persisted; a new controller queries again. See `docs/adr/0009-unclean-recovery.md`.
+//! The timeout does not run while the controller awaits a report from a starting broker. The reports are not persisted;
+//! a new controller queries again. See `docs/adr/0009-unclean-recovery.md`.
 
 mod choice;
 mod partition;
@@ -208,7 +208,7 @@ impl Controller {
         false
     }
 
-    /// Returns whether a broker is running but not yet unfenced.
+    /// Returns whether a broker is running but still fenced.
     fn is_starting(&self, node: NodeId, now: Mono) -> bool {
         let is_fenced = self.image.brokers.get(&node).is_some_and(|broker| broker.is_fenced);
         is_fenced && (node == self.node() || self.sessions.is_alive(node, now))

@@ -86,8 +86,8 @@ pub(super) fn exchange_ranges(
     for (rack, range) in members.iter().zip(ranges) {
         let previous_owner = by_rack.keys().position(|other| other == rack);
         for number in range {
-            // In co-partitioned topics, partitions with the same index stay together. Prefer the rack that hosts most
-            // of these partitions.
+            // In co-partitioned topics, partitions with the same index stay together. Prefer the rack that hosts the
+            // largest number of these partitions.
             let count = |rack: &Option<&str>| {
                 rack.map_or(0, |rack| topics.iter().filter(|topic| has_replica(racks, (**topic, number), rack)).count())
             };

@@ -10,8 +10,8 @@ use super::{ClassicGroup, State};
 use crate::group::consumer::embedded;
 
 impl ClassicGroup {
-    /// Returns each member's id and partitions, if the group is stable and uses the consumer protocol type. The
-    /// assignments of other groups are opaque to the broker.
+    /// Returns each member's id and partitions, if the group is stable and its protocol type is `consumer`. The
+    /// assignments of other protocol types are opaque to the broker.
     pub fn assigned(&self) -> impl Iterator<Item = (&str, Vec<TopicPartition>)> {
         let is_readable = self.state == State::Stable && self.protocol_type() == Some("consumer");
         let members = self.members.iter().filter(move |_| is_readable);

@@ -26,9 +26,8 @@ pub(super) enum Timer {
 }
 
 impl Member {
-    /// Restarts the member's session timer. A member with a parked request is a special case, because it sends no
-    /// heartbeats. If such a member is new, its timeout is `NEW_MEMBER_JOIN_TIMEOUT_MS`. Otherwise its timer is left
-    /// unchanged.
+    /// Restarts the member's session timer. While a request is parked, the member sends no heartbeats: a new member
+    /// then gets `NEW_MEMBER_JOIN_TIMEOUT_MS`, and an existing member's timer is left unchanged.
     pub(super) fn restart_session_timer(&self, timers: &mut Deadlines<Timer>, now: Now) {
         let timeout_ms = if self.is_new && self.is_waiting() {
             NEW_MEMBER_JOIN_TIMEOUT_MS

@@ -77,8 +77,8 @@ impl ConsumerGroup {
         Err(ApiError::new(ErrorCode::GroupMaxSizeReached, message))
     }
 
-    /// Admits the replacement of a static member. The old member must first have left temporarily (KIP-848). Classic
-    /// members are exempt from this rule, because the classic protocol has no temporary leave.
+    /// Admits a client that replaces a static member. The old member must first have left temporarily (KIP-848).
+    /// Classic members are exempt from this rule, because the classic protocol has no temporary leave.
     fn replace_static(
         &self,
         holder: &Arc<str>,

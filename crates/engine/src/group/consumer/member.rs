@@ -149,8 +149,8 @@ impl Member {
             (&request.server_assignor, &metadata.server_assignor),
         ];
         let texts = texts.into_iter().filter(|(new, _)| new.is_some()).filter_map(|(_, old)| old.as_ref());
-        // Deduct the old pattern's bytes only if the heartbeat repeats that pattern. A different pattern may match many
-        // more topics, so it must count as growth whatever its length.
+        // Count the old pattern's bytes as replaced only if the heartbeat repeats that pattern. A different pattern may
+        // match many more topics, so it must count as growth whatever its length.
         let texts =
             texts.chain(request.subscribed_topic_regex.iter().filter(|new| self.pattern() == Some(new.as_str())));
         let names = request.subscribed_topic_names.iter().flat_map(|_| &metadata.subscribed_topic_names);

@@ -131,7 +131,7 @@ pub struct Context<'a> {
 pub struct Outcome {
     /// Responses to send once the records are committed.
     pub replies: Vec<(RequestId, ResponseBody)>,
-    /// Records to append, in this order and as one batch. The group has already applied them.
+    /// Records to append, in this order, and in one batch if they fit. The group has already applied them.
     pub records: Vec<GroupRecord>,
     /// Changes to report as events.
     pub changes: Vec<Change>,

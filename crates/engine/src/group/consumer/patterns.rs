@@ -23,7 +23,7 @@ const COMPILE_COST_BYTES: usize = GROWTH_LIMIT_BYTES / 8;
 /// Scanning this many bytes of topic names costs as much as growing the DFA by one byte.
 const NAME_BYTES_PER_COST: usize = 4;
 
-/// How long a round of matching pauses once its cost in one step has reached `GROWTH_LIMIT_BYTES`.
+/// The pause between two steps of a round. A step ends once its cost reaches `GROWTH_LIMIT_BYTES`.
 const PAUSE_MS: i64 = 50;
 
 /// The state of matching a group's patterns against the topics.

@@ -12,7 +12,7 @@ use crate::group::assign::{self, Partitions, Subscriber};
 use crate::metadata::image::Topic;
 
 impl ConsumerGroup {
-    /// Returns the assignor that most members request, or the first configured assignor if none is requested.
+    /// Returns the most requested assignor, or the first configured assignor if none is requested.
     pub(super) fn assignor(&self, settings: &Settings) -> Assignor {
         let votes = |assignor: &Assignor| self.durable.assignors.get(assignor.name()).copied().unwrap_or(0);
         // `max_by_key` returns the last maximum, so iterate in reverse to let the first configured assignor win ties.

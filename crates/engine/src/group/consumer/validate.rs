@@ -41,7 +41,7 @@ fn validate_size(request: &ConsumerGroupHeartbeatRequest, settings: &Settings) -
     if !ids_fit_record(&request.group_id, &request.member_id) {
         return Err(invalid("GroupId or MemberId is too long."));
     }
-    // The pattern has a separate limit.
+    // The subscription regex has a separate limit.
     let metadata = [&request.instance_id, &request.rack_id, &request.server_assignor];
     let texts = metadata.into_iter().flatten().chain(request.subscribed_topic_names.iter().flatten());
     if texts.map(|text| text.len() + size_of::<i16>()).sum::<usize>() > settings.member_max_bytes {

@@ -28,7 +28,7 @@ const FIRST_VERSION_WITH_EPOCHS: i16 = 9;
 
 impl GroupCoordinator {
     pub(super) fn commit_offsets(&mut self, request: &Request, body: &OffsetCommitRequest, cx: &mut Context<'_>) {
-        // Unlike the other APIs, OffsetCommit accepts an empty group id.
+        // Bypass `serve`, because OffsetCommit accepts an empty group id.
         if let Err(code) = self.execute(&body.group_id, cx, |groups, cx| groups.commit_offsets(request, body, cx)) {
             self.reject(request, body, &body.group_id, code, cx);
         }

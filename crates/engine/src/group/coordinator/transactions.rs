@@ -98,7 +98,7 @@ impl GroupCoordinator {
                 }
                 code
             }
-            // Return COORDINATOR_LOAD_IN_PROGRESS, because clients retry it without looking up the group's coordinator
+            // After COORDINATOR_LOAD_IN_PROGRESS, clients retry the request without looking up the group's coordinator
             // again.
             Err(VerificationError::Unavailable(_)) => ErrorCode::CoordinatorLoadInProgress,
         };

@@ -104,9 +104,8 @@ impl Groups<'_> {
                     if let (GroupRecord::GroupMetadata(_, None), Members::Classic(it)) = (record, &mut group.members) {
                         it.record_deleted();
                     }
-                    // Replace a deleted consumer group with an empty classic group. An offset commit may be queued
-                    // behind the tombstones. A log replay would put that offset in a new classic group, and the state
-                    // in memory must match.
+                    // Replace a deleted consumer group with an empty classic group. If an offset commit is queued
+                    // behind the tombstones, its offset then goes into a classic group, as it would in a log replay.
                     if group.existing_members().is_none() {
                         group.members = Members::empty(&id, now);
                     }

@@ -81,7 +81,7 @@ fn check(view: View<'_>, version: i16, request: &ApiVersionsRequest) -> Result<(
     if version >= 3 && !is_named {
         return Err(ErrorCode::InvalidRequest);
     }
-    // The client must send both the cluster id and the node id that it expects, or neither.
+    // The expected cluster id and node id must either both be set or both be absent.
     match (&request.cluster_id, request.node_id) {
         _ if version < 5 => Ok(()),
         (None, -1) => Ok(()),

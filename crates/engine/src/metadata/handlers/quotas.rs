@@ -17,7 +17,7 @@ const MATCH_EXACT: i8 = 0;
 const MATCH_DEFAULT: i8 = 1;
 const MATCH_ANY: i8 = 2;
 
-/// Maps each entity type that a matching entity must have to the required name. `None` matches any name.
+/// The entity types that a matching entity must have, each with the required name. `None` matches any name.
 type Filter<'a> = BTreeMap<&'a str, Option<EntityName>>;
 
 /// Returns the quotas of the entities that match the request's filter.

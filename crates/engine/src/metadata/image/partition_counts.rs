@@ -2,7 +2,7 @@
 
 use super::Partition;
 
-/// The number of partitions in each state that needs an operator's attention.
+/// The number of partitions that need an operator's attention, by state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct PartitionCounts {
     /// Partitions without a leader.

@@ -1,4 +1,4 @@
-//! Tests that the node leaves work to the driver if the cost of that work grows with the size of the metadata.
+//! Tests that the node defers large Metadata responses to the driver.
 
 use alloc::vec;
 use alloc::vec::Vec;

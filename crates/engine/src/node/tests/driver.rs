@@ -157,7 +157,7 @@ pub(super) struct TestNode {
     responses: BTreeMap<RequestId, Response>,
     versions: BTreeMap<RequestId, i16>,
     pub(super) events: Vec<Event>,
-    /// Every effect emitted, in order.
+    /// Every effect emitted since the last restart, in order, except `RespondLater`.
     pub(super) seen: Vec<Effect>,
     /// The number of responses that were built outside a step.
     pub(super) deferred_responses: usize,

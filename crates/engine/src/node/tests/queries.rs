@@ -22,7 +22,7 @@ const START: i64 = 1_700_000_000_000;
 fn with_records() -> TestNode {
     let mut m = TestNode::new();
     m.create_topic("orders", 1, &[]);
-    // The records have the timestamps `START` plus 0, 1, 2 and 0.
+    // The records have the timestamps `START`, `START + 1`, `START + 2` and `START`.
     m.request(9, produce(-1, "orders", vec![(0, batch(&["a", "b", "c"], None))]));
     m.request(9, produce(-1, "orders", vec![(0, batch(&["d"], None))]));
     m

@@ -79,7 +79,7 @@ pub(super) struct Cluster {
     log: MetadataLogConfig,
     /// The number of static voters; 0 for a dynamic quorum.
     voters: i32,
-    /// The error code of each finished voter change, by change id.
+    /// The error code of each finished voter change that the test submitted, by change id.
     pub(super) changes: BTreeMap<u64, i16>,
     next_record: u128,
 }

@@ -151,7 +151,7 @@ pub(super) fn endpoint(id: i32) -> Endpoint {
     Endpoint { host: format!("{id}"), port: 1 }
 }
 
-/// Returns the entry for a listener at the address of [`endpoint`]`(id)`.
+/// Returns a listener named `name` at the address of node `id`.
 pub(super) fn listener(name: &str, id: i32) -> voters_record::Endpoint {
     let Endpoint { host, port } = endpoint(id);
     voters_record::Endpoint { name: name.into(), host, port, ..Default::default() }

@@ -78,7 +78,7 @@ struct Polled {
     offset: i64,
     rec: Rec,
     value: Bytes,
-    /// The deserializer's result, once it has the record's schema.
+    /// The deserializer's result. `None` until the record has been deserialized.
     deserialized: Option<Result<(), SerdeError>>,
 }
 
@@ -306,10 +306,11 @@ impl ConsumerApp {
         self.finish_poll(!records.is_empty(), cx);
     }
 
-    /// Commits or schedules a commit if the position has moved. Returns whether the position has moved.
+    /// Returns whether there is new progress to commit. If so, `Before` mode commits now, and `Sync` mode schedules a
+    /// commit.
     fn finish_poll(&mut self, has_records: bool, cx: &mut Context<'_>) -> bool {
-        // Commit a position that has only moved past markers, so that the lag can reach 0. A transactional application
-        // skips this commit, because it would need a transaction of its own.
+        // Commit even if the position has only moved past markers, so that the lag can reach 0. A transactional
+        // application skips this commit, which would need an extra transaction.
         let has_moved = (self.record_advances(cx) && self.transaction_state().is_none()) || has_records;
         match self.mode {
             CommitMode::Sync if has_moved => self.must_commit = true,

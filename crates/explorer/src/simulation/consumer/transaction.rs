@@ -81,8 +81,8 @@ impl ConsumerApp {
                 TransactionEvent::Initialized { .. } | TransactionEvent::OffsetsSent => {}
             }
         }
-        // If a write failed without failing a transaction, exit without committing. A commit would skip input whose
-        // output was never written.
+        // If a write failed and no transaction abort will rewind the input, exit without committing. A commit would
+        // skip input whose output was never written.
         if self.writer.as_mut().is_some_and(Writer::take_failure) && self.can_write() {
             self.must_commit = false;
             self.fail();

@@ -15,7 +15,7 @@ use crate::simulation::app::Context;
 pub(in crate::simulation) struct RegistryClient {
     ids: BTreeMap<(Name, OrderSchema), i32>,
     schemas: BTreeMap<i32, OrderSchema>,
-    /// The call that awaits its reply.
+    /// The call in flight.
     call: Option<Call>,
     is_sent: bool,
     /// The reply, and when it arrives.

@@ -45,11 +45,11 @@ struct Instance {
     client: Admin,
     state: State,
     next_offset: Offset,
-    /// Whether a fetch has reached the high watermark since the first pending call arrived, or since the last append.
+    /// Whether a fetch has reached the high watermark for the first pending call. Every append clears this flag.
     is_caught_up: bool,
     is_in_flight: bool,
-    /// The number of calls that have left the queue. This number identifies the call that a broker's response belongs
-    /// to.
+    /// Incremented whenever the first call in the queue finishes. It identifies the call that a broker's response
+    /// belongs to.
     call_number: u64,
     retry_at_us: u64,
 }

@@ -70,7 +70,7 @@ impl Lists {
         }
     }
 
-    /// Returns the brokers at which a move is throttled, and on which side.
+    /// Returns the side and id of each broker that throttles a move.
     pub(super) fn throttled_brokers(&self, it: &Move) -> Vec<(Side, i32)> {
         let all = Side::BOTH.into_iter().flat_map(|side| side.brokers(it).into_iter().map(move |id| (side, id)));
         all.filter(|(side, id)| self.is_wildcard(it, *side) || self.listed(it, *side).is_some_and(|it| it.contains(id)))

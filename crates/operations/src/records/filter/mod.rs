@@ -28,7 +28,7 @@ struct Condition {
 enum Subject {
     /// The key, the value, or the key or value of any header.
     Anywhere,
-    /// The key or the value or, if the path is not empty, a part of its JSON.
+    /// The key or the value. A non-empty path selects a part of its JSON.
     Field(Field, Vec<String>),
     /// Any header with this key.
     Header(String),

@@ -1,4 +1,4 @@
-//! The structure that comparison sees: each subschema is one type, one set of values, or one combinator.
+//! A simplified view of a schema for comparison: each subschema is one type, one set of values, or one combinator.
 
 use crate::json_schema::model::{Model, Node, NodeId, Type};
 
@@ -26,7 +26,7 @@ pub(super) enum Shape {
     OneOf,
     /// A list of types, which is an implicit `anyOf`.
     TypeList,
-    /// The references beside other keywords, which are an implicit `allOf`.
+    /// References that have sibling keywords. Their targets form an implicit `allOf`.
     References,
     /// Several of the other shapes in one subschema, which are an implicit `allOf`.
     Parts,

@@ -66,8 +66,8 @@ impl Metric {
         Self { jmx: Some(name), ..self }
     }
 
-    /// Returns whether `ottla.metrics.max.series` applies. It applies to metrics whose number of series clients
-    /// control.
+    /// Returns whether `ottla.metrics.max.series` applies. It applies to per-topic and per-group metrics, because
+    /// clients can create any number of topics and groups.
     pub(super) fn is_limited(&self) -> bool {
         self.labels.iter().any(|label| matches!(*label, "topic" | "group"))
     }

@@ -1,7 +1,7 @@
 //! The node's Prometheus metrics. Each subject has a table of [`Metric`] definitions, and `docs/reference/metrics.md`
 //! is generated from the same tables.
 //!
-//! Values stay with the code that counts them and are read only during a scrape.
+//! Each component keeps its own counters, and this module reads them during a scrape.
 
 mod cluster;
 mod definition;

@@ -82,7 +82,8 @@ impl Connection {
         served.await.map_err(|_| CloseReason::Disconnected)?.map_err(CloseReason::Rejected)
     }
 
-    /// Returns the semaphore to wait on, if the deferred frame is an expensive request that only lacks a permit.
+    /// Returns the semaphore to wait on, if the deferred frame is an expensive request that is waiting only for a
+    /// permit.
     fn expensive_semaphore(&self) -> Option<Arc<Semaphore>> {
         let frame = self.deferred.as_ref().filter(|frame| request::is_expensive(frame))?;
         let is_due = self.is_deferred_next() && self.muted_until.is_none() && !self.is_for_authentication(frame);

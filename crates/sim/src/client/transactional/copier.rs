@@ -6,8 +6,7 @@
 //! also sometimes aborts or crashes.
 //!
 //! In the simulation's final (drain) phase, the copier restarts and only fetches the committed offsets of its
-//! partitions. OffsetFetch waits for pending transactional commits, so a successful response proves that they have all
-//! ended.
+//! partitions. OffsetFetch waits for pending transactional commits, so a successful response proves that none are left.
 
 use std::sync::Arc;
 

@@ -1,6 +1,5 @@
-//! An application that writes transactions of a few records. It commits most transactions. In the others it aborts,
-//! crashes, or stalls for about as long as the transaction timeout. After a crash or a fatal error, a new process
-//! starts.
+//! An application that writes small transactions. It usually commits them, but sometimes aborts, crashes, or stalls for
+//! about as long as the transaction timeout. After a crash or a fatal error, a new process starts.
 
 use ottla_client_core::TransactionState;
 

@@ -1,7 +1,7 @@
 //! Boots a machine: opens its log directories, builds its config and starts its node.
 //!
-//! The first `voters` machines are combined brokers and controllers, or dedicated controllers in a manual simulation.
-//! The remaining machines are brokers only.
+//! The first `voters` machines are both brokers and controllers. In a manual simulation, they are controllers only. The
+//! remaining machines are brokers only.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

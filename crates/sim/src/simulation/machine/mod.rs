@@ -128,7 +128,7 @@ pub(crate) struct Machine {
     log_history: LogHistory,
     transactional_batches: UncommittedBatches,
     truncations: Vec<(LogId, Offset, Offset)>,
-    /// The highest log end offset at which retention has run, per log and across incarnations.
+    /// The highest end offset that each log had when retention was applied, across incarnations.
     retention_ends: BTreeMap<LogId, Offset>,
     elections: Vec<i32>,
     anomalies: Vec<Anomaly>,
@@ -339,7 +339,7 @@ impl Machine {
         self.opened(log).map(|opened| opened.end)
     }
 
-    /// Returns the highest log end offset at which retention has run on this machine's replica.
+    /// Returns the highest log end offset that this machine's replica had when it applied retention.
     pub(crate) fn retention_end_of(&self, log: LogId) -> Option<Offset> {
         self.retention_ends.get(&log).copied()
     }

@@ -36,8 +36,8 @@ pub(super) struct RecordFilter {
     /// The horizon to set on batches that contain tombstones, and on markers whose transaction has no data left in the
     /// log. A batch that already has a delete horizon keeps it.
     delete_horizon: Timestamp,
-    /// The start offsets of the leader epochs. They matter because each one marks the end of the previous epoch. Epoch
-    /// 0 has no previous epoch, so it is omitted.
+    /// The offsets at which one leader epoch ends and the next starts. The start of epoch 0 is omitted, because no
+    /// epoch ends there.
     epoch_starts: BTreeSet<Offset>,
 }
 

@@ -1,10 +1,10 @@
 //! Log compaction (KIP-58, KIP-534): retains the latest record of each key, preserving order and offsets.
 //!
-//! A cleaning round covers the sealed segments from the log start offset up to the last stable offset. The range ends
-//! earlier if it reaches the recovery checkpoint or a dirty segment with records newer than `min.compaction.lag.ms`, or
-//! if the offset map fills up. The round builds an offset map from the committed records of the dirty segments,
-//! rewrites all covered segments without the superseded records, and swaps in the results ([`swap`]). Small adjacent
-//! segments are merged. Readers that hold an old segment can continue to read it.
+//! A cleaning round covers the sealed segments from the log start offset up to the last stable offset. It stops earlier
+//! at the recovery checkpoint, at a dirty segment with records newer than `min.compaction.lag.ms`, or when the offset
+//! map fills up. The round builds an offset map from the committed records of the dirty segments, rewrites all covered
+//! segments without the superseded records, and swaps in the results ([`swap`]). Small adjacent segments are merged.
+//! Readers that hold an old segment can continue to read it.
 //!
 //! Within the covered segments:
 //!
@@ -16,9 +16,9 @@
 //!   that finds no such batch gives the marker a delete horizon. If the marker is an abort marker, that round also
 //!   removes its index entry.
 //!
-//! A batch that loses all its records is dropped. However, its header is retained if it holds a producer's last
-//! sequence number, starts a leader epoch, or marks the end of a segment or of the offset map. A marker that meets one
-//! of these conditions is retained whole, and so is a producer's last marker.
+//! A batch that loses all its records is dropped. However, its header is retained if the batch holds a producer's last
+//! sequence number, starts a leader epoch, or is the last batch of an output segment or of the offset map's range. A
+//! marker that meets one of these conditions is retained whole, and so is a producer's last marker.
 //!
 //! A round runs when the dirty ratio exceeds `min.cleanable.dirty.ratio`, or a dirty record is older than
 //! `max.compaction.lag.ms` ([`range`]).

@@ -58,7 +58,7 @@ impl Output {
         self.txn_index.is_some()
     }
 
-    /// Writes the buffers and syncs the files. Returns the size of the batches in bytes.
+    /// Writes the buffers and syncs the files. Returns the size of the `.log.cleaned` file in bytes.
     pub(super) fn finish(&mut self) -> Result<u64, StorageError> {
         self.txn_index.iter_mut().chain([&mut self.log]).try_for_each(CleanedFile::finish)?;
         Ok(self.log.written)

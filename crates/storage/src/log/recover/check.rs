@@ -112,8 +112,8 @@ impl Recovery<'_> {
         self.check_from_start(segment, segment.base.max(self.producers_at))
     }
 
-    /// Validates a segment from its start and rebuilds its indexes. Syncs the indexes if the recovery point is within
-    /// the segment.
+    /// Validates a segment from its start and rebuilds its indexes. Syncs the indexes if the segment starts below the
+    /// recovery point.
     fn check_from_start(&mut self, segment: &Segment, aborted_below: Offset) -> Result<Offset, StorageError> {
         let is_checkpointed = self.recovery_point() > segment.base;
         if is_checkpointed {

@@ -59,7 +59,7 @@ pub(super) struct Recovered {
     pub(super) truncated_bytes: u64,
     /// The checkpointed recovery point, if the log ends below it.
     pub(super) lost_below: Option<Offset>,
-    /// Whether the log was unchanged since a clean shutdown.
+    /// Whether the log is unchanged since a clean shutdown.
     pub(super) is_clean: bool,
     /// Whether the leader epoch checkpoint must be rewritten.
     pub(super) epochs_changed: bool,

@@ -27,7 +27,7 @@ enum Step {
     Replicate {
         lag: usize,
     },
-    /// Runs a cleaning round. If `crash` is set, the node crashes after the given number of disk mutations.
+    /// Runs a cleaning round. If `crash` is set, the node crashes at the disk mutation with that number.
     Clean {
         elapsed_ms: i64,
         buffer_bytes: u64,

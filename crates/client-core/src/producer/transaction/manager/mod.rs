@@ -98,7 +98,7 @@ impl TransactionManager {
         matches!(self.state, TransactionState::InTransaction | TransactionState::Committing)
     }
 
-    /// Records that the transaction sends a request, and limits the request to the versions of the protocol in use.
+    /// Marks the transaction as possibly started, and limits the request to the versions of the protocol in use.
     pub(in crate::producer) fn prepare_write(&mut self, call: Call) -> Call {
         self.current.may_be_started = true;
         self.protocol.limit(call)

@@ -77,8 +77,8 @@ impl ConsumerGroup {
             })
         };
         // Use the highest member epoch as the generation, not the group epoch. The group epoch was bumped when the last
-        // consumer protocol member left. The remaining members have not seen that bump, so their offset commits would
-        // fail the generation check.
+        // consumer protocol member left. The remaining members have not seen that bump, so using the group epoch would
+        // make their offset commits fail the generation check.
         let generation = self.durable.members.values().map(|member| member.current.epoch).max()?;
         Some(GroupMetadataValue {
             protocol_type: CONSUMER.to_string(),
