@@ -11,17 +11,29 @@ use ottla_protocol::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirs
 
 use super::Broker;
 use super::channel::Purpose;
-use crate::context::Context;
+use crate::context::{Context, Timer};
 use crate::metadata::{Cause, LOST_DIRECTORY};
+
+/// Limits the controller's work per request. Apache Kafka's brokers use the same limit.
+const MAX_ASSIGNMENTS_PER_REQUEST: usize = 2250;
+/// The backoff before a rejected assignment is sent again, in ms.
+const RETRY_BACKOFF_MS: i64 = 1000;
 
 impl Broker {
     /// Sends the pending assignments that differ from the metadata. At most one request is in flight.
     pub(super) fn send_dir_assignments(&mut self, cx: &Context<'_>) {
         let Some(epoch) = self.epoch.filter(|_| !self.channel.is_in_flight(&Purpose::Directories)) else { return };
         let mut directories: BTreeMap<Uuid, BTreeMap<TopicId, Vec<i32>>> = BTreeMap::new();
-        for log in core::mem::take(&mut self.unreported_dirs) {
-            if let Some(directory) = self.directory_to_report(log, cx) {
-                directories.entry(directory).or_default().entry(log.topic_id).or_default().push(log.partition.get());
+        let mut count = 0;
+        while count < MAX_ASSIGNMENTS_PER_REQUEST
+            && let Some(log) = self.unreported_dirs.pop_first()
+        {
+            let Some(directory) = self.directory_to_report(log, cx) else { continue };
+            directories.entry(directory).or_default().entry(log.topic_id).or_default().push(log.partition.get());
+            count += 1;
+            // `check_withdrawals` decides whether to retry a withdrawal.
+            if directory != LOST_DIRECTORY {
+                self.unaccepted_dirs.insert(log);
             }
         }
         if directories.is_empty() {
@@ -57,10 +69,21 @@ impl Broker {
             for topic in &directory.topics {
                 for accepted in topic.partitions.iter().filter(|partition| partition.error_code == 0) {
                     let log = LogId { topic_id: topic.topic_id, partition: PartitionId::new(accepted.partition_index) };
+                    self.unaccepted_dirs.remove(&log);
                     self.on_directory_accepted(log, directory.id, cx);
                 }
             }
         }
+        if !self.unaccepted_dirs.is_empty() {
+            cx.timers.set(cx.now.mono.plus_ms(RETRY_BACKOFF_MS), Timer::DirAssignmentRetry);
+        }
+        self.send_dir_assignments(cx);
+    }
+
+    /// Resends the rejected assignments. A replica cannot join the ISR while the metadata places it in an offline
+    /// directory.
+    pub(super) fn retry_dir_assignments(&mut self, cx: &Context<'_>) {
+        self.unreported_dirs.append(&mut self.unaccepted_dirs);
         self.send_dir_assignments(cx);
     }
 

@@ -131,6 +131,8 @@ pub(crate) struct Broker {
     isr_proposals: IsrProposals,
     /// Logs whose directory assignment may have to be sent to the controller.
     unreported_dirs: BTreeSet<LogId>,
+    /// Logs whose directory assignment is in flight or was rejected.
+    unaccepted_dirs: BTreeSet<LogId>,
     withdrawals: Withdrawals,
     delayed_responses: Vec<DelayedResponse>,
     /// The logs found on disk at startup. Recovery opens them or marks them as stray.
@@ -176,6 +178,7 @@ impl Broker {
             fetchers: Fetchers::default(),
             isr_proposals: IsrProposals::default(),
             unreported_dirs: BTreeSet::new(),
+            unaccepted_dirs: BTreeSet::new(),
             withdrawals: Withdrawals::default(),
             delayed_responses: Vec::new(),
             found_logs: Vec::new(),
@@ -307,6 +310,7 @@ impl Broker {
                 Timer::ControlledShutdown => self.check_controlled_shutdown_timeout(cx),
                 Timer::IsrCheck => self.maybe_shrink_isr(cx),
                 Timer::Withdrawals => self.check_withdrawals(cx),
+                Timer::DirAssignmentRetry => self.retry_dir_assignments(cx),
                 Timer::IsrRetry => self.retry_isr_proposals(),
                 Timer::Fetcher(id) => self.fetchers.on_timer(id),
             }

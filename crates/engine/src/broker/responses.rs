@@ -56,8 +56,6 @@ impl Broker {
             (Some(Purpose::AlterPartition), ResponseBody::AlterPartition(response)) => {
                 self.on_alter_partition_response(&response, cx)
             }
-            // A rejected directory assignment is not retried here. It is sent again after a restart. If the assignment
-            // withdraws or restores a replica, `check_withdrawals` also retries it.
             (Some(Purpose::Directories), ResponseBody::AssignReplicasToDirs(response)) => {
                 self.on_dir_assignments_response(&response, cx)
             }

@@ -33,6 +33,8 @@ pub(crate) enum Timer {
     Withdrawals,
     /// Resend the ISR proposals whose outcome is unknown.
     IsrRetry,
+    /// Resend the log directory assignments that the controller has rejected.
+    DirAssignmentRetry,
     /// Wake a replica fetcher after a backoff or grace period.
     Fetcher(FetcherId),
     /// Time out a Produce request.

@@ -11,8 +11,8 @@
 //! - The ISR has a duplicate or a non-replica, or lacks the leader: `INVALID_REQUEST`.
 //! - The proposed leader recovery state is `RECOVERING`, but the proposed ISR has members besides the leader, or the
 //!   partition has already recovered: `INVALID_REQUEST`.
-//! - An ISR member is fenced, is in controlled shutdown, has a stale broker epoch, or has its replica in an offline
-//!   or `LOST` directory: `INELIGIBLE_REPLICA`.
+//! - An ISR member is fenced, is in controlled shutdown, has a stale broker epoch, or has its replica in the `LOST`
+//!   directory: `INELIGIBLE_REPLICA`. A new member whose log directory is offline gets the same error.
 //! - The change is valid, but completes a reassignment that moves leadership: `NEW_LEADER_ELECTED`. The change is still
 //!   applied.
 
@@ -129,7 +129,10 @@ impl Controller {
             return Err(ErrorCode::InvalidRequest);
         }
         let is_eligible = |member: &BrokerState| {
-            self.is_eligible_for_isr(member) && self.image.is_log_dir_online(NodeId::new(member.broker_id), partition)
+            let id = NodeId::new(member.broker_id);
+            // Another controller may have admitted an offline replica. It must not block later ISR changes.
+            let is_retained = partition.isr.contains(&id) && !partition.is_lost(id);
+            self.is_eligible_for_isr(member) && (is_retained || self.image.is_log_dir_online(id, partition))
         };
         if members.iter().all(is_eligible) { Ok(()) } else { Err(ErrorCode::IneligibleReplica) }
     }

@@ -1,4 +1,4 @@
-//! A leader's handling of AlterPartition errors.
+//! A leader's handling of AlterPartition and AssignReplicasToDirs errors.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -6,8 +6,9 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{DiskReport, LogId};
+use ottla_protocol::log::{DiskReport, LogId, LogState};
 use ottla_protocol::messages::alter_partition_response::{AlterPartitionResponse, PartitionData, TopicData};
+use ottla_protocol::messages::{AssignReplicasToDirsResponse, RequestBody};
 
 use crate::broker::Broker;
 use crate::config::{NodeConfig, Properties};
@@ -20,7 +21,8 @@ use crate::metadata::{HostedPartition, Image};
 use crate::replica::FollowerPosition;
 use crate::time::{Mono, Now};
 
-/// A broker without a controller. It leads one partition, and has proposed to add broker 2 to the ISR.
+/// A broker without a controller. It leads one partition, and has proposed to add broker 2 to the ISR. It has also
+/// reported that its log is in a different directory than the metadata says.
 struct Leader {
     broker: Broker,
     config: Arc<NodeConfig>,
@@ -42,7 +44,8 @@ impl Leader {
         let mut leader = Self { broker, config, image, timers: Timers::default(), log };
         leader.at(0, |broker, cx| {
             broker.open(&HostedPartition::all(cx.image, NodeId::new(1))[..1], cx);
-            broker.on_disk_report(DiskReport::Opened(log, Ok(Disk::default().state())), cx);
+            let state = LogState { log_dir: Uuid::from_u128(777), ..Disk::default().state() };
+            broker.on_disk_report(DiskReport::Opened(log, Ok(state)), cx);
             let position = FollowerPosition {
                 node: NodeId::new(2),
                 broker_epoch: None,
@@ -77,7 +80,7 @@ impl Leader {
 
     fn take_proposal(&mut self) -> Option<ControllerRequest> {
         let mut requests = self.broker.take_controller_requests().into_iter();
-        requests.find(|request| matches!(request.body, ottla_protocol::messages::RequestBody::AlterPartition(_)))
+        requests.find(|request| matches!(request.body, RequestBody::AlterPartition(_)))
     }
 
     /// Fails the proposal. Returns whether the leader resends the same proposal, without making a different one first.
@@ -111,4 +114,20 @@ fn a_proposal_with_a_known_outcome_is_not_retried() {
     for code in [ErrorCode::IneligibleReplica, ErrorCode::OperationNotAttempted, ErrorCode::InvalidUpdateVersion] {
         assert!(!Leader::new().retries_after(ErrorCode::None, code), "{code}");
     }
+}
+
+#[test]
+fn rejected_directory_assignment_is_retried_after_a_backoff() {
+    let mut leader = Leader::new();
+    let take_assignment = |leader: &mut Leader| {
+        let mut requests = leader.broker.take_controller_requests().into_iter();
+        requests.find(|request| matches!(request.body, RequestBody::AssignReplicasToDirs(_)))
+    };
+    let sent = take_assignment(&mut leader).unwrap();
+    let error_code = ErrorCode::KafkaStorageError.code();
+    let body = AssignReplicasToDirsResponse { error_code, ..Default::default() }.into();
+    leader.at(1, |broker, cx| broker.on_controller_response(ControllerResponse { to: sent.from, body }, cx));
+    assert!(take_assignment(&mut leader).is_none());
+    leader.at(2000, Broker::tick);
+    assert_eq!(take_assignment(&mut leader).unwrap().body, sent.body);
 }
