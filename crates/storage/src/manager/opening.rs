@@ -138,7 +138,9 @@ impl LogManager {
         }
         log_dir.unopened.lock().remove(&name);
         log_dir.scanned.lock().remove(&open.log);
-        self.mark_duplicates_stray(open.log);
+        if open.log_dir == Some(log_dir.id) {
+            self.mark_duplicates_stray(open.log);
+        }
         log_dir.checkpoints.mark_changed(open.log);
         self.track_recovery_checkpoint(&log);
         let is_stale = state.lost_below.is_some() || log_dir.checkpoints.has_stale_entry(&name);
@@ -170,7 +172,8 @@ impl LogManager {
                 // still has the old topic's log.
                 let has_topic_id = |log_dir: &&&Arc<LogDir>| {
                     let found = partition_metadata::read(self.disk.as_ref(), &log_dir.path.join(name));
-                    found.is_ok_and(|id| id == Some(open.log.topic_id))
+                    // A read error in the assigned directory must not cause another copy to be opened.
+                    found.map_or(open.log_dir == Some(log_dir.id), |id| id == Some(open.log.topic_id))
                 };
                 // A log that was re-created while its directory was absent exists twice. The assigned copy is current.
                 let copies = candidates.iter().filter(has_topic_id);
