@@ -203,7 +203,7 @@ pub(super) const KEYS: &[Row] = &[
         "log.flush.interval.ms",
         Long,
         None,
-        Any,
+        AtLeast(0),
         ClusterWide,
         Supported,
         "Maximum time that a record stays unflushed before an fsync. Default for the topic config flush.ms; if unset, \
@@ -213,7 +213,7 @@ pub(super) const KEYS: &[Row] = &[
         "log.flush.scheduler.interval.ms",
         Long,
         Some("9223372036854775807"),
-        Any,
+        AtLeast(0),
         ReadOnly,
         Supported,
         "Maximum time that a record stays unflushed before an fsync. Used only if log.flush.interval.ms is not set.",
