@@ -309,7 +309,7 @@ fn unreadable_checkpoints_cause_full_recovery() {
 fn pages_of_a_failed_flush_are_rewritten_on_restart() {
     for seed in 0..40 {
         let disk = MemDisk::new(seed);
-        let node = Harness::start_maybe_journaled(&disk);
+        let node = Harness::on(&disk).journaled_if(seed % 2 == 1).start();
         open(&node, config());
         let first = fill(&node, 0, 2);
         let failing = vec![(Operation::Sync, "/t-0/".to_owned()), (Operation::Sync, "ottla.journal".to_owned())];

@@ -257,7 +257,7 @@ impl Simulation {
 
     /// Reopens the log. Everything below `floor` must survive, and later batches may survive.
     fn reopen(&mut self, floor: i64) {
-        let node = Harness::start_maybe_journaled(&self.disk);
+        let node = Harness::on(&self.disk).journaled_if(floor % 2 == 1).start();
         let state = open(&node, settings());
         let end = state.log_end_offset.get();
         assert_eq!(state.lost_below, None);

@@ -48,6 +48,7 @@ fn check(disk: &MemDisk, context: &str) {
     assert_eq!(find(&node, OffsetQuery::AtOrAfter(NOW)), None, "{context}");
     // The lookup returns the first record with the largest timestamp.
     assert_eq!(find(&node, OffsetQuery::MaxTimestamp), Some(at(END - 1)), "{context}");
+    node.update_high_watermark(LOG, at(END));
     assert_eq!(node.apply_retention(LOG, NOW).unwrap(), [], "{context}");
     assert_eq!(all(&node, 0).len(), 30, "{context}");
 }
@@ -101,6 +102,7 @@ fn corrupt_segment_falls_back_to_file_modification_time() {
             let node = Harness::on(&disk).start();
             open(&node, retain_all_config());
             let context = format!("{} exists: {has_indexes}", path.display());
+            node.update_high_watermark(LOG, at(END));
             assert_eq!(node.apply_retention(LOG, NOW).unwrap(), [], "{context}");
             // The matching record is unreadable, so the lookup must fail instead of returning a later offset.
             let found = node.find_offset(LOG, OffsetQuery::AtOrAfter(Timestamp::new(base * 10 + 5)), at(END));

@@ -66,7 +66,6 @@ fn client_and_kubernetes_variables_are_ignored() {
         KAFKA_COMPRESSION_TYPE=none KAFKA_REQUEST_TIMEOUT_MS=5s KAFKA_SASL_JAAS_CONFIG=secret KAFKA_SSL_KEY_PASSWORD=secret
         KAFKA_PORT=tcp://10.0.0.1:9092 KAFKA_SERVICE_HOST=10.0.0.1 KAFKA_PORT_9092_TCP_ADDR=10.0.0.1
         OTTLA_PORT=tcp://10.0.0.2:9092 OTTLA_SERVICE_HOST=10.0.0.2 OTTLA_SERVICE_PORT_HTTP=9080
-        OTTLA_BOOTSTRAP=kafka:9092 OTTLA_CONNECT=http://connect:8083 OTTLA_REGISTRY=http://registry:8081
         OTTLA_PORT_9092_TCP_PORT=9092 OTTLA_HTTP_PORT=tcp://10.0.0.3:9080 CLUSTER_ID=production-eu";
     let (settings, report) = read(variables);
     assert_eq!(settings.node.properties, BTreeMap::new());
@@ -129,4 +128,12 @@ fn unusable_security_variables_are_errors_only_if_a_listener_needs_them() {
     let errors =
         |protocol| try_read(&format!("{variables} KAFKA_LISTENERS={protocol}://:1")).0.err().map(|it| it.len());
     assert_eq!(["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"].map(errors), [None, Some(1), Some(1), Some(2)]);
+}
+
+#[test]
+fn command_line_variables_are_not_broker_properties() {
+    let (settings, report) =
+        read("OTTLA_BOOTSTRAP=kafka:9092 OTTLA_CONNECT=http://connect OTTLA_REGISTRY=http://registry");
+    assert_eq!(settings.node.properties, BTreeMap::new());
+    assert_eq!([settings.warnings, report.warnings, report.applied].concat(), [""; 0]);
 }
