@@ -22,22 +22,22 @@ pub(crate) struct ConnectorArgs {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// List the connectors and the states of their tasks.
-    #[command(alias = "ls", after_help = examples(&["ottla connector list  # exits with 5 without a worker"]))]
+    #[command(alias = "ls", after_help = examples(&["ottla connector list  # exits with 5 if Connect is down"]))]
     List,
     /// Pause a connector and its tasks.
-    #[command(after_help = examples(&["ottla connector pause archive  # exits with 5 without a worker"]))]
+    #[command(after_help = examples(&["ottla connector pause archive  # exits with 5 if Connect is down"]))]
     Pause {
         /// The connector.
         name: String,
     },
     /// Resume a paused connector.
-    #[command(after_help = examples(&["ottla connector resume archive  # exits with 5 without a worker"]))]
+    #[command(after_help = examples(&["ottla connector resume archive  # exits with 5 if Connect is down"]))]
     Resume {
         /// The connector.
         name: String,
     },
     /// Restart a connector and its tasks.
-    #[command(after_help = examples(&["ottla connector restart archive --task 0  # exits with 5 without a worker"]))]
+    #[command(after_help = examples(&["ottla connector restart archive --task 0  # exits with 5 if Connect is down"]))]
     Restart {
         /// The connector.
         name: String,

@@ -49,7 +49,7 @@ fn advertised_address_of_another_broker_fails_the_identity_step() {
     let cluster = Cluster::own_with(3, &["--set", &format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port}")]);
     let first = cluster.bootstrap().split(',').next().unwrap();
     (port..port + 3).for_each(|port| proxy::start(&format!("127.0.0.1:{port}"), first, |_, _| {}));
-    // Retry, because broker 1 may learn of the other brokers only after they are ready.
+    // Retry, because the other brokers can report that they are ready before they appear in broker 1's metadata.
     let doctor = || run(&["doctor", "-b", first, "-o", "json"]);
     let outcome = eventually(|| Some(doctor()).filter(|it| failed_steps(it).get(3).is_some()));
     let expected = json!([[null, null], [1, null], [2, "identity"], [3, "identity"]]);

@@ -30,8 +30,8 @@ export function narrate(view: View): Narration {
 export const readingTime = (view: View) => 800 + 230 * narrate(view).text.join(" ").split(" ").length;
 
 /**
- * Whether the user has injected a fault. The next scenario step may then never start, so playback also pauses briefly
- * at the fault's consequences.
+ * Whether the user has injected a fault and no scripted narration is showing. A fault can keep the next scenario step
+ * from starting, so playback pauses briefly at incidents as well as at scenario steps.
  */
 const isInterrupted = ({ state, pastEvents }: View) =>
   !state.narration?.text && ofKind(pastEvents, "fault.injected").some(({ d }) => d.by === "you");

@@ -1,7 +1,8 @@
 //! The follower side of a fetch session (KIP-227): a full fetch starts the session, and incremental fetches list only
 //! changes.
 //!
-//! One request lists at most [`MAX_PARTITIONS_PER_FETCH`] partitions, so a large session grows over several requests.
+//! Within a session, a request lists at most [`MAX_PARTITIONS_PER_FETCH`] partitions, so a large session grows over
+//! several requests.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -17,9 +18,10 @@ use crate::replica::FetchPosition;
 
 /// The number of partition entries in each request that are reserved for partitions joining the session.
 const MIN_ADDITIONS: usize = MAX_PARTITIONS_PER_FETCH / 10;
-/// If the leader declines to create a session, the follower lists all partitions in each request. Such a request may
-/// itself be too large to create a session. After this many declines, the follower therefore sends one request with at
-/// most `MAX_PARTITIONS_PER_FETCH` partitions.
+/// The number of declined full fetches after which the follower tries again to create a session.
+///
+/// Without a session, each request lists all partitions, and the leader may decline a session for so large a request.
+/// The retry therefore lists at most `MAX_PARTITIONS_PER_FETCH` partitions.
 const DECLINES_PER_ATTEMPT: u32 = 32;
 
 /// A partition's new position, or `None` to remove the partition from the session.
@@ -32,7 +34,8 @@ pub(super) struct Session {
     id: i32,
     /// The session epoch of the next request; 0 for a full fetch.
     epoch: i32,
-    /// The number of consecutive full fetches for which the leader did not create a session.
+    /// The number of consecutive full fetches for which the leader did not create a session, modulo
+    /// `DECLINES_PER_ATTEMPT`.
     declines: u32,
     sent: BTreeMap<LogId, FetchPosition>,
     /// The updates for partitions in `sent`.
@@ -65,7 +68,7 @@ impl Session {
         self.sent.get(&log).copied()
     }
 
-    /// Returns a partition's position once all updates are sent.
+    /// Returns the position that a partition will have after all pending updates are sent.
     pub(super) fn next_position(&self, log: LogId) -> Option<FetchPosition> {
         self.changes.get(&log).copied().unwrap_or_else(|| self.sent.get(&log).or(self.additions.get(&log)).copied())
     }

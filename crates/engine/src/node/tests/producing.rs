@@ -149,7 +149,7 @@ fn retry_of_in_flight_batch_waits_for_the_original() {
 }
 
 #[test]
-fn appends_keep_the_order_of_their_connection() {
+fn requests_on_one_connection_are_appended_in_order() {
     let mut m = TestNode::new();
     m.create_topic("orders", 1, &[]);
     let other = ConnectionId(2);

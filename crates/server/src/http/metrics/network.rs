@@ -66,8 +66,8 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=socket-server-metrics,listener=*,networkProcessor=* (connection-creation-total)"),
     counter(
         "ottla_connections_rejected_total",
-        "Connections that the node closed because of an invalid request, a client stalling under memory pressure, or \
-         max.connections.per.ip",
+        "Connections that the node closed because of an invalid request, an I/O error, a client stalling under memory \
+         pressure, or a per-IP limit",
         |s, out| out.value(s.net.connections_rejected),
     ),
     counter("ottla_connections_throttled_total", "Connections that exceeded a connection rate limit", |s, out| {
