@@ -79,8 +79,8 @@ impl Image {
         self.brokers.get(&node).is_some_and(|broker| !broker.is_fenced)
     }
 
-    /// Returns whether the partition's replica on `node` is in an online log directory (KIP-858). A replica that has not
-    /// been assigned to a directory yet counts as online.
+    /// Returns whether the partition's replica on `node` is in an online log directory (KIP-858). An unassigned replica
+    /// counts as online.
     pub(crate) fn is_log_dir_online(&self, node: NodeId, partition: &Partition) -> bool {
         let is_online = |log_dir| self.brokers.get(&node).is_some_and(|broker| broker.log_dirs.contains(&log_dir));
         !partition.is_lost(node) && partition.directory_of(node).is_none_or(is_online)
