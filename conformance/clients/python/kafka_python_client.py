@@ -179,6 +179,10 @@ class Member(members.Member):
             reconnect_backoff_max_ms=500,
         )
         self.client.subscribe(request["topics"], listener=Listener(self))
+        # Load the metadata before joining. Otherwise a group leader can assign no partitions, and rejoin when the
+        # metadata arrives. If a poll times out during that rejoin, kafka-python 3.0 never resumes its heartbeats.
+        for topic in request["topics"]:
+            self.client.partitions_for_topic(topic)
 
     def poll(self):
         return [
