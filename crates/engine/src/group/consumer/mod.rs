@@ -250,6 +250,12 @@ impl ConsumerGroup {
         !self.durable.exists
     }
 
+    /// Returns whether any replayed record is still in effect. During replay this can be true for a dead group, because
+    /// in a compacted log the members' records may precede the group's metadata record.
+    pub(crate) fn has_durable_state(&self) -> bool {
+        self.durable != DurableState::default()
+    }
+
     /// Returns whether any member subscribes to `topic`, by name or by pattern. Offsets of subscribed topics do not
     /// expire.
     #[must_use]

@@ -11,6 +11,7 @@ use ottla_protocol::messages::{GroupMetadataValue, OffsetCommitKey, OffsetCommit
 use ottla_protocol::records::TransactionResult;
 
 use super::Groups;
+use super::group::Group;
 use super::members::{Members, group_context, settings};
 use super::shard::GroupShard;
 use crate::context::Context;
@@ -28,6 +29,11 @@ pub(super) struct ReplayedMembers {
 }
 
 impl ReplayedMembers {
+    /// Returns whether tombstones have removed every record so far.
+    fn is_empty(&self) -> bool {
+        self.classic.is_none() && self.consumer.as_ref().is_none_or(|group| !group.has_durable_state())
+    }
+
     /// Returns `None` if the group was deleted.
     fn into_members(self, id: &str, cx: &Context<'_>) -> Option<Members> {
         if let Some(mut group) = self.consumer.filter(|group| !group.is_dead()) {
@@ -39,19 +45,42 @@ impl ReplayedMembers {
 }
 
 impl GroupShard {
-    #[expect(clippy::wildcard_enum_match_arm, reason = "all other records belong to consumer groups")]
+    /// Applies an entry while the shard is loading. A deleted group is dropped at once, because the log can hold far
+    /// more deleted groups than live ones.
     pub(super) fn replay_entry(&mut self, entry: LogEntry<GroupRecord>, now: Now) {
         match entry {
-            LogEntry::Marker { producer_id, result } => drop(self.end_transaction(producer_id, result, |_, _, _| {})),
-            LogEntry::Record { record, offset, transaction } => match record {
-                GroupRecord::OffsetCommit(key, value) => self.apply_offset(&key, value, offset, transaction, now),
-                GroupRecord::GroupMetadata(key, value) => self.replayed.entry(key.group).or_default().classic = value,
-                record => {
-                    let members = self.replayed.entry(record.group().to_string()).or_default();
-                    let new = || Box::new(ConsumerGroup::new(record.group().to_string()));
-                    members.consumer.get_or_insert_with(new).replay(&record);
+            LogEntry::Marker { producer_id, result } => {
+                for id in self.end_transaction(producer_id, result, |_, _, _| {}) {
+                    self.remove_if_unused(&id);
                 }
-            },
+            }
+            LogEntry::Record { record: GroupRecord::OffsetCommit(key, value), offset, transaction } => {
+                let is_tombstone = value.is_none();
+                self.apply_offset(&key, value, offset, transaction, now);
+                if is_tombstone {
+                    self.remove_if_unused(&key.group);
+                }
+            }
+            LogEntry::Record { record, .. } => self.replay_members(record),
+        }
+    }
+
+    fn replay_members(&mut self, record: GroupRecord) {
+        let id = record.group().to_string();
+        let mut members = self.replayed.remove(&id).unwrap_or_default();
+        if let GroupRecord::GroupMetadata(_, value) = record {
+            members.classic = value;
+        } else {
+            members.consumer.get_or_insert_with(|| Box::new(ConsumerGroup::new(id.clone()))).replay(&record);
+        }
+        if !members.is_empty() {
+            self.replayed.insert(id, members);
+        }
+    }
+
+    fn remove_if_unused(&mut self, id: &str) {
+        if self.groups.get(id).is_some_and(Group::is_unused) {
+            self.groups.remove(id);
         }
     }
 
@@ -117,5 +146,62 @@ impl Groups<'_> {
         self.remove_orphaned_offsets(cx);
         self.schedule_expiry(cx);
         cx.events.report(Cause::Node, || EventKind::GroupsLoaded { partition, groups, took_us });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::Timestamp;
+
+    use super::*;
+    use crate::time::Mono;
+
+    const NOW: Now = Now { mono: Mono::from_micros(0), wall: Timestamp::new(0) };
+
+    /// Returns records of one group, each with its tombstone.
+    fn records() -> [[GroupRecord; 2]; 5] {
+        fn pair<K: Default, V: Default>(record: fn(K, Option<V>) -> GroupRecord) -> [GroupRecord; 2] {
+            [Some(V::default()), None].map(|value| record(K::default(), value))
+        }
+        [
+            pair(GroupRecord::OffsetCommit),
+            pair(GroupRecord::GroupMetadata),
+            pair(GroupRecord::ConsumerGroupMetadata),
+            pair(GroupRecord::ConsumerGroupMember),
+            pair(GroupRecord::RegularExpression),
+        ]
+    }
+
+    /// Replays an entry, and returns whether the shard then holds any state for a group.
+    fn holds_group_after(shard: &mut GroupShard, entry: LogEntry<GroupRecord>) -> bool {
+        shard.replay_entry(entry, NOW);
+        !shard.groups.is_empty() || !shard.replayed.is_empty()
+    }
+
+    fn entry(record: &GroupRecord, transaction: Option<ProducerId>) -> LogEntry<GroupRecord> {
+        LogEntry::Record { record: record.clone(), offset: Offset::ZERO, transaction }
+    }
+
+    #[test]
+    fn group_is_held_only_while_one_of_its_records_is_in_effect() {
+        for [record, its_tombstone] in records() {
+            for [_, tombstone] in records() {
+                let shard = &mut GroupShard::default();
+                assert!(!holds_group_after(shard, entry(&tombstone, None)), "{tombstone:?}");
+                assert!(holds_group_after(shard, entry(&record, None)), "{record:?}");
+                assert_eq!(holds_group_after(shard, entry(&tombstone, None)), tombstone != its_tombstone);
+                assert!(!holds_group_after(shard, entry(&its_tombstone, None)), "{record:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn aborted_offsets_leave_no_group_behind() {
+        let ([[offset, _], ..], producer_id) = (records(), ProducerId::new(1));
+        for (result, is_held) in [(TransactionResult::Commit, true), (TransactionResult::Abort, false)] {
+            let shard = &mut GroupShard::default();
+            assert!(holds_group_after(shard, entry(&offset, Some(producer_id))));
+            assert_eq!(holds_group_after(shard, LogEntry::Marker { producer_id, result }), is_held);
+        }
     }
 }
