@@ -31,6 +31,7 @@ impl Broker {
         let round = self.retention_round.take();
         if round.is_none() {
             self.full_log_dirs.reset_needed_bytes();
+            self.fetches.expire_sessions(cx.now.mono);
         }
         let remaining = self.replicas.iter_after(round.map(|round| round.last_visited));
         let slice: Vec<LogId> = remaining.take(SLICE_REPLICAS).map(|replica| replica.log).collect();

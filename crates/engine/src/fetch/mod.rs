@@ -255,6 +255,11 @@ impl Fetches {
         self.readers.last_delivery(log, client_id, host)
     }
 
+    /// Closes abandoned fetch sessions.
+    pub(crate) fn expire_sessions(&mut self, now: Mono) {
+        self.sessions.expire(now, |request| self.pending.contains_key(&request));
+    }
+
     /// Forgets the readers of a deleted log.
     pub(crate) fn on_log_deleted(&mut self, log: LogId) {
         self.readers.forget(log);
@@ -306,17 +311,16 @@ impl Fetches {
         }
         for slot in fetch.slots.iter().filter(|slot| slot.read.is_some()) {
             let Ok(found) = &slot.lookup else { continue };
-            let Some(follower) = fetch.requester.follower else {
-                self.readers.record(found.log, &fetch.reader, cx.now.mono);
-                continue;
-            };
-            match replicas.get(found.log).filter(|it| it.is_leader_throttled()) {
+            // The replica may have been deleted during the read.
+            let Some(replica) = replicas.get(found.log) else { continue };
+            match fetch.requester.follower {
+                None => self.readers.record(found.log, &fetch.reader, cx.now.mono),
+                Some(_) if !replica.is_leader_throttled() => {}
                 // As in Kafka, in-sync followers count against the rate, although they are never held back.
-                Some(it) if it.isr().contains(&follower.node) => {
-                    self.throttle.record_exempt(cx.now.mono, slot.read_bytes())
+                Some(follower) if replica.isr().contains(&follower.node) => {
+                    self.throttle.record_exempt(cx.now.mono, slot.read_bytes());
                 }
                 Some(_) => self.throttle.record(cx.now.mono, slot.read_bytes()),
-                None => {}
             }
         }
         let response = fetch.into_response(&mut self.sessions, View::of(replicas, cx), cx.now.mono);

@@ -33,6 +33,9 @@ use crate::time::Mono;
 const FIRST_VERSION_WITH_IDS: i16 = 13;
 /// A session that is unused for longer than this may be evicted.
 const EVICTION_MS: i64 = 120_000;
+/// A session that is unused for longer than this is closed even if the cache has room. It equals the default of
+/// `connections.max.idle.ms`, so a slow consumer keeps its session for as long as its connection.
+const EXPIRATION_MS: i64 = 600_000;
 /// The maximum number of partitions across all sessions, which bounds the cache's memory.
 const MAX_PARTITIONS: usize = 1_000_000;
 
@@ -192,8 +195,17 @@ impl SessionCache {
     /// Closes the sessions that a follower left behind when it restarted.
     fn remove_earlier_incarnations(&mut self, follower: Follower) {
         let is_earlier = |it: Follower| it.node == follower.node && it.broker_epoch < follower.broker_epoch;
-        let abandoned = self.sessions.iter().filter(|(_, session)| session.requester.follower.is_some_and(is_earlier));
-        for id in abandoned.map(|(id, _)| *id).collect::<Vec<_>>() {
+        self.remove_where(|session| session.requester.follower.is_some_and(is_earlier));
+    }
+
+    /// Closes the sessions that their clients have abandoned. A session stays open while its request `is_pending`.
+    pub(super) fn expire(&mut self, now: Mono, is_pending: impl Fn(RequestId) -> bool) {
+        self.remove_where(|session| session.last_used.plus_ms(EXPIRATION_MS) < now && !is_pending(session.request));
+    }
+
+    fn remove_where(&mut self, predicate: impl Fn(&Session) -> bool) {
+        let matching = self.sessions.iter().filter(|(_, session)| predicate(session));
+        for id in matching.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.remove(id);
         }
     }

@@ -311,6 +311,20 @@ fn sessions_validate_epoch_id_and_topic_id_usage() {
 }
 
 #[test]
+fn only_abandoned_sessions_expire() {
+    let mut m = with_records(2, &[]);
+    let [abandoned, slow, parked] = [0, 0, i32::MAX].map(|max_wait_ms| idle_session(&mut m, max_wait_ms, 1));
+    let parked = m.send(12, parked);
+    for epoch in 1..=2 {
+        m.advance(9 * 60_000);
+        assert_eq!(fetched(m.request(12, in_session(slow.session_id, epoch, slow.clone()))).error_code, 0);
+    }
+    assert_eq!(fetched(m.request(12, abandoned)).error_code, ErrorCode::FetchSessionIdNotFound.code());
+    m.request(9, produce(1, "orders", vec![(1, batch(&["a"], None))]));
+    assert_eq!(values(bytes(partitions(&fetched(m.response(parked)))[0])), [(0, "a".into())]);
+}
+
+#[test]
 fn session_cache_is_bounded() {
     let mut m = TestNode::with(&[("max.incremental.fetch.session.cache.slots", "2")]);
     m.create_topic("orders", 1, &[]);
