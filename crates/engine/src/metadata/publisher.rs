@@ -152,7 +152,13 @@ impl Publisher {
         if was_caught_up {
             self.check()?;
             self.has_caught_up = true;
-            self.changes.extend(changes_between(&before, &self.image, self.node));
+            for change in changes_between(&before, &self.image, self.node) {
+                // Observers release their state for a topic on this event.
+                if let Change::TopicDeleted { topic_id, ref name, .. } = change {
+                    self.report(&Cause::Node, MetadataEventKind::TopicDeleted { topic: name.clone(), topic_id });
+                }
+                self.changes.push(change);
+            }
         }
         Ok(())
     }

@@ -19,7 +19,7 @@ use crate::effect::Response;
 use crate::input::Input;
 use crate::metadata::{Cause, MetadataEventKind, Publisher};
 use crate::raft::batches::{Batch, Content, Control, Entry, decode};
-use crate::raft::snapshot_file;
+use crate::raft::snapshot_file::{self, SnapshotId};
 
 pub(crate) fn create(name: &str, partitions: i32) -> CreateTopicsRequest {
     let topic =
@@ -197,6 +197,30 @@ fn size_triggered_snapshot_is_loaded_on_restart() {
     let ids = |image: &crate::metadata::Image| image.topics.iter().map(|topic| topic.id).collect::<Vec<_>>();
     assert_eq!(ids(node.image()), ids(&before));
     assert!(node.image().producer_ids.next_producer_id > before.producer_ids.next_producer_id);
+}
+
+#[test]
+fn topic_missing_from_a_later_snapshot_is_reported_as_deleted() {
+    let mut node = Node::new();
+    let [one_topic, both_topics] = ["kept", "deleted"].map(|name| {
+        node.request(7, create(name, 1));
+        node.image().to_records()
+    });
+    let mut publisher = Publisher::new(NodeId::new(1));
+    let load = |publisher: &mut Publisher, end, records: Vec<_>| {
+        let entry = |it| Entry { offset: Offset::ZERO, timestamp: Timestamp::new(0), content: Content::Record(it) };
+        let id = SnapshotId { end_offset: Offset::new(end), epoch: node.image().epoch };
+        publisher.load_snapshot(id, records.into_iter().map(entry).collect()).unwrap();
+    };
+    load(&mut publisher, 100, both_topics);
+    publisher.catch_up().unwrap();
+    publisher.take_events();
+    load(&mut publisher, 200, one_topic);
+    let events: Vec<_> = publisher.take_events().into_iter().map(|event| event.kind).collect();
+    assert!(
+        matches!(&events[..], [MetadataEventKind::TopicDeleted { topic, .. }] if &**topic == "deleted"),
+        "{events:?}"
+    );
 }
 
 #[test]
