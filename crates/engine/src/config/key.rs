@@ -78,11 +78,14 @@ pub enum Status {
     UnsupportedFatal,
 }
 
-/// The unit conversion from a synonym's value to the config's value.
+/// The unit conversion from a synonym's value to the config's value. As in Kafka, every conversion except `Same`
+/// turns a negative value into -1, which means unlimited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unit {
     /// No conversion.
     Same,
+    /// Milliseconds to milliseconds, which changes only negative values.
+    Milliseconds,
     /// Minutes to milliseconds.
     Minutes,
     /// Hours to milliseconds.
@@ -94,7 +97,7 @@ impl Unit {
     #[must_use]
     pub const fn factor(self) -> i64 {
         match self {
-            Self::Same => 1,
+            Self::Same | Self::Milliseconds => 1,
             Self::Minutes => 60_000,
             Self::Hours => 3_600_000,
         }

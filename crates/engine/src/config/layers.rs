@@ -128,8 +128,7 @@ impl Layers<'_> {
 
 /// Parses a layer's value and converts it to the config's unit. Returns `None` if it is invalid.
 fn convert(key: &ConfigKey, layer: &LayerValue) -> Option<ConfigValue> {
-    // As in Kafka, any negative `log.retention.ms` means unlimited retention, although a topic accepts only -1.
-    if layer.unit == Unit::Same && layer.name != "log.retention.ms" {
+    if layer.unit == Unit::Same {
         return key.check(&layer.value).ok();
     }
     let count = layer.value.trim().parse::<i64>().ok()?;

@@ -310,7 +310,7 @@ pub const KEYS: &[ConfigKey] = &[
         "604800000",
         AtLeast(-1),
         Supported,
-        &[same("log.retention.ms"), minutes("log.retention.minutes"), hours("log.retention.hours")],
+        &[milliseconds("log.retention.ms"), minutes("log.retention.minutes"), hours("log.retention.hours")],
         "How long records are retained before the delete cleanup policy removes their segment. -1 means no time \
          limit.",
     ),
@@ -417,6 +417,10 @@ pub(super) const fn key(
 
 const fn same(name: &'static str) -> Synonym {
     Synonym { name, unit: Unit::Same }
+}
+
+const fn milliseconds(name: &'static str) -> Synonym {
+    Synonym { name, unit: Unit::Milliseconds }
 }
 
 const fn minutes(name: &'static str) -> Synonym {
