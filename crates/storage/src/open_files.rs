@@ -104,7 +104,7 @@ impl OpenFiles {
             self.cached.fetch_add(1, Ordering::Relaxed);
             *slot = Some(CountedFile { file: Arc::clone(&file), count: Arc::clone(&self.cached) });
         }
-        self.slots.lock().push_back(Arc::downgrade(slot));
+        self.enqueue(slot);
         self.evict_down_to(self.limits.cached);
         file
     }
@@ -120,6 +120,17 @@ impl OpenFiles {
     /// them.
     pub(crate) fn max_merged_segments(&self) -> usize {
         (self.limits.retained / FILES_PER_SEGMENT).max(2)
+    }
+
+    fn enqueue(&self, slot: &Arc<Slot>) {
+        let mut slots = self.slots.lock();
+        // Remove the slots of deleted segments before growing the queue. Leaving it half empty amortizes the scan.
+        if slots.len() == slots.capacity() {
+            slots.retain(|slot| slot.strong_count() > 0);
+            let live = slots.len();
+            slots.reserve(live);
+        }
+        slots.push_back(Arc::downgrade(slot));
     }
 
     fn evict_down_to(&self, len: usize) {

@@ -124,6 +124,8 @@ impl<const N: usize> EntryFile<N> {
         if !state.buffered.is_empty() || (create && state.written == 0) {
             self.write_buffered(&mut state)?;
         }
+        // A rolled segment gets no more entries, but may be retained for years.
+        state.buffered.shrink_to_fit();
         Ok(())
     }
 

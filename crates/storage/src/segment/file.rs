@@ -117,16 +117,27 @@ mod tests {
     use super::*;
     use crate::{FileLimits, JournalConfig, MemDisk};
 
-    #[test]
-    fn pinned_file_stays_readable_after_being_replaced() {
+    fn shared(cached: usize) -> Shared {
         let disk: Arc<dyn Disk> = Arc::new(MemDisk::new(1));
         disk.create_dir_all(Path::new("/d0")).unwrap();
         let journal = Journal::absent(&disk, Path::new("/d0"), JournalConfig::NONE, 0);
-        let shared = Shared {
-            disk: Arc::clone(&disk),
-            open_files: OpenFiles::new(FileLimits { cached: 1, retained: 1 }),
-            journal,
-        };
+        Shared { disk, open_files: OpenFiles::new(FileLimits { cached, retained: 1 }), journal }
+    }
+
+    #[test]
+    fn dropped_files_do_not_fill_the_cache() {
+        let shared = shared(100);
+        let create = |number| LazyFile::create(&shared, format!("/d0/t-{number}.log").into()).unwrap();
+        let kept: Vec<_> = (0..10).map(create).collect();
+        (10..1000).map(create).for_each(drop);
+        let stats = shared.open_files.stats();
+        assert_eq!((stats.cached, stats.evictions), (kept.len(), 0));
+    }
+
+    #[test]
+    fn pinned_file_stays_readable_after_being_replaced() {
+        let shared = shared(1);
+        let disk = &shared.disk;
         let (old, new) = (PathBuf::from("/d0/old"), PathBuf::from("/d0/new"));
         for path in [&old, &new] {
             let content = path.to_str().unwrap().as_bytes();
