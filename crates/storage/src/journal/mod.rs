@@ -20,6 +20,7 @@ mod replay;
 mod scratch;
 mod tail;
 
+use std::collections::BTreeSet;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -460,8 +461,10 @@ impl Journal {
             state.files.iter().flatten().cloned().collect()
         };
         let mut is_busy = false;
-        for tail in files {
-            if tail.end().is_none() {
+        // A file is listed once per area that holds its entries. On a second visit, a busy file would look idle.
+        let mut visited = BTreeSet::new();
+        for tail in &files {
+            if tail.end().is_none() || !visited.insert(Arc::as_ptr(tail)) {
                 continue;
             }
             if tail.take_appended_bytes() < u64::from(self.config.block_bytes) {

@@ -292,6 +292,21 @@ fn journal_is_not_replayed_after_a_clean_shutdown_by_another_program() {
 }
 
 #[test]
+fn housekeeping_does_not_drain_a_busy_log_that_spans_several_areas() {
+    let disk = MemDisk::new(1);
+    let node = Harness::on(&disk).journaled_if(true).start();
+    open(&node, LogConfig { segment_bytes: 1 << 20, ..config() });
+    let in_file = || disk.file_len(Path::new("/data/d0/t-0/00000000000000000000.log")).unwrap();
+    for offset in 0..20 {
+        append(&node, vec![large(offset, SMALL_JOURNAL.block_bytes as usize)]).unwrap();
+        let before = in_file();
+        node.run_housekeeping(Timestamp::new(0));
+        assert_eq!(in_file(), before, "after offset {offset}");
+    }
+    assert!(in_file() < node.describe_log_dirs()[0].logs[0].1);
+}
+
+#[test]
 fn housekeeping_drains_idle_logs() {
     let disk = MemDisk::new(1);
     let harness = Harness::on(&disk).journaled_if(true);
