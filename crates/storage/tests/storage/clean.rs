@@ -504,7 +504,7 @@ fn run_workload(harness: &Harness, seed: u64, acked: &mut Acked) -> Result<(), S
 }
 
 fn check_after_crash(disk: &MemDisk, acked: &Acked, kind: CrashKind, context: &str) {
-    let node = Harness::start_maybe_journaled(disk);
+    let node = Harness::on(disk).journaled_if(acked.appended % 2 == 1).start();
     let state = node.open(&open_request(LOG, "t", compacted())).unwrap_or_else(|error| panic!("{context}: {error}"));
     let end = state.log_end_offset.get();
     let floor = if kind == CrashKind::Process { acked.appended } else { acked.flushed };

@@ -355,7 +355,9 @@ impl Model {
 
     /// Reopens the log after a clean shutdown or a crash, and compares it with the model.
     fn reopen(&mut self, crash: Option<CrashKind>) -> Outcome {
-        let manager = Harness::start_maybe_journaled(self.harness.memory.as_ref().unwrap());
+        // Vary the setting, because an operator can turn the journal on or off at any restart.
+        let is_journaled = self.batches.len() % 2 == 1;
+        let manager = Harness::on(self.harness.memory.as_ref().unwrap()).journaled_if(is_journaled).start();
         let state = open(&manager, self.config.clone());
         self.manager = Some(manager);
         if crash.is_none_or(|kind| kind == CrashKind::Process) {

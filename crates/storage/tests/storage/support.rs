@@ -73,11 +73,6 @@ impl Harness {
         self
     }
 
-    /// Starts a node on an in-memory disk, with the journal enabled if the disk's mutation count is odd.
-    pub(crate) fn start_maybe_journaled(disk: &MemDisk) -> LogManager {
-        Self::on(disk).journaled_if(disk.mutation_count() % 2 == 1).start()
-    }
-
     pub(crate) fn manager_config(&self, log_dirs: &[&str]) -> LogManagerConfig {
         LogManagerConfig {
             log_dirs: log_dirs.iter().map(|log_dir| self.root.join(log_dir)).collect(),

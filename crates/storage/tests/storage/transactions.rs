@@ -33,26 +33,32 @@ type Records = BTreeMap<i64, String>;
 struct Fixture {
     disk: MemDisk,
     node: LogManager,
+    is_journaled: bool,
     /// The epochs of the producers that are not at epoch 0.
     epochs: BTreeMap<i64, i16>,
 }
 
 impl Fixture {
     fn new() -> Self {
-        Self::on(MemDisk::new(1))
+        Self::on(MemDisk::new(1), false)
     }
 
-    fn on(disk: MemDisk) -> Self {
-        let node = Harness::start_maybe_journaled(&disk);
+    /// Odd seeds enable the journal.
+    fn seeded(seed: u64) -> Self {
+        Self::on(MemDisk::new(seed), seed % 2 == 1)
+    }
+
+    fn on(disk: MemDisk, is_journaled: bool) -> Self {
+        let node = Harness::on(&disk).journaled_if(is_journaled).start();
         open(&node, compacted());
-        Self { disk, node, epochs: BTreeMap::new() }
+        Self { disk, node, is_journaled, epochs: BTreeMap::new() }
     }
 
     /// Crashes the node, lets `tamper` change the disk, and starts the node again.
     fn restart(&mut self, kind: CrashKind, tamper: impl FnOnce(&MemDisk)) {
         let disk = self.disk.crash(kind);
         tamper(&disk);
-        *self = Self { epochs: self.epochs.clone(), ..Self::on(disk) };
+        *self = Self { epochs: self.epochs.clone(), ..Self::on(disk, self.is_journaled) };
     }
 
     fn state(&self) -> LogState {

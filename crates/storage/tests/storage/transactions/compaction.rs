@@ -61,7 +61,7 @@ fn round_waits_for_the_last_stable_offset_and_requests_another_check() {
 #[test]
 fn marker_in_the_active_segment_is_flushed_before_its_records_supersede_others() {
     for seed in 0..8 {
-        let mut log = Fixture::on(MemDisk::new(seed));
+        let mut log = Fixture::seeded(seed);
         log.plain("a=0");
         log.transactional(0, "a=1");
         log.seal();
@@ -142,7 +142,7 @@ fn crashes_during_a_swap_expose_no_aborted_record() {
             }
         }
         for (case, disk) in crashed.into_iter().enumerate() {
-            let committed = Fixture::on(disk).committed();
+            let committed = Fixture::on(disk, false).committed();
             assert_eq!(
                 committed.strip_prefix(&["a=0".to_owned()]).unwrap_or(&committed),
                 ["a=1", "c=4"],

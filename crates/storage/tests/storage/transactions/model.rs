@@ -248,7 +248,7 @@ fn latest_values(records: &Records) -> Records {
 }
 
 fn run(seed: u64, steps: &[Step]) {
-    let (mut log, mut model) = (Fixture::on(MemDisk::new(seed)), Model::default());
+    let (mut log, mut model) = (Fixture::seeded(seed), Model::default());
     for step in steps {
         model.apply(&mut log, step);
     }
