@@ -70,6 +70,8 @@ def parse_args():
         "--keep", action="store_true", help="keep data and logs in target/conformance/run/PID even if the run passes"
     )
     options = parser.parse_args()
+    if any(limit is not None and limit <= 0 for limit in (options.faults, options.minutes)):
+        parser.error("--faults and --minutes must be positive")
     options.clients = options.clients or (CLIENTS if options.nodes else ["java"])
     options.brokers, options.controllers = (
         (options.nodes or options.brokers).split(","),
