@@ -9,6 +9,7 @@
 //! | `Resetting` | the leader returns the offset | `Fetching` |
 //! | any | a seek | `Fetching` or `Resetting` |
 //! | any | the topic was re-created (unless it was assigned by id) | `Initializing` |
+//! | `Initializing` | the topic id changes back, and the coordinator accepts it | the state before the id changed |
 //!
 //! Where the table lists `AwaitingSeek`, the partition enters that state if `auto.offset.reset` is `none`.
 
@@ -90,6 +91,8 @@ pub(super) struct Partition {
     /// The fetches whose records the application has not received yet, oldest first. A fetch is removed as soon as it
     /// has no records left.
     buffer: VecDeque<CompletedFetch>,
+    /// The topic id and state before [`Self::restart`]. Kept only while the partition is `Initializing`.
+    previous: Option<(TopicId, FetchState)>,
 }
 
 impl Partition {
@@ -130,8 +133,18 @@ impl Partition {
     }
 
     /// Starts over on a re-created topic.
+    ///
+    /// Topic ids have no order, so stale metadata that still lists a deleted topic looks like a re-creation. The state
+    /// is therefore saved, in case the id changes back.
     pub(super) fn restart(&mut self, topic_id: TopicId) {
-        *self = Self { is_paused: self.is_paused, ..Self::new(topic_id) };
+        let previous =
+            if self.state == FetchState::Initializing { self.previous } else { Some((self.topic_id, self.state)) };
+        *self = Self { previous, is_paused: self.is_paused, ..Self::new(topic_id) };
+    }
+
+    /// Returns the state that [`Self::restart`] saved, if it belongs to the topic with this id.
+    pub(super) fn saved_state(&self, topic_id: TopicId) -> Option<FetchState> {
+        self.previous.filter(|(id, _)| *id == topic_id).map(|(_, state)| state)
     }
 
     pub(super) fn has_records(&self) -> bool {

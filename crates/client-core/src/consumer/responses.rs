@@ -127,11 +127,16 @@ impl Consumer {
     ) -> Result<(), ErrorCode> {
         let (name, partition) = self.partitions.at_mut(slot);
         match (result, partition.state, peer) {
-            (PartitionResponse::Committed(Some(position)), ..) => {
-                partition.committed = Some(position.offset);
-                self.set_position(slot, position, PositionReason::Committed);
+            (PartitionResponse::Committed { position, topic_id }, ..) => {
+                partition.committed = position.map(|it| it.offset).or(partition.committed);
+                // Only a response with a topic id shows that the topic still exists. Resuming without one could commit
+                // a deleted topic's position to its successor.
+                match (partition.saved_state(topic_id), position) {
+                    (Some(state), _) => partition.transition_to(state),
+                    (None, Some(position)) => self.set_position(slot, position, PositionReason::Committed),
+                    (None, None) => self.reset(slot, None),
+                }
             }
-            (PartitionResponse::Committed(None), ..) => self.reset(slot, None),
             (PartitionResponse::Listed(None), FetchState::Resetting(OffsetSpec::Time(_), reason), _) => {
                 partition.transition_to(FetchState::Resetting(OffsetSpec::Latest, reason));
             }

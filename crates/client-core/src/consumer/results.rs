@@ -18,7 +18,11 @@ use crate::topic::TopicPartition;
 /// The result for one partition in a response.
 #[derive(Clone)]
 pub(super) enum PartitionResponse {
-    Committed(Option<Position>),
+    Committed {
+        position: Option<Position>,
+        /// Zero if the response identifies the topic by name.
+        topic_id: TopicId,
+    },
     /// `None` if the log has no such offset.
     Listed(Option<Position>),
     /// The end of the position's leader epoch in the leader's log, or `None` if the leader has no entry for the epoch.
@@ -121,15 +125,20 @@ impl<'a> PartitionResults<'a> {
             self.omitted = Err(error);
             return;
         }
-        let committed = |offset, epoch| PartitionResponse::Committed(Position::from_wire(offset, epoch));
+        let committed = |topic_id, offset, epoch| PartitionResponse::Committed {
+            position: Position::from_wire(offset, epoch),
+            topic_id,
+        };
         for topic in group.iter().flat_map(|group| &group.topics) {
             self.add(topic.topic_id, &topic.name, &topic.partitions, |it| {
-                (it.partition_index, it.error_code, committed(it.committed_offset, it.committed_leader_epoch))
+                let result = committed(topic.topic_id, it.committed_offset, it.committed_leader_epoch);
+                (it.partition_index, it.error_code, result)
             });
         }
         for topic in &response.topics {
             self.add(TopicId::ZERO, &topic.name, &topic.partitions, |it| {
-                (it.partition_index, it.error_code, committed(it.committed_offset, it.committed_leader_epoch))
+                let result = committed(TopicId::ZERO, it.committed_offset, it.committed_leader_epoch);
+                (it.partition_index, it.error_code, result)
             });
         }
     }

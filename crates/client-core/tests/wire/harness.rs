@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use ottla_client_core::{Client, ConnectionId, Effect, Input, Now};
 use ottla_protocol::frame::{DecodedRequest, decode_request, encode_response, unsupported_api_versions};
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{Timestamp, TopicId};
 use ottla_protocol::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey};
 use ottla_protocol::messages::find_coordinator_response::Coordinator;
 use ottla_protocol::messages::metadata_response::{
@@ -23,8 +23,12 @@ pub(crate) struct Harness<C> {
     pub(crate) now: Now,
     /// The highest version that the broker supports for any API.
     pub(crate) max_version: i16,
+    /// Overrides `max_version` for one API.
+    pub(crate) api_max_version: Option<(ApiKey, i16)>,
     /// The finalized level of `transaction.version`.
     pub(crate) transaction_version: i16,
+    /// The id of the topic "t" in Metadata responses.
+    pub(crate) topic_id: TopicId,
     pub(crate) is_down: bool,
     pub(crate) requests: VecDeque<ReceivedRequest>,
     /// The times of the client's connection attempts, in ms.
@@ -41,7 +45,9 @@ impl<C: Client> Harness<C> {
             client,
             now,
             max_version: i16::MAX,
+            api_max_version: None,
             transaction_version: 0,
+            topic_id: TopicId::ZERO,
             is_down: false,
             requests: VecDeque::new(),
             connects: Vec::new(),
@@ -98,7 +104,11 @@ impl<C: Client> Harness<C> {
                 self.step(Input::Frame { connection: received.0, frame });
             }
             ApiKey::ApiVersions => {
-                let version = |api_key| ApiVersion { api_key, max_version: self.max_version, ..Default::default() };
+                let max_version = |api_key| match self.api_max_version {
+                    Some((api, version)) if api as i16 == api_key => version,
+                    _ => self.max_version,
+                };
+                let version = |api_key| ApiVersion { api_key, max_version: max_version(api_key), ..Default::default() };
                 let finalized_features = vec![FinalizedFeatureKey {
                     name: "transaction.version".into(),
                     max_version_level: self.transaction_version,
@@ -107,7 +117,7 @@ impl<C: Client> Harness<C> {
                 let api_keys = (0..30).map(version).collect();
                 self.respond(&received, ApiVersionsResponse { api_keys, finalized_features, ..Default::default() });
             }
-            ApiKey::Metadata => self.respond(&received, metadata()),
+            ApiKey::Metadata => self.respond(&received, metadata(self.topic_id)),
             ApiKey::FindCoordinator => {
                 let coordinators =
                     vec![Coordinator { node_id: 1, host: "one".into(), port: 9092, ..Default::default() }];
@@ -125,10 +135,11 @@ impl<C: Client> Harness<C> {
 }
 
 /// Broker 1 leads the three partitions of the topic "t".
-fn metadata() -> MetadataResponse {
+fn metadata(topic_id: TopicId) -> MetadataResponse {
     let partition = |partition_index| MetadataResponsePartition { partition_index, leader_id: 1, ..Default::default() };
     let topic = MetadataResponseTopic {
         name: Some("t".into()),
+        topic_id,
         partitions: (0..3).map(partition).collect(),
         ..Default::default()
     };

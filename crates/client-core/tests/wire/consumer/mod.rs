@@ -3,6 +3,7 @@
 
 mod commits;
 mod fetches;
+mod recreated_topics;
 mod subscriptions;
 
 use bytes::Bytes;
