@@ -199,7 +199,7 @@ fn read_many(node: &LogManager, state: &LogState, max_bytes: u32, gaps: bool) {
 /// allowed only for corruption below the recovery point.
 fn read(node: &LogManager, state: &LogState, from: Offset, max_bytes: u32) -> Option<(Bytes, Offset)> {
     let upper = state.log_end_offset;
-    let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: false };
+    let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
     // The transaction index has no checksum, so this read is only checked for panics.
     let _ = node.read(&LogRead { with_aborted: true, ..read });
     let slice = match node.read(&read) {

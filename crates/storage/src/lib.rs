@@ -10,6 +10,7 @@
 //! in as an argument. All methods take `&self`. The caller serializes the appends to each log, while reads and flushes
 //! may run concurrently.
 
+pub mod damage;
 mod dirty;
 mod disk;
 mod error;

@@ -1,9 +1,9 @@
-//! Producer state and leader epochs derived from a log's batches. The log updates this state, and the broker's state
-//! machine (the core) reads it.
+//! Producer state, leader epochs and damage, as derived from a log's batches. The log updates this state, and the
+//! broker's state machine (the core) reads it.
 
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use super::{EpochCache, ProducerState, ProducerTable};
+use super::{EpochCache, LogDamage, ProducerState, ProducerTable};
 use crate::ids::{Offset, ProducerId, Timestamp};
 
 /// The number of producers to process each time the lock is taken: about 0.1 ms of work.
@@ -21,6 +21,8 @@ pub struct DerivedState(Arc<Tables>);
 struct Tables {
     producers: RwLock<ProducerTable>,
     epochs: RwLock<EpochCache>,
+    /// Boxed, because nearly all logs have no damage.
+    damage: RwLock<Option<Box<LogDamage>>>,
 }
 
 impl DerivedState {
@@ -76,6 +78,18 @@ impl DerivedState {
         self.with_epochs(EpochCache::clone)
     }
 
+    /// Returns whether the log has any known damage.
+    #[must_use]
+    pub fn has_damage(&self) -> bool {
+        read(&self.0.damage).is_some()
+    }
+
+    /// Returns the log's known damage.
+    #[must_use]
+    pub fn damage(&self) -> LogDamage {
+        read(&self.0.damage).as_deref().cloned().unwrap_or_default()
+    }
+
     /// Returns a copy of the producer table, for tests and checkers. Copying blocks appends, and the table may hold a
     /// million producers.
     #[must_use]
@@ -94,7 +108,7 @@ impl DerivedStateWriter {
     /// Creates the state of a newly opened log.
     #[must_use]
     pub fn new(producers: ProducerTable, epochs: EpochCache) -> Self {
-        let tables = Tables { producers: RwLock::new(producers), epochs: RwLock::new(epochs) };
+        let tables = Tables { producers: RwLock::new(producers), epochs: RwLock::new(epochs), ..Tables::default() };
         Self { state: DerivedState(Arc::new(tables)) }
     }
 
@@ -114,6 +128,13 @@ impl DerivedStateWriter {
     /// waiting for the lock.
     pub fn update_epochs<T>(&self, update: impl FnOnce(&mut EpochCache) -> T) -> T {
         update(&mut write(&self.state.0.epochs))
+    }
+
+    /// Updates the known damage under its write lock. `update` must not perform I/O.
+    pub fn update_damage(&self, update: impl FnOnce(&mut LogDamage)) {
+        let mut damage = write(&self.state.0.damage);
+        update(damage.get_or_insert_default());
+        damage.take_if(|damage| damage.is_empty());
     }
 
     /// Checks one chunk of producers and removes the idle ones: see [`ProducerTable::expire`]. Pass the result back as

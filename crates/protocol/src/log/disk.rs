@@ -5,8 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::{
-    AppendReport, CleanReport, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogOpen, LogRead, LogState,
-    LogWrite, OffsetQuery, ReadSlice, RemovedSegments, StorageError, TimestampAndOffset,
+    AppendReport, CleanReport, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogOpen, LogRead, LogRepair,
+    LogScrub, LogState, LogWrite, OffsetQuery, ReadSlice, RemovedSegments, ScrubReport, StorageError,
+    TimestampAndOffset,
 };
 use crate::ids::{Offset, Timestamp};
 
@@ -22,7 +23,7 @@ pub enum DiskJob {
     /// Append to a log. Reported by [`DiskReport::Appended`].
     Append(LogWrite),
     /// Make all records below the offset durable. Reported by [`DiskReport::Flushed`], with the offset actually
-    /// flushed.
+    /// flushed. The flush starts after the log's earlier jobs, but neither it nor its report delays the later ones.
     Flush(LogId, Offset),
     /// Read from logs in order, and skip the remaining reads once the results exceed the given number of bytes. Each
     /// result counts only up to its read's `max_bytes`. Reported by [`DiskReport::Read`].
@@ -84,6 +85,10 @@ pub enum DiskJob {
     /// Compact a log if it is due. Compaction can be slow, so it runs concurrently with the log's other jobs and is not
     /// ordered with them. Reported by [`DiskReport::Cleaned`].
     Clean(LogClean),
+    /// Run a step of the scrubber. Not ordered with other jobs. Reported by [`DiskReport::Scrubbed`].
+    Scrub(LogScrub),
+    /// Replace damaged records. Not ordered with the log's other jobs. Reported by [`DiskReport::Repaired`].
+    Repair(LogRepair),
     /// Delete a log. Its directory is renamed immediately and its files are removed after `file.delete.delay.ms`.
     /// Reported by [`DiskReport::Deleted`].
     Delete(LogId),
@@ -121,7 +126,7 @@ pub enum DiskJob {
 
 impl DiskJob {
     /// Returns the job's ordering key, which is a log id. Jobs with the same key are executed and reported in
-    /// submission order. `None` means that the job is not ordered with any other job.
+    /// submission order, except that a [`DiskJob::Flush`] may complete late. `None` means that the job is not ordered with any other job.
     #[must_use]
     pub const fn ordering_key(&self) -> Option<LogId> {
         match self {
@@ -141,7 +146,12 @@ impl DiskJob {
             | Self::WriteSnapshot { .. }
             | Self::ReadSnapshot { .. }
             | Self::TrimMetadata(_) => Some(LogId::METADATA),
-            Self::Read(..) | Self::FindOffset { .. } | Self::Clean(_) | Self::DescribeLogDirs(_) => None,
+            Self::Read(..)
+            | Self::FindOffset { .. }
+            | Self::Clean(_)
+            | Self::Scrub(_)
+            | Self::Repair(_)
+            | Self::DescribeLogDirs(_) => None,
         }
     }
 }
@@ -176,6 +186,10 @@ pub enum DiskReport {
     RetentionApplied(LogId, Result<Vec<RemovedSegments>, StorageError>),
     /// Completes [`DiskJob::Clean`].
     Cleaned(LogId, Result<CleanReport, StorageError>),
+    /// Completes [`DiskJob::Scrub`].
+    Scrubbed(Result<ScrubReport, StorageError>),
+    /// Completes [`DiskJob::Repair`] with the number of bytes written.
+    Repaired(LogId, Result<u64, StorageError>),
     /// Completes [`DiskJob::Delete`].
     Deleted(LogId, Result<(), StorageError>),
     /// Completes [`DiskJob::DescribeLogDirs`].

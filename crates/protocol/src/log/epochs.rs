@@ -1,6 +1,7 @@
 //! The leader epoch cache: the start offset of each leader epoch in a log (KIP-101, KIP-279, KIP-320).
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use super::OffsetAndEpoch;
 use crate::ids::{LeaderEpoch, Offset};
@@ -89,6 +90,26 @@ impl EpochCache {
     pub fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
         let after = self.entries.partition_point(|(_, start)| *start <= offset);
         after.checked_sub(1).and_then(|at| self.entries.get(at)).map(|(epoch, _)| *epoch)
+    }
+
+    /// Returns whether all of `offsets` belong to `epoch`.
+    #[must_use]
+    pub fn covers(&self, epoch: LeaderEpoch, offsets: &Range<Offset>) -> bool {
+        let last = Offset::new(offsets.end.get() - 1);
+        offsets.is_empty() || (self.epoch_at(offsets.start) == Some(epoch) && self.epoch_at(last) == Some(epoch))
+    }
+
+    /// Records that `offsets` belong to `epoch`, and removes the entries that contradict this. Applying this to every
+    /// batch of a log, in order, repairs any damage to the cache.
+    pub fn correct(&mut self, epoch: LeaderEpoch, offsets: &Range<Offset>) {
+        if offsets.is_empty() {
+            return;
+        }
+        let earlier = self.entries.iter().filter(|(other, start)| *start < offsets.start && *other <= epoch);
+        // A later epoch that started too early starts after `offsets` at the earliest.
+        let later = self.entries.iter().filter(|(other, start)| *start >= offsets.start && *other > epoch);
+        let later = later.map(|(other, start)| (*other, offsets.end.max(*start)));
+        *self = Self::from_entries(earlier.copied().chain([(epoch, offsets.start)]).chain(later).collect::<Vec<_>>());
     }
 
     /// Removes the epochs that start at or above the new log end offset. Returns whether the cache changed.

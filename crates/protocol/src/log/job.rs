@@ -66,6 +66,10 @@ pub struct LogState {
     pub created: bool,
     /// The number of bytes that recovery truncated from a torn tail. Zero after a clean shutdown.
     pub truncated_bytes: u64,
+    /// The files in which recovery has kept truncated bytes, because they were more than a torn tail.
+    pub kept_files: Vec<String>,
+    /// Whether the job has met damage that a [`LogScrub`](super::LogScrub) has to examine.
+    pub needs_examination: bool,
     /// Set if flushed records were lost. The value is the checkpointed recovery point, and the records between the log
     /// end offset and that point are missing. The device may have acknowledged flushes without performing them, or
     /// files may have been deleted by hand.
@@ -134,6 +138,9 @@ pub struct LogRead {
     pub at_least_one: bool,
     /// Also list the aborted transactions that overlap the range (KIP-98).
     pub with_aborted: bool,
+    /// Whether the batches were appended so recently that they are still in memory. Other batches are verified before
+    /// they are returned, which costs a copy.
+    pub is_recent: bool,
 }
 
 /// The result of a read.
@@ -282,7 +289,7 @@ pub enum StorageErrorKind {
     Full,
     /// The device or file system failed.
     Io,
-    /// The data on disk is corrupt.
+    /// The data on disk is corrupt, missing or unreadable. A [`LogScrub`](super::LogScrub) locates the damage.
     Corrupt,
     /// The log directory is offline because of an earlier error.
     Offline,

@@ -5,6 +5,7 @@
 //! passed by value. The storage updates them and the core reads them ([`DerivedState`]).
 
 mod config;
+mod damage;
 mod derived;
 mod disk;
 mod epochs;
@@ -13,6 +14,7 @@ mod producers;
 mod startup_scan;
 
 pub use config::{CleanupPolicy, LogConfig};
+pub use damage::{DamagedRange, LogDamage, LogRepair, LogScrub, ScrubReport};
 pub use derived::{DerivedState, DerivedStateWriter};
 pub use disk::{DiskJob, DiskReport, SnapshotBytes, Ticket};
 pub use epochs::EpochCache;

@@ -9,6 +9,8 @@ mod platform;
 #[cfg(unix)]
 mod real;
 #[cfg(unix)]
+mod uncached;
+#[cfg(unix)]
 mod writeback;
 
 use std::any::Any;
@@ -37,6 +39,9 @@ pub type Descriptor<'a> = &'a std::convert::Infallible;
 pub enum FileMode {
     /// Opens an existing file for reading.
     Read,
+    /// Like `Read`, but bypasses the page cache if the platform and the file system can. Reads then check what is on
+    /// the device, and do not evict other data.
+    Uncached,
     /// Opens an existing file for reading and writing.
     Write,
     /// Opens a file for reading and writing, and creates it if it does not exist.

@@ -6,9 +6,9 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "part of the real disk's implementation")]
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
-pub(super) use linux::{lock, lower_thread_priority, preallocate, start_writeback};
+pub(super) use linux::{bypass_cache, lock, lower_thread_priority, preallocate, start_writeback};
 #[cfg(any(not(target_os = "linux"), ottla_portable))]
-pub(super) use portable::{lock, lower_thread_priority, preallocate, start_writeback};
+pub(super) use portable::{bypass_cache, lock, lower_thread_priority, preallocate, start_writeback};
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
 mod linux {
@@ -17,7 +17,7 @@ mod linux {
     use std::ops::Range;
     use std::os::fd::AsRawFd as _;
 
-    use rustix::fs::{FallocateFlags, fallocate};
+    use rustix::fs::{FallocateFlags, OFlags, fallocate, fcntl_setfl};
     use rustix::io::Errno;
 
     /// Locks a file exclusively until it is closed. Fails with `WouldBlock` if it is locked.
@@ -35,6 +35,11 @@ mod linux {
             0 => Ok(()),
             _ => Err(io::Error::last_os_error()),
         }
+    }
+
+    /// Switches a file to direct I/O. Returns `false` if the file system does not support that.
+    pub(in crate::disk) fn bypass_cache(file: &File) -> bool {
+        fcntl_setfl(file, OFlags::DIRECT).is_ok()
     }
 
     /// Allocates blocks for the first `len_bytes` without changing the file's length, if the file system supports it.
@@ -72,6 +77,12 @@ mod portable {
     /// On macOS and the BSDs, `flock` conflicts with Apache Kafka's `fcntl` lock.
     pub(in crate::disk) fn lock(file: &File) -> io::Result<()> {
         Ok(flock(file, FlockOperation::NonBlockingLockExclusive)?)
+    }
+
+    /// Leaves the file in the page cache.
+    #[cfg(any(not(target_os = "linux"), ottla_portable))]
+    pub(in crate::disk) const fn bypass_cache(_file: &File) -> bool {
+        false
     }
 
     pub(in crate::disk) const fn preallocate(_file: &File, _len_bytes: u64) -> io::Result<()> {

@@ -13,7 +13,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use ottla_protocol::ids::Timestamp;
 
-use super::{Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, Job, background, platform, writeback};
+use super::{Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, Job, background, platform, uncached, writeback};
 
 /// Maximum number of buffers per system call (`IOV_MAX` on Linux and the BSDs).
 const MAX_IO_SLICES: usize = 1024;
@@ -25,6 +25,8 @@ pub struct RealDisk;
 #[derive(Debug)]
 struct RealFile {
     file: Arc<File>,
+    /// Whether the file uses direct I/O.
+    is_direct: bool,
 }
 
 #[derive(Debug)]
@@ -59,12 +61,14 @@ impl Disk for RealDisk {
         let mut options = OpenOptions::new();
         options.read(true);
         match mode {
-            FileMode::Read => &mut options,
+            FileMode::Read | FileMode::Uncached => &mut options,
             FileMode::Write => options.write(true),
             FileMode::Create => options.write(true).create(true).truncate(false),
             FileMode::CreateEmpty => options.write(true).create(true).truncate(true),
         };
-        Ok(Arc::new(RealFile { file: Arc::new(options.open(path)?) }))
+        let file = options.open(path)?;
+        let is_direct = mode == FileMode::Uncached && platform::bypass_cache(&file);
+        Ok(Arc::new(RealFile { file: Arc::new(file), is_direct }))
     }
 
     fn file_len(&self, path: &Path) -> io::Result<u64> {
@@ -120,6 +124,9 @@ impl DiskFile for RealFile {
     }
 
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.is_direct {
+            return uncached::read_at(&self.file, position, buffer);
+        }
         let mut done = 0;
         while let Some(rest) = buffer.get_mut(done..)
             && !rest.is_empty()

@@ -18,6 +18,9 @@ pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
 /// The file in the metadata log's directory that holds the quorum epoch and vote.
 pub(crate) const QUORUM_STATE: &str = "quorum-state";
 
+/// An empty file in a partition directory whose transaction indexes and producer snapshots have to be rebuilt.
+pub(crate) const REBUILD_MARKER: &str = "ottla.rebuild";
+
 /// The kind of a segment file, identified by its extension.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum FileKind {
@@ -31,11 +34,22 @@ pub(crate) enum FileKind {
     TransactionIndex,
     /// The producer state at the offset in the file name.
     ProducerSnapshot,
+    /// An empty file that exists while the segment has damage. Apache Kafka ignores it.
+    DamageMarker,
 }
 
 impl FileKind {
-    pub(crate) const ALL: [Self; 5] =
-        [Self::Log, Self::OffsetIndex, Self::TimeIndex, Self::TransactionIndex, Self::ProducerSnapshot];
+    pub(crate) const ALL: [Self; 6] = [
+        Self::Log,
+        Self::OffsetIndex,
+        Self::TimeIndex,
+        Self::TransactionIndex,
+        Self::ProducerSnapshot,
+        Self::DamageMarker,
+    ];
+    /// The files that describe one `.log` file, and are meaningless without it.
+    pub(crate) const OF_SEGMENT: [Self; 4] =
+        [Self::OffsetIndex, Self::TimeIndex, Self::TransactionIndex, Self::DamageMarker];
 
     const fn extension(self) -> &'static str {
         match self {
@@ -44,6 +58,7 @@ impl FileKind {
             Self::TimeIndex => ".timeindex",
             Self::TransactionIndex => ".txnindex",
             Self::ProducerSnapshot => ".snapshot",
+            Self::DamageMarker => ".damaged",
         }
     }
 

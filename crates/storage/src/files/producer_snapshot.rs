@@ -80,7 +80,8 @@ impl Snapshot {
         })
     }
 
-    fn encode(mut self) -> Vec<u8> {
+    /// Returns the content of the file.
+    pub(crate) fn encode(mut self) -> Vec<u8> {
         put(&mut self.bytes, CRC_FROM, self.count.to_be_bytes());
         let crc = crc32c::crc32c(self.bytes.get(CRC_FROM..).unwrap_or_default());
         put(&mut self.bytes, CRC_AT, crc.to_be_bytes());

@@ -163,6 +163,16 @@ impl<const N: usize> EntryFile<N> {
         Ok(Entries { file, written: state.written, buffered: state.buffered.clone() })
     }
 
+    /// Reads all entries.
+    pub(crate) fn read_all(&self) -> io::Result<Vec<[u8; N]>> {
+        let entries = self.snapshot()?;
+        let mut all = Vec::with_capacity(entries.len());
+        while all.len() < entries.len() {
+            all.extend(entries.chunk(all.len(), CHECK_BYTES)?);
+        }
+        Ok(all)
+    }
+
     /// Returns the last entry.
     pub(crate) fn last(&self) -> io::Result<Option<[u8; N]>> {
         let entries = self.snapshot()?;

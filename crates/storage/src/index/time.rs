@@ -51,7 +51,9 @@ impl TimeIndex {
     /// Adds an entry. Ignores it if its timestamp does not exceed the last entry's, or if its offset is below the last
     /// entry's.
     pub(crate) fn push(&self, entry: TimeEntry) -> io::Result<()> {
-        if self.last()?.is_some_and(|last| last.timestamp >= entry.timestamp || last.offset > entry.offset) {
+        // A damaged index must not stop appends. Lookups and the scrubber notice it, and have it rebuilt.
+        let last = self.last().ok().flatten();
+        if last.is_some_and(|last| last.timestamp >= entry.timestamp || last.offset > entry.offset) {
             return Ok(());
         }
         let relative = i32::try_from(entry.offset.get() - self.base.get()).map_err(|_| io::ErrorKind::InvalidData)?;
@@ -65,6 +67,11 @@ impl TimeIndex {
 
     pub(crate) fn last(&self) -> io::Result<Option<TimeEntry>> {
         Ok(self.entries.last()?.map(|entry| self.decode(&entry)))
+    }
+
+    /// Reads all entries.
+    pub(crate) fn entries(&self) -> io::Result<Vec<TimeEntry>> {
+        Ok(self.entries.read_all()?.iter().map(|entry| self.decode(entry)).collect())
     }
 
     /// Returns the last entry whose timestamp is at or before `target`.

@@ -13,7 +13,9 @@
 mod append;
 mod clean;
 mod control;
+mod damage;
 mod flush;
+mod listing;
 mod open;
 mod read;
 mod recover;
@@ -28,7 +30,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
 use ottla_protocol::log::{
-    DerivedState, DerivedStateWriter, EpochCache, LogConfig, LogId, ProducerState, StorageError,
+    DerivedState, DerivedStateWriter, EpochCache, LogConfig, LogId, PendingBatch, ProducerState, StorageError,
 };
 use parking_lot::{Mutex, RwLock};
 
@@ -37,6 +39,7 @@ use crate::dirty::DirtyTracker;
 use crate::files::names::FileKind;
 use crate::segment::{Segment, Shared};
 
+pub(crate) use damage::LogScrubber;
 pub(crate) use open::{Checkpointed, OpenedLog};
 use retention::SaveStart;
 pub(crate) use truncate::SaveEnd;
@@ -68,7 +71,7 @@ pub(crate) struct Log {
     is_modified: AtomicBool,
     /// Set once the log has been compacted, after which there may be offset gaps between batches.
     was_compacted: AtomicBool,
-    /// Held by compaction, retention and truncation.
+    /// Held by compaction, retention, truncation, the scrubber and repairs.
     cleaning: Mutex<clean::PausedRound>,
     /// Set permanently when the log is closed or deleted. Aborts a running cleaning round and prevents new ones.
     is_cleaning_stopped: AtomicBool,
@@ -77,7 +80,7 @@ pub(crate) struct Log {
     /// Prevents a truncation during a flush. Otherwise the flush could report batches appended after the truncation as
     /// durable.
     flushing: RwLock<()>,
-    /// Counts segment removals. An operation that fails during a removal is retried.
+    /// Counts segment removals and replacements. An operation that fails during a removal is retried.
     removals: AtomicU64,
     /// Incremented when a truncation starts and ends. An operation that overlaps a truncation is retried, even if it
     /// succeeded.
@@ -120,6 +123,21 @@ impl Log {
     /// Returns whether there may be offset gaps between batches.
     fn allows_gaps(&self) -> bool {
         self.was_compacted.load(Ordering::Acquire) || self.config().cleanup_policy.compact
+    }
+
+    /// Returns whether `batches` would leave the first offset gap of a log that has never been compacted here.
+    pub(crate) fn is_first_gap(&self, batches: &[PendingBatch]) -> bool {
+        let mut end = self.offsets().end.get();
+        let mut has_gap = |batch: &PendingBatch| {
+            let base = batch.base_offset.get();
+            base > std::mem::replace(&mut end, base + i64::from(batch.summary.offset_count))
+        };
+        !self.was_compacted.load(Ordering::Acquire) && batches.iter().any(&mut has_gap)
+    }
+
+    /// Records that there may be offset gaps between batches, whatever `cleanup.policy` becomes.
+    pub(crate) fn mark_compacted(&self) {
+        self.was_compacted.store(true, Ordering::Release);
     }
 
     pub(crate) const fn partition(&self) -> PartitionId {
@@ -259,8 +277,7 @@ impl Log {
     /// is also retried if the log was truncated in the meantime, because the result may refer to truncated batches.
     fn with_segments<T>(&self, job: impl Fn() -> Result<T, StorageError>) -> Result<T, StorageError> {
         loop {
-            let (truncations, removals) =
-                (self.truncations.load(Ordering::Acquire), self.removals.load(Ordering::Acquire));
+            let (truncations, removals) = self.changes();
             let result = job();
             if result.is_err() {
                 // Wait for a truncation that may be changing the files. Use a recursive read lock, because the caller
@@ -272,6 +289,11 @@ impl Log {
                 return result;
             }
         }
+    }
+
+    /// Returns the counts of truncations and of segment removals.
+    fn changes(&self) -> (u64, u64) {
+        (self.truncations.load(Ordering::Acquire), self.removals.load(Ordering::Acquire))
     }
 
     fn file(&self, name: &str) -> PathBuf {

@@ -9,13 +9,13 @@ use ottla_protocol::log::{DerivedStateWriter, LogConfig, LogId, StorageError};
 use parking_lot::{Mutex, RwLock};
 
 use super::flush::RecoveryCheckpoint;
+use super::listing::Listing;
 use super::recover::Recovery;
 use super::{Log, LogOffsets, Shared, Writer, clean};
 use crate::dirty::DirtyTracker;
 use crate::error::IoResultExt;
-use crate::files::names::{DELETED, FileKind, parse_segment_file};
-use crate::files::partition_metadata;
-use crate::segment::{Segment, remove_if_exists};
+use crate::files::{checkpoint, partition_metadata};
+use crate::segment::Segment;
 
 /// A log's entries in the checkpoint files of its log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -36,6 +36,8 @@ pub(crate) struct OpenedLog {
     pub(crate) created: bool,
     /// The number of bytes that recovery truncated.
     pub(crate) truncated_bytes: u64,
+    /// The files that keep truncated bytes.
+    pub(crate) kept_files: Vec<PathBuf>,
     /// The checkpointed recovery point, if the log ends below it. This means that flushed data was lost.
     pub(crate) lost_below: Option<Offset>,
 }
@@ -61,7 +63,7 @@ impl Log {
         let derived = DerivedStateWriter::default();
         let log = Self::assemble(shared, id, topic, dir, config, vec![segment], derived, offsets, None, false);
         log.dir_entries.mark_dirty();
-        Ok(OpenedLog { log, created: true, truncated_bytes: 0, lost_below: None })
+        Ok(OpenedLog { log, created: true, truncated_bytes: 0, kept_files: Vec::new(), lost_below: None })
     }
 
     /// Opens an existing log, recovering it if necessary.
@@ -71,9 +73,10 @@ impl Log {
         topic: Arc<str>,
         dir: PathBuf,
         config: Arc<LogConfig>,
-        checkpointed: Checkpointed,
+        mut checkpointed: Checkpointed,
     ) -> Result<OpenedLog, StorageError> {
-        let bases = clean_up_and_list_segments(shared, &dir)?;
+        let listing = prepare_dir(shared, id, &dir, &mut checkpointed)?;
+        let bases = Vec::from_iter(listing.bases.iter().copied());
         let recovered = Recovery::new(shared, &dir, &config, checkpointed, &bases).run()?;
         let (offsets, derived) = (recovered.offsets, recovered.derived);
         let (segments, snapshot) = (recovered.segments, recovered.snapshot);
@@ -87,12 +90,28 @@ impl Log {
         if recovered.epochs_changed {
             log.epochs_file.mark_dirty();
         }
+        if id != LogId::METADATA {
+            log.restore_damage(&listing)?;
+        }
         Ok(OpenedLog {
             log,
             created: false,
+            kept_files: recovered.kept_files,
             truncated_bytes: recovered.truncated_bytes,
             lost_below: recovered.lost_below,
         })
+    }
+
+    /// Locates the damage that recovery has met, and the damage that was known before the restart.
+    fn restore_damage(&self, listing: &Listing) -> Result<(), StorageError> {
+        self.check_replay(Offset::ZERO)?;
+        if listing.has_rebuild_marker {
+            self.request_rebuild(Offset::ZERO)?;
+        }
+        for segment in self.segments.read().iter().filter(|segment| listing.marked.contains(&segment.base)) {
+            segment.update_health(|health| (health.is_marked, health.is_suspect) = (true, true));
+        }
+        self.scan_suspects()
     }
 
     #[allow(clippy::too_many_arguments, reason = "private constructor shared by create and open")]
@@ -150,29 +169,31 @@ pub(super) fn create_segment(
     Ok(segment)
 }
 
-/// Recovers interrupted swaps, and removes `.deleted` files and orphaned indexes. Returns the sorted base offsets of
-/// the segments.
-fn clean_up_and_list_segments(shared: &Shared, dir: &Path) -> Result<Vec<Offset>, StorageError> {
+/// Cleans up a partition directory and lists its segments. Corrects a damaged log start offset in `checkpointed`.
+fn prepare_dir(
+    shared: &Shared,
+    id: LogId,
+    dir: &Path,
+    checkpointed: &mut Checkpointed,
+) -> Result<Listing, StorageError> {
     let disk = shared.disk.as_ref();
     clean::recover_swap_files(disk, dir)?;
-    let entries = disk.list(dir).context("list", dir)?;
-    let names: Vec<_> = entries.iter().filter(|entry| !entry.is_dir).map(|entry| entry.name.as_str()).collect();
-    let mut bases = Vec::new();
-    for name in &names {
-        match parse_segment_file(name) {
-            Some((base, FileKind::Log, "")) => bases.push(base),
-            Some((_, _, DELETED)) => remove_if_exists(disk, &dir.join(name))?,
-            _ => {}
+    let mut listing = Listing::read(disk, dir)?;
+    // Snapshots, not the checkpoints, determine where the metadata log starts.
+    if id != LogId::METADATA {
+        // After a clean shutdown, the first leader epoch starts at the log start offset. Neither file has a checksum. If
+        // they differ, the lower offset cannot delete records by mistake.
+        let first_base = listing.bases.first().copied().unwrap_or(Offset::ZERO);
+        let is_in_doubt = checkpointed.is_clean && checkpointed.start.unwrap_or(Offset::ZERO) != first_base;
+        let epochs = is_in_doubt.then(|| checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS)));
+        let by_epochs = epochs.and_then(Result::ok).and_then(|epochs| epochs.first().map(|(_, start)| *start));
+        if by_epochs.is_some_and(|start| start >= first_base) {
+            checkpointed.start = checkpointed.start.min(by_epochs);
         }
+        let start = checkpointed.start.max(by_epochs).unwrap_or(Offset::ZERO);
+        let durable = (start, checkpointed.recovery_point.unwrap_or(Offset::ZERO));
+        listing.restore_missing(disk, dir, durable, by_epochs.is_some())?;
     }
-    bases.sort_unstable();
-    for name in &names {
-        if let Some((base, FileKind::OffsetIndex | FileKind::TimeIndex | FileKind::TransactionIndex, "")) =
-            parse_segment_file(name)
-            && bases.binary_search(&base).is_err()
-        {
-            remove_if_exists(disk, &dir.join(name))?;
-        }
-    }
-    Ok(bases)
+    listing.remove_orphans(disk, dir)?;
+    Ok(listing)
 }

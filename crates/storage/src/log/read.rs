@@ -9,20 +9,23 @@
 //! - [`StorageErrorKind::Corrupt`](ottla_protocol::log::StorageErrorKind::Corrupt), if the data is missing or corrupt.
 //!
 //! [`Log::locate`] provides this guarantee. It inspects only the first batch header and the headers near the end of the
-//! range. The reader must detect corruption in between by checking CRCs and offsets.
+//! range. Unless the batches were appended moments ago, [`Log::verify`] then checks all of them, and ends the range
+//! before any damage.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{AbortedTransaction, LogRead, ReadSlice, StorageError};
-use ottla_protocol::records::{BatchBuilder, HEADER_BYTES, Records};
+use ottla_protocol::records::{HEADER_BYTES, Records};
 
+use super::damage::TransactionCheck;
 use super::{Log, LogOffsets};
 use crate::FileSlice;
-use crate::error::{IoResultExt, corrupt};
+use crate::damage::gap_batch;
+use crate::error::corrupt;
 use crate::index::AbortedEntry;
-use crate::segment::{BatchCursor, BatchInfo, Segment};
+use crate::segment::{BatchCursor, BatchInfo, Boundary, Segment, Verifier};
 
 /// Maximum number of offsets that one batch can span.
 const MAX_BATCH_OFFSETS: u32 = i32::MAX.unsigned_abs();
@@ -40,10 +43,19 @@ enum Located {
 
 /// A range of a segment's file that holds whole batches.
 struct Range {
-    position: u64,
+    /// The start of the first batch, with the offset after the batch before it.
+    start: Boundary,
     end: u64,
     next_offset: Offset,
     time: Option<Timestamp>,
+}
+
+impl Range {
+    /// Returns the range of the batch that `cursor` has just returned.
+    fn of(cursor: &BatchCursor<'_>, batch: &BatchInfo) -> Self {
+        let start = Boundary::new(batch.position, cursor.previous_end);
+        Self { start, end: batch.end(), next_offset: batch.header.next_offset(), time: batch.header.first_timestamp() }
+    }
 }
 
 impl Log {
@@ -54,15 +66,16 @@ impl Log {
     fn read_once(&self, read: &LogRead) -> Result<ReadSlice, StorageError> {
         // Take the batches and the aborted transactions from the same segments. Once retention or compaction has
         // removed aborted records, the log's current segments no longer list their transaction.
+        let changes = self.changes();
         let (offsets, segments) = self.offsets_and_segments_from(|_| read.from);
         // Return nothing if the offset was deleted after the read was issued. Returning later batches would hide the
         // deletion from the reader. The reader's next fetch gets `OFFSET_OUT_OF_RANGE`.
         let is_deleted = read.from < offsets.start;
         let located = if is_deleted { Located::Nothing(None) } else { self.locate(read, offsets.end, &segments)? };
-        let (segment, range) = match located {
+        let (segment, mut range) = match located {
             Located::Batches(segment, range) => (segment, range),
             Located::Gap(next_offset) => {
-                let records = Records::Memory(gap_batch(read.from, next_offset));
+                let records = Records::Memory(gap_batch(&(read.from..next_offset), None));
                 return Ok(ReadSlice { records, next_offset, first_timestamp: None, aborted: Vec::new() });
             }
             Located::Nothing(time) => {
@@ -74,9 +87,22 @@ impl Log {
                 });
             }
         };
-        let slice = slice(&segment, &range)?;
-        let records = slice.into_records(&self.shared.open_files).context("read", segment.path())?;
-        let aborted = if read.with_aborted { aborted_in(&segments, read.from, range.next_offset)? } else { Vec::new() };
+        let mut transactions = TransactionCheck::default();
+        if !read.is_recent || self.derived().has_damage() {
+            let end = self.verify(&segment, &mut range, read.with_aborted.then_some(&mut transactions))?;
+            let later = segments.get(segments.partition_point(|it| it.base < segment.base)..).unwrap_or_default();
+            transactions.look_ahead(self, later, end, offsets.end)?;
+        }
+        let records =
+            segment.check_read(slice(&segment, &range)?.into_records(&self.shared.open_files), segment.path())?;
+        let aborted =
+            if read.with_aborted { aborted_in(&segments, read.from, range.next_offset) } else { Ok(Vec::new()) };
+        // The result of a read that overlaps a truncation or a removal is not evidence of damage.
+        let aborted = if self.changes() == changes {
+            self.check_aborted(&mut transactions, read.from, aborted)
+        } else {
+            aborted
+        }?;
         let aborted = aborted
             .iter()
             .map(|entry| AbortedTransaction { producer_id: entry.producer_id, first_offset: entry.first_offset })
@@ -88,17 +114,60 @@ impl Log {
     /// `from` is within the log.
     pub(crate) fn load(&self, from: Offset, max_bytes: u32) -> Result<Bytes, StorageError> {
         let upper = self.offsets().end;
-        let read = LogRead { log: self.id, from, upper, max_bytes, at_least_one: true, with_aborted: false };
+        let read =
+            LogRead { log: self.id, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
         self.with_segments(|| {
             let (offsets, segments) = self.offsets_and_segments_from(|_| from);
             match self.locate(&read, offsets.end, &segments)? {
-                Located::Batches(segment, range) => {
-                    slice(&segment, &range)?.read_into_memory().context("read", segment.path())
+                Located::Batches(segment, mut range) => {
+                    self.verify(&segment, &mut range, None)?;
+                    segment.check_read(slice(&segment, &range)?.read_into_memory(), segment.path())
                 }
-                Located::Gap(next_offset) => Ok(gap_batch(from, next_offset)),
+                Located::Gap(next_offset) => Ok(gap_batch(&(from..next_offset), None)),
                 Located::Nothing(_) => Ok(Bytes::new()),
             }
         })
+    }
+
+    /// Verifies the batches of `range`, and shortens it to those before the first damage. Returns its end.
+    ///
+    /// For a `read_committed` reader, records the transactions in `transactions`. The range then also ends before a
+    /// transactional batch whose outcome the transaction indexes may get wrong.
+    fn verify(
+        &self,
+        segment: &Segment,
+        range: &mut Range,
+        mut transactions: Option<&mut TransactionCheck>,
+    ) -> Result<Boundary, StorageError> {
+        let damage = self.derived().damage();
+        let last_damage_end = damage.ranges.last().map_or(Offset::new(i64::MAX), |last| last.offsets.end);
+        let uncertain_below = damage.rebuild_from.map_or(Offset::ZERO, |_| last_damage_end);
+        let mut verifier = Verifier::new(segment.file()?, self.expected(segment), range.start);
+        verifier.limit_read_ahead(range.end - range.start.position);
+        let mut end = range.start;
+        while end.position < range.end {
+            let checked =
+                verifier.next_batch().and_then(|batch| batch.ok_or_else(|| "the batch is missing".to_owned()));
+            let batch = match checked {
+                Ok(batch) => batch,
+                Err(_) if end.position > range.start.position => break,
+                Err(reason) => return Err(segment.damaged(end.position, &reason)),
+            };
+            if let Some(transactions) = &mut transactions {
+                if batch.header.attributes.is_transactional() && batch.header.base_offset < uncertain_below {
+                    break;
+                }
+                transactions.observe(segment, &batch)?;
+            }
+            end = verifier.boundary();
+        }
+        if end.position == range.start.position {
+            return Err(corrupt("read", self.dir.display(), "the transaction indexes have to be rebuilt first"));
+        }
+        if end.position != range.end {
+            (range.end, range.next_offset) = (end.position, end.next_offset);
+        }
+        Ok(end)
     }
 
     /// Finds the data for a read in `segments`, which end at offset `end`. See the module documentation for the
@@ -113,11 +182,18 @@ impl Log {
                 break;
             }
             let (cursor, found) = segment.cursor_at(read.from)?;
-            let Some(first) = found else { continue };
+            let Some(first) = found else {
+                if !cursor.is_at_end() {
+                    self.check_gap(segment, read.from, cursor.state.size_bytes)?;
+                }
+                continue;
+            };
             if first.header.base_offset > read.from {
-                self.check_gap(read.from, &format!("the next batch starts at {}", first.header.base_offset))?;
+                self.check_gap(segment, read.from, first.position)?;
             }
             if first.header.base_offset >= upper {
+                // Do not report a gap because of a damaged base offset.
+                self.verify(segment, &mut Range::of(&cursor, &first), None)?;
                 break;
             }
             let Some(range) = self.range(cursor, &first, read, upper)? else {
@@ -127,7 +203,9 @@ impl Log {
             debug_assert!(read.from < range.next_offset, "a read must advance the reader");
             return Ok(Located::Batches(Arc::clone(segment), range));
         }
-        self.check_gap(read.from, &format!("no later batch exists below {upper}"))?;
+        if let Some(first) = segments.first() {
+            self.check_gap(first, read.from, first.size_bytes())?;
+        }
         let is_too_large = !read.at_least_one && (read.max_bytes as usize) < HEADER_BYTES;
         // If retention deleted the offset after the read was issued, return nothing instead of a gap. The next fetch
         // gets `OFFSET_OUT_OF_RANGE`.
@@ -147,13 +225,11 @@ impl Log {
         read: &LogRead,
         upper: Offset,
     ) -> Result<Option<Range>, StorageError> {
-        let (state, position) = (cursor.state, first.position);
-        let limit = position.saturating_add(u64::from(read.max_bytes));
-        let time = first.header.first_timestamp();
+        let (state, mut range) = (cursor.state, Range::of(&cursor, first));
+        let limit = first.position.saturating_add(u64::from(read.max_bytes));
         if state.end_known && state.next_offset <= upper && state.size_bytes <= limit {
-            return Ok(Some(Range { position, end: state.size_bytes, next_offset: state.next_offset, time }));
+            return Ok(Some(Range { end: state.size_bytes, next_offset: state.next_offset, ..range }));
         }
-        let mut range = Range { position, end: first.end(), next_offset: first.header.next_offset(), time };
         if range.end > limit {
             return Ok(read.at_least_one.then_some(range));
         }
@@ -173,13 +249,13 @@ impl Log {
         Ok(Some(range))
     }
 
-    /// Called when no batch contains `from`. Succeeds if compaction or retention may have removed that offset, and
+    /// Called when no batch at `position` contains `from`. Succeeds if compaction or retention may have removed that offset, and
     /// reports corruption otherwise.
-    fn check_gap(&self, from: Offset, message: &str) -> Result<(), StorageError> {
+    fn check_gap(&self, segment: &Segment, from: Offset, position: u64) -> Result<(), StorageError> {
         if self.allows_gaps() || from < self.offsets().start {
             return Ok(());
         }
-        Err(corrupt("read", self.dir.display(), &format!("no batch contains offset {from}, and {message}")))
+        Err(segment.damaged(position, &format!("no batch contains offset {from}")))
     }
 
     /// Returns the segment that contains `offset` and all later segments.
@@ -211,21 +287,15 @@ pub(super) fn aborted_in(
     let mut found = Vec::new();
     for segment in segments {
         let result = segment.txn_index.collect(from, upper, &mut found);
-        if result.context("read", segment.txn_index.file().path())? {
+        if segment.check_read(result, segment.txn_index.file().path())? {
             break;
         }
     }
     Ok(found)
 }
 
-/// Builds an empty batch that advances a reader from `from` to `next`.
-fn gap_batch(from: Offset, next: Offset) -> Bytes {
-    let last_offset_delta = i32::try_from(next.get() - from.get() - 1).unwrap_or(i32::MAX);
-    BatchBuilder::new().base_offset(from).last_offset_delta(last_offset_delta).build()
-}
-
 fn slice(segment: &Segment, range: &Range) -> Result<FileSlice, StorageError> {
-    let len_bytes = u32::try_from(range.end - range.position)
+    let len_bytes = u32::try_from(range.end - range.start.position)
         .map_err(|_| corrupt("read", segment.path().display(), "the requested range is 4 GiB or larger"))?;
-    Ok(FileSlice { file: segment.file()?, position: range.position, len_bytes })
+    Ok(FileSlice { file: segment.file()?, position: range.start.position, len_bytes })
 }

@@ -156,6 +156,9 @@ impl Log {
         };
         *self.pending_start.lock() = None;
         self.removals.fetch_add(1, Ordering::AcqRel);
+        if self.derived().has_damage() {
+            self.publish_damage();
+        }
         let start = self.offsets().start;
         self.truncate_epochs_from_start(start);
         let mut size_bytes = 0;

@@ -7,7 +7,6 @@ use ottla_protocol::log::{OffsetQuery, StorageError, TimestampAndOffset};
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES, RecordIter};
 
 use super::{Log, LogOffsets};
-use crate::error::corrupt;
 use crate::segment::{BatchCursor, BatchInfo, Segment};
 
 impl Log {
@@ -54,7 +53,8 @@ impl Log {
             }
         }
         let Some((segment, timestamp)) = newest else { return Ok(None) };
-        let found = first_in(&segment, self.allows_gaps(), (start, start), timestamp)?;
+        let from = segment.floor_by_time(timestamp)?.max(start);
+        let found = first_in(&segment, self.allows_gaps(), (from, start), timestamp)?;
         if found.is_some() || !self.allows_gaps() { Ok(found) } else { self.first_with_max_record_timestamp(start) }
     }
 
@@ -134,6 +134,7 @@ fn visit_batches(
 ) -> Result<(), StorageError> {
     let (mut cursor, mut next) = segment.cursor_at(from)?;
     while let Some(found) = next {
+        cursor.check_crc(&found)?;
         if !visit(&cursor, &found)? {
             return Ok(());
         }
@@ -142,7 +143,7 @@ fn visit_batches(
     if cursor.is_at_end() || allows_gaps {
         return Ok(());
     }
-    Err(corrupt("search", segment.path().display(), "the last batches of the segment are missing"))
+    Err(segment.damaged(cursor.state.size_bytes, "the last batches of the segment are missing"))
 }
 
 /// Decompresses a batch and visits its records until `visit` returns `false`.
@@ -152,7 +153,7 @@ fn each_record(
     found: &BatchInfo,
     mut visit: impl FnMut(Offset, Timestamp) -> bool,
 ) -> Result<(), StorageError> {
-    let corrupt_error = |reason: String| corrupt("search", segment.path().display(), &reason);
+    let corrupt_error = |reason: String| segment.damaged(found.position, &reason);
     let batch = cursor.load(found)?;
     let view = BatchView::parse(&batch).map_err(|e| corrupt_error(e.to_string()))?;
     let body = view.decompressed(MAX_DECOMPRESSED_BYTES).map_err(|e| corrupt_error(e.to_string()))?;

@@ -15,7 +15,7 @@ use super::flush::RecoveryCheckpoint;
 use super::open::create_segment;
 use super::recover::{Recovery, remove_derived_state_files};
 use super::{Checkpointed, Log, LogOffsets};
-use crate::error::{IoResultExt, failed_midway};
+use crate::error::failed_midway;
 use crate::segment::{Segment, SegmentState, Step};
 
 /// A callback that durably writes the log directory's checkpoint files. It receives the new log end offset. Before
@@ -55,6 +55,9 @@ impl Log {
         self.mark_modified();
         let result = change();
         self.truncations.fetch_add(1, Ordering::AcqRel);
+        if self.derived().has_damage() {
+            self.publish_damage();
+        }
         match &result {
             Ok(()) => writer.rejects_appends = false,
             // Reject in-flight appends, because their offsets assume that the truncation succeeded.
@@ -149,10 +152,10 @@ impl Log {
         for (segment, from) in [(last, position)].into_iter().chain(removed.iter().map(|segment| (segment, 0))) {
             let mut scanner = segment.scanner_from(from)?;
             loop {
-                match scanner.next_header().context("read", segment.path())? {
-                    Step::Batch { header, .. } => found.extend(header.producer_id),
-                    Step::End => break,
-                    Step::Corrupt { .. } => {
+                match scanner.next_header() {
+                    Ok(Step::Batch { header, .. }) => found.extend(header.producer_id),
+                    Ok(Step::End) => break,
+                    Ok(Step::Corrupt { .. }) | Err(_) => {
                         // The producer of a corrupt batch is unknown, so include all producers.
                         self.derived().for_each_producer(|id, _| found.extend([id]));
                         return Ok(found);
@@ -175,6 +178,6 @@ impl Log {
         self.dir_entries.mark_dirty();
         self.derived.update_producers(|producers| producers.undo(end, states));
         self.recovery_checkpoint.lock().set_snapshot(recovery.snapshot);
-        Ok(())
+        self.check_replay(recovery.snapshot.unwrap_or(Offset::ZERO))
     }
 }

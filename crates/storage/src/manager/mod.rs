@@ -8,6 +8,7 @@ mod jobs;
 mod log_dir;
 mod metadata;
 mod opening;
+mod scrubbing;
 mod start;
 mod stray;
 mod truncation;
@@ -21,7 +22,7 @@ use bytes::Bytes;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
     AppendReport, FlushReport, LogConfig, LogDirUsage, LogId, LogRead, LogWrite, OffsetQuery, ReadSlice,
-    RemovedSegments, StorageError, TimestampAndOffset,
+    RemovedSegments, StorageError, StorageErrorKind, TimestampAndOffset,
 };
 use parking_lot::{Mutex, RwLock};
 
@@ -64,8 +65,8 @@ type LogEntry = (Arc<LogDir>, Arc<Log>);
 /// Manages all logs of a node. Its methods correspond to the engine's disk jobs, and may be called from any thread.
 ///
 /// An I/O error takes the affected log directory offline. Later jobs there fail with
-/// [`StorageErrorKind::Offline`](ottla_protocol::log::StorageErrorKind::Offline), while the other directories keep
-/// working. On a full disk, a job fails with [`StorageErrorKind::Full`](ottla_protocol::log::StorageErrorKind::Full)
+/// [`StorageErrorKind::Offline`], while the other directories keep
+/// working. On a full disk, a job fails with [`StorageErrorKind::Full`]
 /// and leaves the log consistent. The job can be retried once there is free space.
 #[derive(Debug)]
 pub struct LogManager {
@@ -81,6 +82,9 @@ pub struct LogManager {
     pending_deletions: Mutex<Vec<PendingDeletion>>,
     /// See [`LogManager::take_new_strays`].
     new_strays: Mutex<Vec<PathBuf>>,
+    /// The logs that the scrubber examines before it continues its pass.
+    suspects: Mutex<BTreeSet<LogId>>,
+    pass: Mutex<scrubbing::Pass>,
 }
 
 impl LogManager {
@@ -131,6 +135,8 @@ impl LogManager {
             checkpoints_behind: Mutex::default(),
             pending_deletions: Mutex::new(Vec::new()),
             new_strays: Mutex::default(),
+            suspects: Mutex::default(),
+            pass: Mutex::default(),
         }
     }
 
@@ -165,8 +171,12 @@ impl LogManager {
     ) -> Result<T, StorageError> {
         let (log_dir, log) = self.find(log)?;
         log_dir.check_online()?;
-        job(&log_dir, &log)
-            .map_err(|error| if log.is_deleted() { missing(log.id) } else { self.handle_error(&log_dir, error) })
+        job(&log_dir, &log).map_err(|error| {
+            if error.kind == StorageErrorKind::Corrupt {
+                self.track_suspicion(&log);
+            }
+            if log.is_deleted() { missing(log.id) } else { self.handle_error(&log_dir, error) }
+        })
     }
 
     /// Like `with_log`, for a job that may roll or flush the log.
@@ -199,11 +209,16 @@ impl LogManager {
     ///
     /// # Errors
     /// On error, none of the batches becomes readable, although after an I/O error recovery may find some of them on
-    /// disk. After [`StorageErrorKind::Full`](ottla_protocol::log::StorageErrorKind::Full), every append fails with the
+    /// disk. After [`StorageErrorKind::Full`], every append fails with the
     /// same error until the caller learns the log end offset, by calling [`LogManager::open`] again or by truncating
     /// the log. This stops appends that are already in flight from leaving a hole.
     pub fn append(&self, write: &LogWrite) -> Result<AppendReport, StorageError> {
-        self.modify_log(write.log, |_, log| log.append(write))
+        self.modify_log(write.log, |log_dir, log| {
+            if log.is_first_gap(&write.batches) {
+                self.record_leader_compaction(log_dir, log)?;
+            }
+            log.append(write)
+        })
     }
 
     /// Makes everything below `up_to` durable. The report may cover more. Appends and reads run concurrently.
@@ -389,6 +404,6 @@ impl LogManager {
     /// # Errors
     /// Returns the first error. The affected log directory gets no marker.
     pub fn stop(&self, broker_epoch: i64) -> Result<(), StorageError> {
-        self.close_all(broker_epoch)
+        self.save_scrub_position().and(self.close_all(broker_epoch))
     }
 }

@@ -130,6 +130,7 @@ impl LogManager {
         let state = LogState {
             created: opened.created,
             truncated_bytes: opened.truncated_bytes,
+            kept_files: opened.kept_files.iter().map(|path| path.display().to_string()).collect(),
             lost_below: opened.lost_below,
             ..state_of(&log_dir, &log)
         };
@@ -143,7 +144,11 @@ impl LogManager {
         }
         log_dir.checkpoints.mark_changed(open.log);
         self.track_recovery_checkpoint(&log);
-        let is_stale = state.lost_below.is_some() || log_dir.checkpoints.has_stale_entry(&name);
+        self.track_suspicion(&log);
+        let checkpointed = log_dir.checkpointed(&(Arc::clone(&open.topic), open.log.partition));
+        let is_stale = state.lost_below.is_some()
+            || checkpointed.start > Some(state.log_start_offset)
+            || log_dir.checkpoints.has_stale_entry(&name);
         if is_stale && let Err(error) = self.write_checkpoints(&log_dir) {
             let error = self.handle_error(&log_dir, error);
             // Ignore a disk-full error, because housekeeping retries the checkpoint write.
@@ -298,6 +303,8 @@ pub(super) fn state_of(log_dir: &LogDir, log: &Log) -> LogState {
         derived: log.derived().clone(),
         created: false,
         truncated_bytes: 0,
+        kept_files: Vec::new(),
+        needs_examination: log.needs_examination(),
         lost_below: None,
     }
 }

@@ -50,6 +50,7 @@ impl LogManager {
                 self.checkpoint_log(log_dir, log)
             });
             log_dir.checkpoints.mark_changed(log.id);
+            self.track_suspicion(log);
             truncated.map(|()| state_of(log_dir, log))
         })
     }

@@ -3,30 +3,15 @@
 //! The CRC does not cover a batch's base offset, so the base offset can be validated only by checking the order of the
 //! batches. The cursor guarantees that each batch starts at or after the end of the previous one, and that no batch
 //! extends beyond the segment's end offset. A violation is reported as corruption, as are bytes that do not parse as a
-//! batch.
+//! batch. Either makes the segment suspect.
 
 use bytes::Bytes;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{StorageError, StorageErrorKind};
-use ottla_protocol::records::BatchHeader;
+use ottla_protocol::log::{EpochCache, StorageError, StorageErrorKind};
 
-use super::{BatchScanner, MAX_RELATIVE_OFFSET, Segment, SegmentState, Step};
-use crate::error::{IoResultExt, corrupt};
-
-/// The position and header of a batch. Its records have not been read or verified.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct BatchInfo {
-    /// The file position of the batch.
-    pub(crate) position: u64,
-    pub(crate) header: BatchHeader,
-}
-
-impl BatchInfo {
-    /// Returns the file position after the batch.
-    pub(crate) fn end(&self) -> u64 {
-        self.position + u64::from(self.header.size_bytes)
-    }
-}
+use super::{
+    BatchInfo, BatchScanner, Boundary, Expected, Found, MAX_RELATIVE_OFFSET, Segment, SegmentState, Step, Verifier,
+};
 
 /// A cursor over the batches that the segment had when the cursor was created.
 #[derive(Debug)]
@@ -38,6 +23,8 @@ pub(crate) struct BatchCursor<'a> {
     peeked: Option<BatchInfo>,
     /// The next batch must start at or above this offset.
     next_offset: Offset,
+    /// The value of `next_offset` before the last batch was returned.
+    pub(crate) previous_end: Offset,
     /// No batch may extend beyond this offset.
     end_offset: Offset,
 }
@@ -48,7 +35,15 @@ impl Segment {
         let state = self.state();
         let scanner = BatchScanner::new(self.file()?, 0, state.size_bytes);
         let (next_offset, end_offset) = (self.base, state.next_offset);
-        Ok(BatchCursor { segment: self, state, scanner, peeked: None, next_offset, end_offset })
+        Ok(BatchCursor {
+            segment: self,
+            state,
+            scanner,
+            peeked: None,
+            next_offset,
+            previous_end: next_offset,
+            end_offset,
+        })
     }
 
     /// Returns a cursor at the batch that follows `previous`, which an earlier cursor on this segment returned.
@@ -65,7 +60,12 @@ impl Segment {
             cursor.next_offset = cursor.end_offset;
             return Ok((cursor, None));
         }
-        cursor.seek(target)?;
+        if let Some(damage) = self.damage_at(target) {
+            return Err(self.damaged(damage.bytes.start, &damage.reason));
+        }
+        // Start at an earlier batch, so that `previous_end` can vouch for the base offset of the result.
+        cursor.seek_to_indexed(Offset::new(target.get() - 1))?;
+        cursor.skip_damage_before(target);
         while let Some(found) = cursor.next_batch()? {
             if found.header.last_offset() >= target {
                 return Ok((cursor, Some(found)));
@@ -84,18 +84,40 @@ impl BatchCursor<'_> {
         self
     }
 
-    /// Seeks forward to the last indexed batch at or below `target`.
+    /// Seeks forward to the last indexed batch at or below `target`, or past later damage that ends at or below it.
     pub(crate) fn seek(&mut self, target: Offset) -> Result<(), StorageError> {
+        self.seek_to_indexed(target)?;
+        self.skip_damage_before(target);
+        Ok(())
+    }
+
+    fn seek_to_indexed(&mut self, target: Offset) -> Result<(), StorageError> {
         let index = &self.segment.offset_index;
-        let position = index.floor(target).context("read", index.file().path())?;
+        let position = self.segment.check_read(index.floor(target), index.file().path())?;
         self.seek_to_position(position, target)
+    }
+
+    fn skip_damage_before(&mut self, target: Offset) {
+        if let Some(damage) = self.segment.damage_before(target).filter(|it| it.bytes.end >= self.position()) {
+            self.continue_at(Boundary::new(damage.bytes.end, damage.offsets.end));
+        }
+    }
+
+    fn continue_at(&mut self, boundary: Boundary) {
+        self.scanner.seek(boundary.position);
+        (self.peeked, self.next_offset) = (None, boundary.next_offset);
+    }
+
+    /// Returns the position of the next batch.
+    fn position(&self) -> u64 {
+        self.peeked.map_or(self.scanner.position(), |peeked| peeked.position)
     }
 
     /// Seeks forward to the last indexed batch that is at or before both `position` and `offset`.
     pub(crate) fn seek_near(&mut self, position: u64, offset: Offset) -> Result<(), StorageError> {
         let index = &self.segment.offset_index;
-        let by_position = index.floor_position(position).context("read", index.file().path())?;
-        let by_offset = index.floor(offset).context("read", index.file().path())?;
+        let by_position = self.segment.check_read(index.floor_position(position), index.file().path())?;
+        let by_offset = self.segment.check_read(index.floor(offset), index.file().path())?;
         self.seek_to_position(by_position.min(by_offset), offset)
     }
 
@@ -106,7 +128,7 @@ impl BatchCursor<'_> {
             return Ok(());
         }
         let mut scanner = BatchScanner::new(self.segment.file()?, position, self.state.size_bytes);
-        if let Step::Batch { position, header } = scanner.next_header().context("read", self.segment.path())?
+        if let Ok(Step::Batch { position, header }) = scanner.next_header()
             && header.base_offset >= self.next_offset
             && header.base_offset <= max_base
             && header.next_offset() <= self.end_offset
@@ -121,31 +143,50 @@ impl BatchCursor<'_> {
         let found = match self.peeked.take() {
             Some(found) => found,
             None if self.next_offset >= self.end_offset => return Ok(None),
-            None => match self.scanner.next_header().context("read", self.segment.path())? {
+            None => match self.segment.check_read(self.scanner.next_header(), self.segment.path())? {
                 Step::Batch { position, header } => BatchInfo { position, header },
-                Step::End => return Ok(None),
-                Step::Corrupt { position, reason } => {
-                    return Err(self.corrupt_error(&format!("{reason} at byte {position}")));
+                Step::End if self.segment.is_indexed_from(self.next_offset) => {
+                    return Err(self.segment.damaged(self.position(), "the file ends before its indexes"));
                 }
+                Step::End => return Ok(None),
+                Step::Corrupt { position, reason } => return Err(self.segment.damaged(position, &reason.to_string())),
             },
         };
-        let BatchInfo { position, header } = &found;
-        let (base, end) = (header.base_offset, header.next_offset());
-        if base < self.next_offset {
-            let next = self.next_offset;
-            return Err(self.corrupt_error(&format!(
-                "the batch at byte {position} has base offset {base}, below the next offset {next}"
-            )));
+        let (base, end) = (found.header.base_offset, found.header.next_offset());
+        if base < self.next_offset || end > self.end_offset {
+            let (next, end_offset) = (self.next_offset, self.end_offset);
+            let reason = format!("the batch with offsets {base} to {end} is not within {next} to {end_offset}");
+            return Err(self.segment.damaged(found.position, &reason));
         }
-        if end > self.end_offset {
-            let end_offset = self.end_offset;
-            let message = format!(
-                "the batch at byte {position} spans offsets {base} to {end}, but the segment ends at {end_offset}"
-            );
-            return Err(self.corrupt_error(&message));
-        }
-        self.next_offset = end;
+        (self.previous_end, self.next_offset) = (self.next_offset, end);
         Ok(Some(found))
+    }
+
+    /// Like `next_batch`, but continues after a corrupt header with the next intact batch.
+    pub(crate) fn next_readable(&mut self) -> Result<Option<BatchInfo>, StorageError> {
+        loop {
+            let from = Boundary::new(self.position(), self.next_offset);
+            match self.next_batch() {
+                Err(error) if error.kind == StorageErrorKind::Corrupt => {}
+                other => return other,
+            }
+            let expected = Expected {
+                size_bytes: self.state.size_bytes,
+                end_offset: self.end_offset,
+                is_end_exact: false,
+                allows_gaps: true,
+                epochs: EpochCache::default(),
+                epochs_end: Offset::ZERO,
+            };
+            let mut verifier = Verifier::new(self.segment.file()?, expected, from);
+            let found = verifier.next();
+            self.continue_at(verifier.boundary());
+            match found {
+                Some(Found::Batch(batch)) => return Ok(Some(batch)),
+                Some(Found::Damage(_)) => {}
+                None => return Ok(None),
+            }
+        }
     }
 
     /// Like `next_batch`, but returns `None` at a corrupt batch.
@@ -158,15 +199,26 @@ impl BatchCursor<'_> {
 
     /// Returns whether the cursor has reached the segment's end offset.
     pub(crate) fn is_at_end(&self) -> bool {
-        self.next_offset >= self.end_offset
+        self.has_reached(self.end_offset)
+    }
+
+    /// Returns whether the batches so far extend to `offset`.
+    pub(crate) fn has_reached(&self, offset: Offset) -> bool {
+        self.next_offset >= offset
+    }
+
+    /// Verifies the CRC of a batch that this cursor has returned.
+    pub(crate) fn check_crc(&mut self, found: &BatchInfo) -> Result<(), StorageError> {
+        self.scanner.limit_read_ahead(found.header.size_bytes.into());
+        let step = self.scanner.checked(Step::Batch { position: found.position, header: found.header });
+        match self.segment.check_read(step, self.segment.path())? {
+            Step::Corrupt { position, reason } => Err(self.segment.damaged(position, &reason.to_string())),
+            Step::Batch { .. } | Step::End => Ok(()),
+        }
     }
 
     /// Reads a whole batch into memory.
     pub(crate) fn load(&self, found: &BatchInfo) -> Result<Bytes, StorageError> {
-        self.scanner.load(found.position, &found.header).context("read", self.segment.path())
-    }
-
-    fn corrupt_error(&self, message: &str) -> StorageError {
-        corrupt("read", self.segment.path().display(), message)
+        self.segment.check_read(self.scanner.load(found.position, &found.header), self.segment.path())
     }
 }

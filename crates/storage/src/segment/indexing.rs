@@ -2,10 +2,13 @@
 
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::StorageError;
-use ottla_protocol::records::BatchHeader;
 
 use super::{BatchInfo, Segment, SegmentState};
 use crate::error::{IoResultExt, into_fatal};
+
+/// A distance from the last index entry that exceeds any `index.interval.bytes`. It gets the first batch after damaged
+/// bytes an entry, so that reads can reach that batch.
+const AFTER_DAMAGE_BYTES: u64 = 1 << 32;
 
 /// The index entries that [`Segment::rewind`] keeps.
 #[derive(Debug, Clone, Copy)]
@@ -18,30 +21,44 @@ pub(crate) struct IndexBounds {
 
 impl Segment {
     /// Updates the segment's state and indexes for a batch that recovery found in the file.
-    pub(crate) fn recover_batch(&self, header: &BatchHeader, index_interval_bytes: u32) -> Result<(), StorageError> {
-        let mut state = self.state();
+    pub(crate) fn recover_batch(&self, batch: &BatchInfo, index_interval_bytes: u32) -> Result<(), StorageError> {
+        let (mut state, header) = (self.state(), &batch.header);
+        if batch.position > state.size_bytes {
+            (state.size_bytes, state.bytes_since_index_entry) = (batch.position, AFTER_DAMAGE_BYTES);
+        }
         self.index(&mut state, header.last_offset(), header.max_timestamp, header.size_bytes, index_interval_bytes)?;
         *self.state.lock() = state;
         Ok(())
     }
 
-    /// Rebuilds the indexes of a segment that needs no recovery, up to the first corrupt batch. `next` is the base
-    /// offset of the next segment.
+    /// Makes the segment end at `size_bytes` and `next_offset`, although its batches may not reach them.
+    pub(crate) fn extend_over_damage(&self, size_bytes: u64, next_offset: Offset) {
+        let mut state = self.state.lock();
+        (state.size_bytes, state.next_offset, state.end_known) = (size_bytes, next_offset, false);
+        state.bytes_since_index_entry = AFTER_DAMAGE_BYTES;
+    }
+
+    /// Rebuilds the indexes of a segment that needs no recovery, skipping any corrupt batches. `next` is the base offset
+    /// of the next segment.
     pub(crate) fn rebuild_indexes(&self, next: Option<Offset>, index_interval_bytes: u32) -> Result<(), StorageError> {
         let mut cursor = self.cursor()?.with_end_offset(next.unwrap_or(Offset::new(i64::MAX)));
-        self.clear_offset_index()?;
-        self.rewind(0, self.base, &IndexBounds { indexed_below: self.base, aborted_below: Offset::new(i64::MAX) })?;
-        while let Some(BatchInfo { header, .. }) = cursor.next_valid()? {
-            self.recover_batch(&header, index_interval_bytes)?;
-        }
-        self.complete_indexes()?;
-        self.sync_indexes()?;
+        let mut index_all = || {
+            self.clear_offset_index()?;
+            let bounds = IndexBounds { indexed_below: self.base, aborted_below: Offset::new(i64::MAX) };
+            self.rewind(0, self.base, &bounds)?;
+            while let Some(batch) = cursor.next_readable()? {
+                self.recover_batch(&batch, index_interval_bytes)?;
+            }
+            self.complete_indexes()?;
+            self.sync_indexes()
+        };
+        let indexed = index_all();
         let state = self.state();
-        let is_complete = next.map_or(state.size_bytes == cursor.state.size_bytes, |next| next == state.next_offset);
-        if !is_complete {
+        if state.size_bytes != cursor.state.size_bytes || next.is_some_and(|next| next != state.next_offset) {
+            self.state.lock().size_bytes = cursor.state.size_bytes;
             self.assume_end(next.unwrap_or(state.next_offset));
         }
-        Ok(())
+        indexed
     }
 
     pub(super) fn index(

@@ -2,10 +2,12 @@
 
 mod cursor;
 mod file;
+mod health;
 mod indexing;
 mod newest;
 mod scan;
 mod truncate;
+mod verify;
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -16,10 +18,13 @@ use ottla_protocol::log::{LogConfig, PendingBatch, StorageError};
 use ottla_protocol::records::BatchHeader;
 use parking_lot::Mutex;
 
-pub(crate) use self::cursor::{BatchCursor, BatchInfo};
+pub(crate) use self::cursor::BatchCursor;
 pub(crate) use self::file::{LazyFile, Shared};
+use self::health::Health;
 pub(crate) use self::indexing::IndexBounds;
+pub use self::scan::BatchInfo;
 pub(crate) use self::scan::{BatchScanner, Step};
+pub use self::verify::{Boundary, Damage, Expected, Found, Verifier};
 use crate::error::{IoResultExt, into_fatal, is_disk_full};
 use crate::files::names::{DELETED, FileKind};
 use crate::index::{OffsetIndex, TimeEntry, TimeIndex, TransactionIndex};
@@ -43,6 +48,8 @@ pub(crate) struct Segment {
     pub(crate) time_index: TimeIndex,
     pub(crate) txn_index: TransactionIndex,
     state: Mutex<SegmentState>,
+    /// Boxed, because nearly all segments have no damage.
+    health: Mutex<Option<Box<Health>>>,
 }
 
 /// The mutable state of a segment.
@@ -106,7 +113,7 @@ impl Segment {
     pub(crate) fn create(shared: &Shared, dir: &Path, base: Offset) -> Result<Self, StorageError> {
         let path = FileKind::Log.path(dir, base);
         // Remove stale indexes of an earlier segment with the same base offset.
-        for kind in [FileKind::OffsetIndex, FileKind::TimeIndex, FileKind::TransactionIndex] {
+        for kind in FileKind::OF_SEGMENT {
             remove_if_exists(shared.disk.as_ref(), &kind.path(dir, base))?;
         }
         let file = LazyFile::create(shared, path.clone()).context("create", &path)?;
@@ -119,6 +126,7 @@ impl Segment {
             time_index: TimeIndex::new(shared, dir, base),
             txn_index: TransactionIndex::new(shared, dir, base),
             state: Mutex::new(SegmentState::empty(base)),
+            health: Mutex::default(),
         })
     }
 
@@ -152,6 +160,7 @@ impl Segment {
             time_index: time_index.unwrap_or_else(|| TimeIndex::new(shared, dir, base)),
             txn_index,
             state: Mutex::new(state),
+            health: Mutex::default(),
         };
         Ok((segment, is_indexed))
     }
@@ -161,7 +170,10 @@ impl Segment {
     }
 
     pub(crate) fn file(&self) -> Result<Arc<dyn DiskFile>, StorageError> {
-        self.file.get().context("open", self.path())
+        match self.file.get() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => self.check_read(Err(error), self.path()),
+            other => other.context("open", self.path()),
+        }
     }
 
     pub(crate) fn state(&self) -> SegmentState {
@@ -198,7 +210,7 @@ impl Segment {
         if state.first_timestamp.is_some() || state.size_bytes == 0 {
             return Ok(state.first_timestamp);
         }
-        let first = match self.scanner_from(0)?.next_header().context("read", self.path())? {
+        let first = match self.check_read(self.scanner_from(0)?.next_header(), self.path())? {
             Step::Batch { header, .. } => Some(header.max_timestamp),
             Step::End | Step::Corrupt { .. } => None,
         };

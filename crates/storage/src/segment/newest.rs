@@ -32,7 +32,7 @@ impl Segment {
 
     /// Returns the offset at which to start scanning for the first record at or after `target`.
     pub(crate) fn floor_by_time(&self, target: Timestamp) -> Result<Offset, StorageError> {
-        match self.time_index.floor(target).context("read", self.time_index.file().path())? {
+        match self.check_read(self.time_index.floor(target), self.time_index.file().path())? {
             Some(entry) if self.cursor_after(&entry)?.is_some() => Ok(entry.offset),
             Some(_) | None => Ok(self.base),
         }
@@ -41,7 +41,7 @@ impl Segment {
     /// Finds the largest timestamp from the last time index entry and the batches after it. Usually there are no such
     /// batches. Scans the whole segment if the entry matches no batch.
     fn find_newest(&self) -> Result<Option<TimeEntry>, StorageError> {
-        let last = self.time_index.last().context("read", self.time_index.file().path())?;
+        let last = self.check_read(self.time_index.last(), self.time_index.file().path())?;
         let verified = match &last {
             Some(last) => self.cursor_after(last)?,
             None => None,

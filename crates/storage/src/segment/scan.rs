@@ -1,6 +1,7 @@
 //! Scans the batches of a file.
 
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -14,6 +15,23 @@ const HEADER_READ_BYTES: usize = 4 << 10;
 const CHECKSUM_READ_BYTES: usize = 256 << 10;
 /// The end of a batch's CRC field. The CRC covers everything after it.
 const CRC_END: u64 = 21;
+
+/// The position and header of a batch.
+#[derive(Debug, Clone, Copy)]
+pub struct BatchInfo {
+    /// The file position of the batch.
+    pub position: u64,
+    /// The header.
+    pub header: BatchHeader,
+}
+
+impl BatchInfo {
+    /// Returns the file position after the batch.
+    #[must_use]
+    pub fn end(&self) -> u64 {
+        self.position + u64::from(self.header.size_bytes)
+    }
+}
 
 /// The result of one scan step.
 #[derive(Debug)]
@@ -43,11 +61,30 @@ pub(crate) struct BatchScanner {
     end: u64,
     window: Vec<u8>,
     window_start: u64,
+    /// The read size for verifying CRCs.
+    read_ahead_bytes: usize,
 }
 
 impl BatchScanner {
     pub(crate) fn new(file: Arc<dyn DiskFile>, position: u64, end: u64) -> Self {
-        Self { file, position, end, window: Vec::new(), window_start: 0 }
+        Self { file, position, end, window: Vec::new(), window_start: 0, read_ahead_bytes: CHECKSUM_READ_BYTES }
+    }
+
+    /// Continues the scan at `position`.
+    pub(super) const fn seek(&mut self, position: u64) {
+        self.position = position;
+    }
+
+    /// Reads at most about `len_bytes` ahead when verifying CRCs.
+    pub(super) fn limit_read_ahead(&mut self, len_bytes: u64) {
+        let len_bytes = usize::try_from(len_bytes).unwrap_or(usize::MAX).saturating_add(HEADER_READ_BYTES);
+        self.read_ahead_bytes = len_bytes.min(CHECKSUM_READ_BYTES);
+    }
+
+    /// Returns a range of the file.
+    pub(super) fn read(&mut self, range: Range<u64>) -> io::Result<&[u8]> {
+        let len = usize::try_from(range.end - range.start).map_err(io::Error::other)?;
+        self.bytes(range.start, len, self.read_ahead_bytes)
     }
 
     /// Returns the position of the next batch.
@@ -62,8 +99,13 @@ impl BatchScanner {
 
     /// Returns the next batch, verifying its CRC.
     pub(crate) fn next_checked(&mut self) -> io::Result<Step> {
-        let step = self.step(CHECKSUM_READ_BYTES)?;
+        let step = self.next_with_read_ahead()?;
         self.checked(step)
+    }
+
+    /// Like `next_header`, for a caller that is going to verify the batch.
+    pub(super) fn next_with_read_ahead(&mut self) -> io::Result<Step> {
+        self.step(self.read_ahead_bytes)
     }
 
     /// Verifies the CRC of the batch in `step`.
@@ -111,8 +153,11 @@ impl BatchScanner {
         let mut at = position + CRC_END;
         let mut crc = 0;
         while at < end {
-            let len = usize::try_from(end - at).unwrap_or(usize::MAX).min(CHECKSUM_READ_BYTES);
-            crc = crc32c::crc32c_append(crc, self.bytes(at, len, CHECKSUM_READ_BYTES)?);
+            // Use up the window before it is refilled, so that no byte is read twice.
+            let window_end = self.window_start + self.window.len() as u64;
+            let to = if (self.window_start..window_end).contains(&at) { end.min(window_end) } else { end };
+            let len = usize::try_from(to - at).unwrap_or(usize::MAX).min(CHECKSUM_READ_BYTES);
+            crc = crc32c::crc32c_append(crc, self.bytes(at, len, self.read_ahead_bytes)?);
             at += len as u64;
         }
         Ok(crc)
@@ -127,8 +172,14 @@ impl BatchScanner {
                 let remaining = usize::try_from(self.end.saturating_sub(position)).unwrap_or(usize::MAX);
                 self.window.resize(read_bytes.max(len).min(remaining), 0);
                 self.window_start = position;
-                let read = self.file.read_at(position, &mut self.window)?;
-                self.window.truncate(read);
+                let mut read = self.file.read_at(position, &mut self.window);
+                if read.is_err() && self.window.len() > len {
+                    // Only the read-ahead may have met a bad sector.
+                    self.window.truncate(len);
+                    read = self.file.read_at(position, &mut self.window);
+                }
+                self.window.truncate(*read.as_ref().unwrap_or(&0));
+                read?;
                 0
             }
         };

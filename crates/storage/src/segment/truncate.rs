@@ -47,6 +47,7 @@ impl Segment {
         self.time_index.truncate(end).map_err(into_fatal).context("truncate", self.time_index.file().path())?;
         self.txn_index.truncate(end).map_err(into_fatal).context("truncate", self.txn_index.file().path())?;
         self.restore_state(before);
+        self.truncate_damage(end);
         self.truncate_file().map(drop)
     }
 

@@ -387,6 +387,7 @@ fn slice_stays_readable_after_compaction(harness: &Harness) {
         max_bytes: 5000,
         at_least_one: true,
         with_aborted: false,
+        is_recent: false,
     };
     let slice = node.read(&read(0)).unwrap();
     let before = bases(&bytes(&slice.records));

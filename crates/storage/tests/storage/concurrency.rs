@@ -238,7 +238,15 @@ fn concurrent_operations_are_unaffected_by_truncation() {
         };
         let read = |round: i64| {
             let (from, upper) = (at(round % 50), at(i64::MAX));
-            let read = LogRead { log: LOG, from, upper, max_bytes: 3000, at_least_one: true, with_aborted: true };
+            let read = LogRead {
+                log: LOG,
+                from,
+                upper,
+                max_bytes: 3000,
+                at_least_one: true,
+                with_aborted: true,
+                is_recent: false,
+            };
             let slice = node.read(&read).unwrap();
             let mut next = None;
             for header in headers(&bytes(&slice.records)) {

@@ -15,7 +15,7 @@ on_both_disks!(
     missing_leader_epoch_checkpoint_is_rebuilt,
     corrupt_offset_index_skips_no_batches,
     wrong_base_offset_below_the_recovery_point_is_an_error,
-    read_skips_gaps_only_in_a_compacted_log,
+    read_skips_gaps_in_a_log_that_was_compacted,
 );
 
 /// Writes several segments and shuts down cleanly. Returns the segment file names.
@@ -90,7 +90,7 @@ fn wrong_base_offset_below_the_recovery_point_is_an_error(harness: &Harness) {
     }
 }
 
-fn read_skips_gaps_only_in_a_compacted_log(harness: &Harness) {
+fn read_skips_gaps_in_a_log_that_was_compacted(harness: &Harness) {
     let compacted = LogConfig { cleanup_policy: CleanupPolicy { compact: true, delete: false }, ..config() };
     let node = harness.start();
     open(&node, compacted);
@@ -102,17 +102,21 @@ fn read_skips_gaps_only_in_a_compacted_log(harness: &Harness) {
         assert_eq!(headers(&node.load_records(LOG, at(from), 1).unwrap())[0].base_offset, at(10));
     }
     assert_eq!(read(&node, 0, 12, 1000), (vec![0, 10], 12));
-    // Without compaction, the same gap is corruption.
+    // The gap is still no damage after compaction has been turned off.
     node.configure(LOG, config().into());
-    for from in 2..10 {
-        assert_eq!(read_error(&node, from), StorageErrorKind::Corrupt);
-    }
-    assert_eq!(read(&node, 0, 10, 1000), (vec![0], 2));
+    assert_eq!(read(&node, 2, 12, 1000), (vec![10], 12));
 }
 
 fn read_error(node: &LogManager, from: i64) -> StorageErrorKind {
-    let read =
-        LogRead { log: LOG, from: at(from), upper: at(62), max_bytes: 1, at_least_one: true, with_aborted: false };
+    let read = LogRead {
+        log: LOG,
+        from: at(from),
+        upper: at(62),
+        max_bytes: 1,
+        at_least_one: true,
+        with_aborted: false,
+        is_recent: false,
+    };
     node.read(&read).unwrap_err().kind
 }
 
@@ -205,7 +209,8 @@ fn assert_reads_progress(node: &LogManager, state: &LogState, context: &str) {
     let upper = state.log_end_offset;
     for from in (state.log_start_offset.get()..upper.get()).take(100).map(Offset::new) {
         for max_bytes in [1, 400, 1 << 20] {
-            let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: false };
+            let read =
+                LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
             match node.read(&read) {
                 Ok(slice) => {
                     let progresses =
@@ -381,14 +386,13 @@ fn producer_state_is_stable_across_restarts_after_corruption() {
 }
 
 #[test]
-fn log_ending_below_its_start_offset_keeps_no_epochs() {
-    for disk in crashed_and_stopped_disks() {
-        let harness = Harness::on(&disk.copy());
-        let starts =
-            harness.disk.open(&harness.root.join("d0/log-start-offset-checkpoint"), FileMode::CreateEmpty).unwrap();
-        starts.write_at(0, &[IoSlice::new(b"0\n1\nt 0 40\n")]).unwrap();
-        let state = open_twice(&harness, "reset log");
-        assert_eq!((state.log_start_offset, state.log_end_offset), (at(40), at(40)));
-        assert!(state.derived.epochs().entries().is_empty() && state.derived.producers().is_empty(), "{state:?}");
-    }
+fn log_ending_below_its_start_offset_after_a_crash_keeps_no_epochs() {
+    let [_, crashed] = crashed_and_stopped_disks();
+    let harness = Harness::on(&crashed);
+    let starts =
+        harness.disk.open(&harness.root.join("d0/log-start-offset-checkpoint"), FileMode::CreateEmpty).unwrap();
+    starts.write_at(0, &[IoSlice::new(b"0\n1\nt 0 40\n")]).unwrap();
+    let state = open_twice(&harness, "reset log");
+    assert_eq!((state.log_start_offset, state.log_end_offset), (at(40), at(40)));
+    assert!(state.derived.epochs().entries().is_empty() && state.derived.producers().is_empty(), "{state:?}");
 }

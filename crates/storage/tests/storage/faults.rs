@@ -106,16 +106,23 @@ fn recovery_truncates_only_the_torn_tail() {
         assert_eq!(state.log_end_offset, at(i64::try_from(complete * 2).unwrap()), "truncated at {truncated_len}");
         assert_eq!(state.truncated_bytes, truncated_len % batch_len);
     }
-    // A flipped bit truncates the log at the affected batch.
+    // A flipped bit is not a torn write. The batches after it stay, and a damaged last batch is kept in a file.
     for position in 0..len {
         let disk = original.copy();
         disk.flip_bit(path, position, u8::try_from(position % 8).unwrap()).unwrap();
-        let node = Harness::on(&disk).start();
-        let end = open(&node, config()).log_end_offset.get();
-        let corrupted = i64::try_from(position / batch_len * 2).unwrap();
-        // A flipped bit in the leader epoch goes undetected, because the CRC does not cover that field.
-        let is_epoch = (12..16).contains(&(position % batch_len));
-        assert_eq!(end, if is_epoch { 8 } else { corrupted }, "flipped at {position}");
+        let state = open(&Harness::on(&disk).start(), config());
+        let damaged = i64::try_from(position / batch_len * 2).unwrap();
+        let found: Vec<_> = state.derived.damage().ranges.into_iter().map(|range| range.offsets).collect();
+        // The CRC does not cover the leader epoch, and a batch's length may point beyond the end of the file.
+        let (is_epoch, is_length) =
+            ((12..16).contains(&(position % batch_len)), (8..12).contains(&(position % batch_len)));
+        if damaged < 6 {
+            assert_eq!(state.log_end_offset, at(8), "flipped at {position}");
+            assert!(is_epoch || found == [at(damaged)..at(damaged + 2)], "flipped at {position}: {found:?}");
+        } else if !is_epoch {
+            assert_eq!(state.log_end_offset, at(6), "flipped at {position}");
+            assert!(is_length || state.kept_files.len() == 1, "flipped at {position}");
+        }
     }
 }
 
@@ -216,6 +223,7 @@ fn data_lost_by_lying_syncs_is_reported() {
                     max_bytes: 1 << 20,
                     at_least_one: true,
                     with_aborted: true,
+                    is_recent: false,
                 };
                 let _ = node.read(&read);
                 append(&node, vec![batch(state.log_end_offset.get(), &[1, 2])]).unwrap();

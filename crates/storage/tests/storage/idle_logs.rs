@@ -81,7 +81,15 @@ fn clean_restart_does_not_write_to_unmodified_logs() {
 fn read_job_stops_once_it_exceeds_its_limit() {
     let node = start(&MemDisk::new(1), 1);
     let upper = at(fill(&node, 0, 1));
-    let read = LogRead { log: LOG, from: at(0), upper, max_bytes: u32::MAX, at_least_one: true, with_aborted: false };
+    let read = LogRead {
+        log: LOG,
+        from: at(0),
+        upper,
+        max_bytes: u32::MAX,
+        at_least_one: true,
+        with_aborted: false,
+        is_recent: false,
+    };
     let size_bytes = node.read(&read).unwrap().records.size_bytes() as u64;
     for (max_bytes, expected) in [(0, 1), (2 * size_bytes - 1, 2), (2 * size_bytes, 3), (u64::MAX, 10)] {
         let job = DiskJob::Read(Ticket(1), vec![read; 10], max_bytes);

@@ -26,6 +26,7 @@ fn read_from(node: &ottla_storage::LogManager, mut from: i64, end: i64) -> Vec<i
             max_bytes: 1 << 20,
             at_least_one: true,
             with_aborted: false,
+            is_recent: false,
         };
         let slice = node.read(&read).unwrap();
         found.extend(bases(&bytes(&slice.records)));
@@ -74,8 +75,15 @@ fn slice_stays_readable_after_the_log_is_deleted(harness: &Harness) {
     for n in 0..20 {
         append(&node, vec![large(n, 50_000)]).unwrap();
     }
-    let read =
-        LogRead { log: LOG, from: at(10), upper: at(20), max_bytes: 1 << 20, at_least_one: true, with_aborted: false };
+    let read = LogRead {
+        log: LOG,
+        from: at(10),
+        upper: at(20),
+        max_bytes: 1 << 20,
+        at_least_one: true,
+        with_aborted: false,
+        is_recent: false,
+    };
     let slice: Records = node.read(&read).unwrap().records;
     for n in 20..200 {
         append(&node, vec![large(n, 100_000)]).unwrap();
@@ -185,6 +193,7 @@ fn recreated_topic_keeps_its_records_at_any_journal_position() {
             max_bytes: 1 << 20,
             at_least_one: true,
             with_aborted: false,
+            is_recent: false,
         };
         assert_eq!(bytes(&after_crash.read(&read).unwrap().records)[21..], batch(0, &[9, 9]).bytes[21..]);
     }

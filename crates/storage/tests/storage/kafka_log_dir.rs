@@ -68,8 +68,15 @@ fn check(node: &LogManager, state: &LogState) {
         assert_eq!(bases(&loaded).first(), Some(&next.get()));
         next = ottla_protocol::records::batches(&loaded).last().unwrap().unwrap().header().next_offset();
     }
-    let read =
-        LogRead { log: log(), from: at(35), upper: at(42), max_bytes: 1 << 20, at_least_one: true, with_aborted: true };
+    let read = LogRead {
+        log: log(),
+        from: at(35),
+        upper: at(42),
+        max_bytes: 1 << 20,
+        at_least_one: true,
+        with_aborted: true,
+        is_recent: false,
+    };
     let aborted = node.read(&read).unwrap().aborted;
     assert_eq!(aborted.iter().map(|aborted| aborted.first_offset).collect::<Vec<_>>(), [at(30), at(37)]);
 

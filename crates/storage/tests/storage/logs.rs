@@ -55,8 +55,8 @@ fn a_new_log_is_empty(harness: &Harness) {
 fn appends_are_read_back_with_their_offsets_and_epochs(harness: &Harness) {
     let node = harness.start();
     open(&node, config());
-    let batches =
-        vec![batch(0, &[1, 2, 3]), batch_of(3, 4, &[5], BatchBuilder::new()), compressed(4, &[6, 7], Compression::Lz4)];
+    let last = batch_of(4, 4, &[6, 7], BatchBuilder::new().compression(Compression::Lz4, None));
+    let batches = vec![batch(0, &[1, 2, 3]), batch_of(3, 3, &[5], BatchBuilder::new()), last];
     let size: usize = batches.iter().map(|batch| batch.bytes.len()).sum();
     let report = append(&node, batches).unwrap();
     assert_eq!((report.base_offset, report.log_end_offset), (at(0), at(6)));
@@ -66,7 +66,7 @@ fn appends_are_read_back_with_their_offsets_and_epochs(harness: &Harness) {
     let epochs: Vec<_> = ottla_protocol::records::batches(&loaded)
         .map(|batch| batch.unwrap().header().leader_epoch.unwrap().get())
         .collect();
-    assert_eq!(epochs, [0, 4, 0]);
+    assert_eq!(epochs, [0, 3, 4]);
     let stale = append(&node, vec![batch(2, &[1])]).unwrap_err();
     assert_eq!(stale.kind, StorageErrorKind::Corrupt, "{stale}");
     assert_eq!(node.flush(LOG, at(1)).unwrap().up_to, at(6));
@@ -87,6 +87,7 @@ fn reads_are_whole_batches_within_bounds(harness: &Harness) {
             max_bytes: size - 1,
             at_least_one: false,
             with_aborted: false,
+            is_recent: false,
         };
         assert_eq!(node.read(&none).unwrap().records.size_bytes(), 0);
         for count in 1..=5 {
@@ -98,8 +99,15 @@ fn reads_are_whole_batches_within_bounds(harness: &Harness) {
             }
         }
     }
-    let complete =
-        LogRead { log: LOG, from: at(0), upper: at(40), max_bytes: 1 << 30, at_least_one: true, with_aborted: false };
+    let complete = LogRead {
+        log: LOG,
+        from: at(0),
+        upper: at(40),
+        max_bytes: 1 << 30,
+        at_least_one: true,
+        with_aborted: false,
+        is_recent: false,
+    };
     let is_held = matches!(node.read(&complete).unwrap().records, Records::External(_));
     assert_eq!(
         is_held,
@@ -220,6 +228,7 @@ fn aborted_transactions_are_listed(harness: &Harness) {
                 max_bytes: 1,
                 at_least_one: true,
                 with_aborted: true,
+                is_recent: false,
             };
             let mut found: Vec<_> = Vec::new();
             let slice = node.read(&read).unwrap();
@@ -312,8 +321,15 @@ fn deleted_log_is_removed_after_the_delete_delay(harness: &Harness) {
     let node = harness.start();
     open(&node, config());
     fill(&node, 0, 20);
-    let complete =
-        LogRead { log: LOG, from: at(0), upper: at(40), max_bytes: 1000, at_least_one: true, with_aborted: false };
+    let complete = LogRead {
+        log: LOG,
+        from: at(0),
+        upper: at(40),
+        max_bytes: 1000,
+        at_least_one: true,
+        with_aborted: false,
+        is_recent: false,
+    };
     let held = node.read(&complete).unwrap().records;
     node.delete(LOG).unwrap();
     assert_eq!(node.read(&complete).unwrap_err().kind, StorageErrorKind::Missing);

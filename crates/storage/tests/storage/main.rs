@@ -9,6 +9,7 @@ mod concurrency;
 mod corruption;
 mod crash;
 mod crash_script;
+mod damage;
 mod derived;
 mod faults;
 mod full_disk;

@@ -323,7 +323,7 @@ impl Model {
     }
 
     fn read(&self, from: Offset, upper: Offset, max_bytes: u32, at_least_one: bool) -> Outcome {
-        let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one, with_aborted: true };
+        let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one, with_aborted: true, is_recent: false };
         let found = self.manager().read(&read).unwrap();
         let bytes = bytes(&found.records);
         let candidates = || self.live_batches().filter(|stored| stored.next() > from && stored.base() < upper);

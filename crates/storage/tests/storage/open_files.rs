@@ -51,8 +51,15 @@ fn many_partitions_and_unsent_reads_stay_within_the_limits() {
     check("after journaled appends");
 
     let read = |log: &LogId| {
-        let read =
-            LogRead { log: *log, from: at(0), upper: at(2), max_bytes: 1000, at_least_one: true, with_aborted: false };
+        let read = LogRead {
+            log: *log,
+            from: at(0),
+            upper: at(2),
+            max_bytes: 1000,
+            at_least_one: true,
+            with_aborted: false,
+            is_recent: false,
+        };
         node.read(&read).unwrap().records
     };
     let unsent: Vec<_> = logs.iter().map(read).collect();

@@ -35,8 +35,15 @@ fn write_and_read(flush_messages: Option<u64>) -> Reads {
     let (mut next, mut reads) = (at(0), Reads { file_bytes: 0, cached_bytes: 0 });
     while next < at(BATCHES) {
         let max_bytes = 1 << 20;
-        let read =
-            LogRead { log: LOG, from: next, upper: at(BATCHES), max_bytes, at_least_one: true, with_aborted: false };
+        let read = LogRead {
+            log: LOG,
+            from: next,
+            upper: at(BATCHES),
+            max_bytes,
+            at_least_one: true,
+            with_aborted: false,
+            is_recent: false,
+        };
         let slice = node.read(&read).unwrap();
         next = slice.next_offset;
         let Records::External(held) = &slice.records else { panic!("the read must return a file slice") };

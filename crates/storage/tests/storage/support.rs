@@ -244,8 +244,15 @@ pub(crate) fn bytes(records: &Records) -> Bytes {
 }
 
 pub(crate) fn read(node: &LogManager, from: i64, upper: i64, max_bytes: u32) -> (Vec<i64>, i64) {
-    let read =
-        LogRead { log: LOG, from: at(from), upper: at(upper), max_bytes, at_least_one: true, with_aborted: false };
+    let read = LogRead {
+        log: LOG,
+        from: at(from),
+        upper: at(upper),
+        max_bytes,
+        at_least_one: true,
+        with_aborted: false,
+        is_recent: false,
+    };
     let slice = node.read(&read).unwrap();
     (bases(&bytes(&slice.records)), slice.next_offset.get())
 }

@@ -205,7 +205,8 @@ impl Fixture {
 fn read_committed(node: &LogManager, from: i64, upper: i64, max_bytes: u32) -> Records {
     let (mut found, mut from, upper) = (Records::new(), at(from), at(upper));
     while from < upper {
-        let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: true };
+        let read =
+            LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: true, is_recent: false };
         let mut slice = node.read(&read).unwrap();
         let mut aborting = BTreeSet::new();
         for view in batches(&bytes(&slice.records)).map(Result::unwrap) {

@@ -81,6 +81,7 @@ fn observe(node: &LogManager) -> Observed {
             max_bytes: 1 << 20,
             at_least_one: true,
             with_aborted: true,
+            is_recent: false,
         };
         node.read(&read).unwrap().aborted
     };

@@ -22,6 +22,8 @@ pub(super) struct Inode {
     falsely_synced: Vec<Range<usize>>,
     /// Falsely synced ranges that the last power loss destroyed, in ascending order.
     lost: Vec<Range<usize>>,
+    /// The byte ranges that cannot be read.
+    pub(super) bad_sectors: Vec<Range<u64>>,
     pub(super) modified: Timestamp,
     /// The link count. An inode without links uses no space.
     pub(super) links: u32,
@@ -38,6 +40,7 @@ impl Inode {
             failed: Vec::new(),
             falsely_synced: Vec::new(),
             lost: Vec::new(),
+            bad_sectors: Vec::new(),
             modified: now,
             links: 1,
             reserved: 0,
@@ -123,6 +126,7 @@ impl Inode {
             failed: self.failed.clone(),
             falsely_synced: self.falsely_synced.clone(),
             lost: Vec::new(),
+            bad_sectors: self.bad_sectors.clone(),
             modified: self.modified,
             links: self.links,
             reserved: self.reserved,
@@ -160,6 +164,7 @@ impl Inode {
             unflushed: Vec::new(),
             failed: Vec::new(),
             falsely_synced: Vec::new(),
+            bad_sectors: self.bad_sectors.clone(),
             modified: self.modified,
             links: self.links,
             reserved: self.reserved,

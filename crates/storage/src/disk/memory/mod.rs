@@ -147,6 +147,17 @@ impl MemDisk {
         let Node::File(inode) = state.tree.find(path)? else { return Err(is_a_directory()) };
         if state.inode(inode).flip(position, bit) { Ok(()) } else { Err(io::ErrorKind::NotFound.into()) }
     }
+
+    /// Simulates bad sectors: reads of a file that touch the range `bytes` fail until the file is replaced.
+    ///
+    /// # Errors
+    /// `NotFound` if the file does not exist.
+    pub fn make_unreadable(&self, path: &Path, bytes: Range<u64>) -> io::Result<()> {
+        let mut state = self.state.lock();
+        let Node::File(inode) = state.tree.find(path)? else { return Err(is_a_directory()) };
+        state.inode(inode).bad_sectors.push(bytes);
+        Ok(())
+    }
 }
 
 impl State {
@@ -208,7 +219,7 @@ impl Disk for MemDisk {
             }
             Ok(Node::Dir(_)) => return Err(is_a_directory()),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                if matches!(mode, FileMode::Read | FileMode::Write) {
+                if matches!(mode, FileMode::Read | FileMode::Uncached | FileMode::Write) {
                     return Err(error);
                 }
                 state.injector.check(Operation::Create, path)?;
@@ -223,7 +234,7 @@ impl Disk for MemDisk {
             state: Arc::clone(&self.state),
             inode,
             path: path.to_owned(),
-            writable: mode != FileMode::Read,
+            writable: !matches!(mode, FileMode::Read | FileMode::Uncached),
         }))
     }
 
@@ -309,7 +320,11 @@ impl DiskFile for MemFile {
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> io::Result<usize> {
         let mut state = self.state.lock();
         state.injector.check(Operation::Read, &self.path)?;
-        Ok(state.inode(self.inode).read(position, buffer))
+        let (inode, end) = (state.inode(self.inode), position.saturating_add(buffer.len() as u64));
+        if inode.bad_sectors.iter().any(|bad| bad.start < end && position < bad.end) {
+            return Err(io::Error::other("input/output error"));
+        }
+        Ok(inode.read(position, buffer))
     }
 
     fn write_at(&self, position: u64, bufs: &[IoSlice<'_>]) -> io::Result<()> {

@@ -41,9 +41,9 @@ impl Mapping {
                     return Ok(Progress::Paused);
                 }
                 let batch = scan.load(log, &cursor, &found, budget)?;
-                scan.transactions
-                    .classify(&found.header, &batch)
-                    .and_then(|kind| offset_map.insert_batch(&found.header, &batch, kind))
+                let kind = scan.classify(log, sealed, &found, &batch)?;
+                offset_map
+                    .insert_batch(&found.header, &batch, kind)
                     .map_err(|reason| corrupt_batch(&sealed.segment, &found, &reason))?;
             }
             offset_map.end = sealed.next_base;

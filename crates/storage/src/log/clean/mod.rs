@@ -100,6 +100,11 @@ impl Log {
         save: impl Fn(Offset) -> Result<(), StorageError>,
     ) -> Result<CleanReport, StorageError> {
         let mut paused = self.cleaning.lock();
+        if self.derived().has_damage() {
+            // A damaged record or marker may be what supersedes or aborts another record.
+            paused.abandon();
+            return Ok(CleanReport::default());
+        }
         let mut budget = Budget { used_bytes: 0, max_bytes: job.max_io_bytes };
         let report = match self.advance_round(&mut paused, self.first_dirty(cleaned_to()), job, &mut budget, save) {
             Err(error)
@@ -159,7 +164,7 @@ impl Log {
             self.flush(self.offsets().high_watermark)?;
         }
         save(mapping.first_dirty)?;
-        self.was_compacted.store(true, Ordering::Release);
+        self.mark_compacted();
         let filter = RecordFilter::new(self, mapping.offset_map, now, self.config().delete_retention_ms);
         Ok(Rewriting::new(self, mapping.segments, filter))
     }
@@ -177,7 +182,7 @@ impl Log {
         paused
     }
 
-    fn check_not_aborted(&self) -> Result<(), StorageError> {
+    pub(super) fn check_not_aborted(&self) -> Result<(), StorageError> {
         let is_aborted =
             self.is_cleaning_stopped.load(Ordering::Acquire) || self.is_truncation_pending.load(Ordering::Acquire);
         if is_aborted { Err(missing(self.id)) } else { Ok(()) }

@@ -122,5 +122,6 @@ const INDEX_ENTRY_BYTES: usize = 12;
 
 /// Returns the error for an unreadable batch. Compaction must fail, because skipping the batch would lose its records.
 pub(super) fn corrupt_batch(segment: &Segment, found: &BatchInfo, reason: &str) -> StorageError {
+    segment.suspect(found.position);
     corrupt("compact", segment.path().display(), &format!("the batch at byte {} is corrupt: {reason}", found.position))
 }

@@ -88,7 +88,7 @@ impl Rewriting {
                 let corrupt = |reason: String| corrupt_batch(&sealed.segment, &found, &reason);
                 // Batches beyond the offset map are not filtered, but they must still be classified, so that aborted
                 // transactions keep their index entries (KAFKA-13727).
-                let kind = scan.transactions.classify(&found.header, &batch).map_err(corrupt)?;
+                let kind = scan.classify(log, sealed, &found, &batch)?;
                 let is_end = scan.segment + 1 == group.len() && found.end() == cursor.state.size_bytes;
                 let result = filter.filter_batch(log, &found.header, &batch, kind, is_end).map_err(corrupt)?;
                 write_batch(&batch, kind, &result, output, budget)?;

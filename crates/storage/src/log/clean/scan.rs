@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use ottla_protocol::log::StorageError;
 
-use super::range::SealedSegment;
-use super::transactions::TransactionTracker;
+use super::range::{SealedSegment, corrupt_batch};
+use super::transactions::{BatchKind, TransactionTracker};
 use crate::log::Log;
 use crate::segment::{BatchCursor, BatchInfo};
 
@@ -68,6 +68,19 @@ impl Scan {
         budget.charge(&batch);
         self.last = Some(*found);
         Ok(batch)
+    }
+
+    /// Classifies a batch that was loaded from `sealed`.
+    pub(super) fn classify(
+        &mut self,
+        log: &Log,
+        sealed: &SealedSegment,
+        found: &BatchInfo,
+        batch: &[u8],
+    ) -> Result<BatchKind, StorageError> {
+        self.transactions.classify(&found.header, batch).or_else(|reason| {
+            log.on_corrupt_txn_index(log.offsets().start, corrupt_batch(&sealed.segment, found, &reason))
+        })
     }
 
     /// Moves to the start of the segment with this index.

@@ -11,6 +11,7 @@
 
 use std::io;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::StorageError;
@@ -57,6 +58,7 @@ impl Log {
         let from = segments.partition_point(|segment| segment.base < base);
         let to = segments.partition_point(|segment| segment.base < next_base);
         segments.splice(from..to, [segment.into()]);
+        self.removals.fetch_add(1, Ordering::AcqRel);
         // The new segment is installed even if the disk is too full for its indexes, because the source segments are
         // already deleted.
         indexed

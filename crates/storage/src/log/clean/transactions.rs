@@ -50,7 +50,8 @@ impl TransactionTracker {
     /// Loads the aborted transactions that overlap the next segment of the scan.
     pub(super) fn enter(&mut self, log: &Log, sealed: &SealedSegment) -> Result<(), StorageError> {
         let base = sealed.segment.base;
-        let entries = log.with_segments(|| aborted_in(&log.segments_from(base), base, sealed.next_base))?;
+        let entries = log.with_segments(|| aborted_in(&log.segments_from(base), base, sealed.next_base));
+        let entries = entries.or_else(|error| log.on_corrupt_txn_index(base, error))?;
         self.aborted = entries.into_iter().map(|entry| ((entry.producer_id, entry.last_offset), entry)).collect();
         Ok(())
     }
@@ -92,10 +93,7 @@ impl TransactionTracker {
         let Some(indexed) = self.ongoing.remove(&id) else { return Ok(BatchKind::MarkerWithoutData) };
         let entry = self.aborted.get(&(id, offset)).copied();
         if indexed != result || entry.is_some() != (result == TransactionResult::Abort) {
-            return Err(format!(
-                "the marker of producer {id} at offset {offset} contradicts the transaction index; stop the node and \
-                 delete the log's index files to rebuild them"
-            ));
+            return Err(format!("the marker of producer {id} at offset {offset} contradicts the transaction index"));
         }
         Ok(BatchKind::Marker(entry))
     }

@@ -1,18 +1,29 @@
 //! Crash recovery: validates the batches beyond the recovery point and truncates the torn tail.
+//!
+//! Invalid bytes are a torn write if they were not flushed and look like a write that never reached the device. The log
+//! is truncated there. Other invalid bytes are damage: the batches after them stay, and another replica supplies the
+//! damaged ones. Truncated bytes are kept in a file, unless they are nothing but a torn write.
+
+use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
+use ottla_protocol::records::{BatchError, BatchHeader};
 
 use super::Recovery;
-use super::producers::{apply, apply_unverified, replay};
-use crate::error::IoResultExt;
+use super::producers::{apply, replay};
+use crate::damage::{is_torn_write, keep_bytes, unused_cut_path};
+use crate::error::{IoResultExt, corrupt, into_fatal};
 use crate::files::names::FileKind;
 use crate::files::producer_snapshot::Snapshot;
 use crate::log::append::index_aborted;
-use crate::segment::{BatchInfo, BatchScanner, IndexBounds, MAX_RELATIVE_OFFSET, Segment, Step};
+use crate::segment::{
+    BatchInfo, BatchScanner, Boundary, Damage, Expected, Found, IndexBounds, MAX_RELATIVE_OFFSET, Segment, Step,
+    Verifier,
+};
 
 impl Recovery<'_> {
-    /// Validates everything beyond the recovery point, and truncates the log at the first invalid batch. Returns the
+    /// Validates everything beyond the recovery point, and truncates the log at the first torn write. Returns the
     /// log end offset.
     pub(super) fn check(&mut self, segments: &mut Vec<Segment>) -> Result<Offset, StorageError> {
         self.finish_removal(segments)?;
@@ -25,17 +36,20 @@ impl Recovery<'_> {
         let (producers, snapshot_at) = self.load_snapshot(recovery_point.max(front))?;
         (self.producers, self.producers_at) = (producers, snapshot_at);
         if snapshot_at < first.base {
-            replay(&mut self.producers, segments, snapshot_at..first.base)?;
+            replay(&mut self.producers, segments, snapshot_at..first.base, drop)?;
             self.producers_at = first.base;
         }
         // Below the recovery point, keep the epochs from the leader epoch checkpoint. That file was written before the
         // recovery point advanced. The file is more reliable than the batches, because the CRC does not cover a batch's
         // leader epoch.
         self.epochs.truncate_end(recovery_point);
+        let is_from_kafka = self.was_kafka_killed(segments)?;
         let mut end = self.check_recovery_point_segment(first)?;
         let mut at = first_index + 1;
         while let Some(segment) = segments.get(at) {
-            if segment.base != end && !self.is_gap_allowed(end, segment)? {
+            // Apache Kafka starts a follower's segment at its first batch, even if compaction has left a gap before it.
+            let is_kafka_gap = is_from_kafka && self.allows_gaps() && segment.base > end;
+            if segment.base != end && !is_kafka_gap && !self.is_gap_allowed(end, segment)? {
                 break;
             }
             if self.producers_at <= segment.base {
@@ -51,7 +65,7 @@ impl Recovery<'_> {
         }
         let removed: Vec<Segment> = segments.drain(at..).collect();
         self.truncated_bytes += removed.iter().map(Segment::size_bytes).sum::<u64>();
-        self.remove_last(&removed)?;
+        self.cut_segments(&removed)?;
         for sealed in segments.iter().take(segments.len().saturating_sub(1)).skip(first_index) {
             sealed.complete_indexes()?;
         }
@@ -60,6 +74,26 @@ impl Recovery<'_> {
             self.rebuild_producers(segments, end)?;
         }
         Ok(end)
+    }
+
+    /// Returns whether Apache Kafka was the last to write the log, and was not shut down cleanly.
+    fn was_kafka_killed(&self, segments: &[Segment]) -> Result<bool, StorageError> {
+        let Some(index) = segments.last().map(|last| &last.offset_index) else { return Ok(false) };
+        index.is_preallocated(self.config.segment_index_bytes).context("read", index.file().path())
+    }
+
+    /// Removes the segments that follow a torn write, and keeps their batches in other files.
+    fn cut_segments(&mut self, removed: &[Segment]) -> Result<(), StorageError> {
+        let disk = self.shared.disk.as_ref();
+        for segment in removed.iter().rev() {
+            if segment.size_bytes() > 0 {
+                let kept = unused_cut_path(disk, self.dir, segment.base)?;
+                disk.rename(segment.path(), &kept).map_err(into_fatal).context("rename", segment.path())?;
+                self.kept_files.push(kept);
+            }
+            self.remove_last(std::slice::from_ref(segment))?;
+        }
+        Ok(())
     }
 
     /// Returns whether `segment` may start after `end`, the end of the previous segment.
@@ -95,7 +129,7 @@ impl Recovery<'_> {
         let recovery_point = self.recovery_point();
         if let Some((position, from)) = self.last_indexed(segment, recovery_point)? {
             if self.producers_at < from {
-                replay(&mut self.producers, std::slice::from_ref(segment), self.producers_at..from)?;
+                replay(&mut self.producers, std::slice::from_ref(segment), self.producers_at..from, drop)?;
                 self.producers_at = from;
             }
             // Transaction markers at or above `aborted_below` are applied and indexed again.
@@ -128,11 +162,7 @@ impl Recovery<'_> {
         Ok(end)
     }
 
-    /// Validates a segment's batches from `position`, and truncates it at the first invalid batch. Returns its end
-    /// offset.
-    ///
-    /// Batches below the recovery point are indexed without a CRC check. They were flushed, so corruption there is not
-    /// a torn tail.
+    /// Validates a segment's batches from `position`, and truncates it at the first torn write. Returns its end offset.
     fn check_segment(
         &mut self,
         segment: &Segment,
@@ -140,43 +170,73 @@ impl Recovery<'_> {
         from: Offset,
         bounds: &IndexBounds,
     ) -> Result<Offset, StorageError> {
-        let mut end = from;
         let file = segment.file()?;
-        let len = file.len().context("stat", segment.path())?;
+        let expected = Expected {
+            size_bytes: file.len().context("stat", segment.path())?,
+            end_offset: Offset::new(segment.base.get().saturating_add(MAX_RELATIVE_OFFSET + 1)),
+            is_end_exact: false,
+            allows_gaps: self.allows_gaps(),
+            epochs: self.epochs.clone(),
+            epochs_end: self.recovery_point(),
+        };
         segment.rewind(position, from, bounds)?;
-        let mut scanner = BatchScanner::new(file, position, len);
-        loop {
-            let is_flushed = end < self.recovery_point();
-            let step = if is_flushed { scanner.next_header() } else { scanner.next_checked() };
-            let mut step = step.context("read", segment.path())?;
-            // A flush never ends inside a batch, so a batch that spans the recovery point is suspect. Verify its CRC.
-            let is_flushed = is_flushed
-                && match &step {
-                    Step::Batch { header, .. } if header.next_offset() > self.recovery_point() => {
-                        step = scanner.checked(step).context("read", segment.path())?;
-                        false
-                    }
-                    Step::Batch { .. } | Step::End | Step::Corrupt { .. } => true,
-                };
-            match step {
-                // The CRC does not cover the base offset, so check that the batch continues the log.
-                Step::Batch { position, header }
-                    if segment.is_valid_next(&header, end, self.allows_gaps() || is_flushed) =>
-                {
-                    segment.recover_batch(&header, self.config.index_interval_bytes)?;
-                    if !is_flushed {
-                        self.epochs.assign(header.leader_epoch.unwrap_or(LeaderEpoch::new(0)), header.base_offset);
-                    }
-                    if header.base_offset >= self.producers_at {
-                        let apply = if is_flushed { apply_unverified } else { apply };
-                        index_aborted(segment, apply(&mut self.producers, segment, &BatchInfo { position, header })?)?;
-                    }
-                    end = header.next_offset();
-                }
-                Step::Batch { .. } | Step::End | Step::Corrupt { .. } => break,
+        for found in Verifier::new(file, expected, Boundary::new(position, from)) {
+            match found {
+                Found::Batch(batch) => self.recover_batch(segment, &batch)?,
+                Found::Damage(damage) if self.keep_damage(segment, &damage)? => segment.suspect_anywhere(),
+                Found::Damage(_) => break,
             }
         }
         self.truncated_bytes += segment.truncate_file()?;
-        Ok(end)
+        Ok(segment.state().next_offset)
+    }
+
+    fn recover_batch(&mut self, segment: &Segment, batch: &BatchInfo) -> Result<(), StorageError> {
+        let BatchHeader { base_offset, leader_epoch, .. } = batch.header;
+        let (epoch, offsets) = (leader_epoch.unwrap_or(LeaderEpoch::new(0)), base_offset..batch.header.next_offset());
+        segment.recover_batch(batch, self.config.index_interval_bytes)?;
+        if offsets.end > self.recovery_point() {
+            self.epochs.assign(epoch, base_offset);
+        } else if base_offset >= self.checkpointed.start.unwrap_or(Offset::ZERO) && !self.epochs.covers(epoch, &offsets)
+        {
+            // The leader epoch checkpoint is damaged. A scan of the segment corrects its earlier entries.
+            self.epochs.correct(epoch, &offsets);
+            segment.suspect_anywhere();
+        }
+        if base_offset >= self.producers_at {
+            index_aborted(segment, apply(&mut self.producers, segment, batch)?)?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether `damage` stays in the log. Otherwise the segment is truncated at its start.
+    fn keep_damage(&mut self, segment: &Segment, damage: &Damage) -> Result<bool, StorageError> {
+        let (file, path) = (segment.file()?, segment.path());
+        let len = file.len().context("stat", path)?;
+        let first = BatchScanner::new(Arc::clone(&file), damage.bytes.start, len).next_header();
+        let is_last = damage.bytes.end >= len;
+        let is_incomplete = is_last && matches!(first, Ok(Step::Corrupt { reason: BatchError::Incomplete { .. }, .. }));
+        let batch_bytes = if let Ok(Step::Batch { header, .. }) = first { Some(header.size_bytes) } else { None };
+        let is_torn = is_incomplete || is_torn_write(&*file, damage, batch_bytes);
+        let is_flushed = damage.offsets.start < self.recovery_point();
+        if !is_last && (is_flushed || !is_torn) {
+            return Ok(true);
+        }
+        // Damage at the end of a file can stay only if it is known where its offsets end.
+        let next_base = self.bases.iter().copied().find(|base| *base > segment.base);
+        let is_one_batch = batch_bytes.is_some_and(|size| damage.bytes.start + u64::from(size) == len);
+        let end = next_base.or(Some(self.recovery_point())).filter(|end| *end > damage.offsets.start);
+        if let Some(next_offset) = end.filter(|_| is_last && (!is_torn || (is_flushed && is_one_batch))) {
+            segment.extend_over_damage(len, next_offset);
+            return Ok(true);
+        }
+        if damage.is_unreadable {
+            return Err(corrupt("recover", path.display(), &damage.reason));
+        }
+        if !is_last || !is_torn || is_flushed {
+            let disk = self.shared.disk.as_ref();
+            self.kept_files.push(keep_bytes(disk, self.dir, &*file, damage.bytes.start..len, damage.offsets.start)?);
+        }
+        Ok(false)
     }
 }

@@ -4,6 +4,7 @@ use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
 
 use super::Recovery;
+use super::producers::for_each_batch;
 use crate::segment::{BatchInfo, Segment};
 
 impl Recovery<'_> {
@@ -18,11 +19,11 @@ impl Recovery<'_> {
             if next <= start || next <= segment.base {
                 continue;
             }
-            let mut cursor = segment.cursor()?.with_end_offset(next);
-            while let Some(BatchInfo { header, .. }) = cursor.next_valid()? {
+            for_each_batch(segments, segment.base..next, |_, BatchInfo { header, .. }| {
                 self.epochs.assign(header.leader_epoch.unwrap_or(LeaderEpoch::new(0)), header.base_offset);
                 self.epochs_changed = true;
-            }
+                Ok(())
+            })?;
         }
         Ok(())
     }

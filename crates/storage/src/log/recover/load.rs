@@ -1,7 +1,8 @@
 //! Loads the segments and their indexes, and finds the end of the last segment.
 
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
+use ottla_protocol::records::BatchHeader;
 
 use super::Recovery;
 use super::transactions::Replayed;
@@ -55,16 +56,24 @@ impl Recovery<'_> {
             next_offset = from;
             let mut scanner = segment.scanner_from(position)?;
             loop {
-                match scanner.next_header().context("read", segment.path())? {
-                    Step::Batch { header, .. } if segment.is_valid_next(&header, next_offset, true) => {
+                match scanner.next_header() {
+                    Ok(Step::Batch { header, .. })
+                        if segment.is_valid_next(&header, next_offset, true) && self.has_epoch_of(&header) =>
+                    {
                         next_offset = header.next_offset();
                     }
-                    Step::End => break,
-                    Step::Batch { .. } | Step::Corrupt { .. } => return Ok(()),
+                    Ok(Step::End) => break,
+                    Ok(Step::Batch { .. } | Step::Corrupt { .. }) | Err(_) => return Ok(()),
                 }
             }
         }
         segment.set_end(next_offset)
+    }
+
+    /// Returns whether the leader epoch checkpoint agrees with a batch, as far as it covers the batch.
+    fn has_epoch_of(&self, header: &BatchHeader) -> bool {
+        let epoch = self.epochs.epoch_at(header.last_offset());
+        epoch.is_none_or(|epoch| epoch == header.leader_epoch.unwrap_or(LeaderEpoch::new(0)))
     }
 
     /// Returns the position and base offset of the last indexed batch that precedes offset `below`, or of the segment's
@@ -80,11 +89,11 @@ impl Recovery<'_> {
         // A batch found through the index must start before offset `below`. Position 0 means that no entry was found,
         // and the segment's first batch may start exactly at `below`.
         let max_base = if position == 0 { below } else { Offset::new(below.get() - 1) };
-        Ok(match segment.scanner_from(position)?.next_header().context("read", segment.path())? {
-            Step::Batch { header, .. } if (segment.base..=max_base).contains(&header.base_offset) => {
+        Ok(match segment.scanner_from(position)?.next_header() {
+            Ok(Step::Batch { header, .. }) if (segment.base..=max_base).contains(&header.base_offset) => {
                 Some((position, header.base_offset))
             }
-            Step::Batch { .. } | Step::End | Step::Corrupt { .. } => None,
+            Ok(Step::Batch { .. } | Step::End | Step::Corrupt { .. }) | Err(_) => None,
         })
     }
 }

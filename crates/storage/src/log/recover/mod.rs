@@ -3,7 +3,7 @@
 //! | shutdown | below the recovery point | beyond the recovery point |
 //! |---|---|---|
 //! | clean | trusted | trusted; the index locates the end of the last segment |
-//! | unclean | trusted | every batch is validated, and the log is truncated at the first invalid one |
+//! | unclean | trusted | every batch is validated, and the log is truncated at the first torn write |
 //!
 //! A clean shutdown is treated as unclean if the log no longer ends at its recovery point, or if there is no producer
 //! snapshot at that offset. This keeps recovery idempotent: two startups on the same files produce the same log, even
@@ -19,11 +19,12 @@ mod load;
 mod producers;
 mod transactions;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DerivedStateWriter, EpochCache, LogConfig, ProducerTable, StorageError};
 
+pub(super) use self::producers::{latest_snapshot, replay};
 use super::open::Checkpointed;
 use super::{LogOffsets, Shared};
 use crate::Disk;
@@ -49,6 +50,7 @@ pub(super) struct Recovery<'a> {
     /// The offset of the producer snapshot that was loaded.
     pub(super) snapshot: Option<Offset>,
     truncated_bytes: u64,
+    kept_files: Vec<PathBuf>,
 }
 
 /// The result of a log recovery.
@@ -57,6 +59,8 @@ pub(super) struct Recovered {
     pub(super) derived: DerivedStateWriter,
     pub(super) offsets: LogOffsets,
     pub(super) truncated_bytes: u64,
+    /// The files that keep truncated bytes.
+    pub(super) kept_files: Vec<PathBuf>,
     /// The checkpointed recovery point, if the log ends below it.
     pub(super) lost_below: Option<Offset>,
     /// Whether the log is unchanged since a clean shutdown.
@@ -89,6 +93,7 @@ impl<'a> Recovery<'a> {
             producers_at: Offset::ZERO,
             snapshot: None,
             truncated_bytes: 0,
+            kept_files: Vec::new(),
         }
     }
 }
@@ -172,6 +177,7 @@ impl Recovery<'_> {
             segments,
             snapshot: self.snapshot,
             truncated_bytes: self.truncated_bytes,
+            kept_files: self.kept_files,
         })
     }
 }

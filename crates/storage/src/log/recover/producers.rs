@@ -3,12 +3,14 @@
 use std::borrow::Borrow;
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::path::Path;
 use std::sync::Arc;
 
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::{ProducerState, ProducerTable, StorageError};
 
 use super::Recovery;
+use crate::Disk;
 use crate::error::IoResultExt;
 use crate::files::names::FileKind;
 use crate::files::producer_snapshot;
@@ -22,7 +24,7 @@ impl Recovery<'_> {
     pub(super) fn load_snapshot(&mut self, limit: Offset) -> Result<(ProducerTable, Offset), StorageError> {
         let disk = self.shared.disk.as_ref();
         let offsets = producer_snapshot::list(disk, self.dir).context("list", self.dir)?;
-        let found = self.read_latest(&offsets, limit)?;
+        let found = read_latest(disk, self.dir, &offsets, limit)?;
         self.snapshot = found.as_ref().map(|(_, at)| *at);
         for offset in offsets.into_iter().rev() {
             let is_kept = self
@@ -37,25 +39,14 @@ impl Recovery<'_> {
 
     /// Returns the latest valid snapshot at or below `limit` with its offset, or the empty state at offset 0.
     pub(super) fn find_snapshot(&self, limit: Offset) -> Result<(ProducerTable, Offset), StorageError> {
-        let offsets = producer_snapshot::list(self.shared.disk.as_ref(), self.dir).context("list", self.dir)?;
-        Ok(self.read_latest(&offsets, limit)?.unwrap_or_default())
-    }
-
-    fn read_latest(&self, offsets: &[Offset], limit: Offset) -> Result<Option<(ProducerTable, Offset)>, StorageError> {
-        for offset in offsets.iter().rev().filter(|offset| **offset <= limit) {
-            let path = FileKind::ProducerSnapshot.path(self.dir, *offset);
-            if let Some(table) = producer_snapshot::read(self.shared.disk.as_ref(), &path).context("read", &path)? {
-                return Ok(Some((table, *offset)));
-            }
-        }
-        Ok(None)
+        Ok(latest_snapshot(self.shared.disk.as_ref(), self.dir, limit)?.unwrap_or_default())
     }
 
     /// Rebuilds the producer state at `to`.
     pub(super) fn rebuild_producers(&mut self, segments: &[Segment], to: Offset) -> Result<(), StorageError> {
         let (table, from) = self.load_snapshot(to)?;
         self.producers = table;
-        replay(&mut self.producers, segments, from..to)
+        replay(&mut self.producers, segments, from..to, drop)
     }
 
     /// Returns the state of the given producers at `to`, for truncating an open log. Deletes later snapshots without
@@ -72,13 +63,41 @@ impl Recovery<'_> {
     }
 }
 
-/// Applies the batches in `range` to the producer state.
-pub(super) fn replay(
+/// Returns the latest valid snapshot at or below `limit`, with its offset.
+pub(in crate::log) fn latest_snapshot(
+    disk: &dyn Disk,
+    dir: &Path,
+    limit: Offset,
+) -> Result<Option<(ProducerTable, Offset)>, StorageError> {
+    read_latest(disk, dir, &producer_snapshot::list(disk, dir).context("list", dir)?, limit)
+}
+
+fn read_latest(
+    disk: &dyn Disk,
+    dir: &Path,
+    offsets: &[Offset],
+    limit: Offset,
+) -> Result<Option<(ProducerTable, Offset)>, StorageError> {
+    for offset in offsets.iter().rev().filter(|offset| **offset <= limit) {
+        let path = FileKind::ProducerSnapshot.path(dir, *offset);
+        if let Some(table) = producer_snapshot::read(disk, &path).context("read", &path)? {
+            return Ok(Some((table, *offset)));
+        }
+    }
+    Ok(None)
+}
+
+/// Applies the batches in `range` to the producer state, and passes each aborted transaction to `on_aborted`.
+pub(in crate::log) fn replay(
     producers: &mut ProducerTable,
-    segments: &[Segment],
+    segments: &[impl Borrow<Segment>],
     range: Range<Offset>,
+    mut on_aborted: impl FnMut(AbortedEntry),
 ) -> Result<(), StorageError> {
-    for_each_batch(segments, range, |segment, batch| apply_unverified(producers, segment, batch).map(drop))
+    for_each_batch(segments, range, |segment, batch| {
+        apply_unverified(producers, segment, batch)?.into_iter().for_each(&mut on_aborted);
+        Ok(())
+    })
 }
 
 /// Like `replay`, but skips the batches of all producers except `ids`.
@@ -99,7 +118,7 @@ pub(super) fn replay_selected(
     })
 }
 
-/// Visits the batches that lie entirely within `range`. Skips the rest of a segment after a corrupt header.
+/// Visits the batches that lie entirely within `range`. Skips corrupt headers, which make their segment suspect.
 pub(super) fn for_each_batch(
     segments: &[impl Borrow<Segment>],
     range: Range<Offset>,
@@ -111,9 +130,13 @@ pub(super) fn for_each_batch(
         if end <= range.start.max(segment.base) {
             continue;
         }
-        let mut cursor = segment.cursor()?.with_end_offset(end);
+        let segment_end = segments.get(at + 1).map_or(Offset::new(i64::MAX), |next| next.borrow().base);
+        let mut cursor = segment.cursor()?.with_end_offset(segment_end);
         cursor.seek(range.start)?;
-        while let Some(batch) = cursor.next_valid()? {
+        // Do not read beyond the range, where the file may end with a torn write.
+        while !cursor.has_reached(end)
+            && let Some(batch) = cursor.next_readable()?.filter(|batch| batch.header.next_offset() <= end)
+        {
             if batch.header.base_offset >= range.start {
                 visit(segment, &batch)?;
             }
@@ -135,10 +158,13 @@ pub(super) fn apply_unverified(
         return Ok(None);
     }
     let step = BatchScanner::new(segment.file()?, position, u64::MAX).checked(Step::Batch { position, header });
-    match step.context("read", segment.path())? {
-        Step::Batch { .. } => apply(producers, segment, batch),
-        Step::End | Step::Corrupt { .. } => Ok(None),
+    if let Ok(Step::Batch { .. }) = step {
+        return apply(producers, segment, batch);
     }
+    // Fail if the whole device has stopped working.
+    segment.is_file_missing()?;
+    segment.suspect(position);
+    Ok(None)
 }
 
 /// Applies a batch with a valid CRC to the producer state. Returns the transaction index entry if the batch aborts a

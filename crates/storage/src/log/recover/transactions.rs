@@ -93,7 +93,7 @@ impl Recovery<'_> {
         if at >= replayed.at {
             *replayed = Replayed { producers, at };
         }
-        replay(&mut replayed.producers, segments, replayed.at..from)?;
+        replay(&mut replayed.producers, segments, replayed.at..from, drop)?;
         for_each_batch(segments, from..end, |segment, batch| {
             index_aborted(segment, apply_unverified(&mut replayed.producers, segment, batch)?)
         })?;

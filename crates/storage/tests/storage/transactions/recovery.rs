@@ -141,7 +141,15 @@ fn read_uses_only_the_index_entries_near_its_range() {
     log.roll();
     let aborted = |from, upper| {
         let (from, upper) = (at(from), at(upper));
-        let read = LogRead { log: LOG, from, upper, max_bytes: 1 << 20, at_least_one: true, with_aborted: true };
+        let read = LogRead {
+            log: LOG,
+            from,
+            upper,
+            max_bytes: 1 << 20,
+            at_least_one: true,
+            with_aborted: true,
+            is_recent: false,
+        };
         log.node.read(&read).map(|slice| slice.aborted.iter().map(|it| it.first_offset.get()).collect::<Vec<_>>())
     };
     assert_eq!(aborted(0, 600).unwrap(), (0..600).step_by(2).collect::<Vec<_>>());
@@ -150,6 +158,6 @@ fn read_uses_only_the_index_entries_near_its_range() {
     for entry in [1, COUNT - 2] {
         index.write_at(entry * ENTRY_BYTES, &[IoSlice::new(&[0xff])]).unwrap();
     }
-    assert_eq!(aborted(0, 600).unwrap_err().kind, StorageErrorKind::Corrupt);
     assert_eq!(aborted(301, 305).unwrap(), [300, 302, 304]);
+    assert_eq!(aborted(0, 600).unwrap_err().kind, StorageErrorKind::Corrupt);
 }

@@ -1,0 +1,169 @@
+//! Finds and removes damage in the files of a log (ADR 0019). A running node uses these operations through
+//! [`LogManager`](crate::LogManager); the public ones also work on the directory of a stopped node.
+
+use std::io::{self, IoSlice};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use bytes::Bytes;
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::log::StorageError;
+use ottla_protocol::records::{BatchBuilder, HEADER_BYTES};
+
+use crate::error::{IoResultExt, into_fatal};
+use crate::files::names::{CLEANED, FileKind, REBUILD_MARKER, append_suffix};
+use crate::segment::remove_if_exists;
+pub use crate::segment::{BatchInfo, Boundary, Damage, Expected, Found, Verifier};
+use crate::{Disk, DiskFile, FileMode};
+
+/// The smallest unit that a device writes atomically.
+const SECTOR_BYTES: u64 = 512;
+/// The size of each read when a file is copied.
+const COPY_BYTES: u64 = 256 << 10;
+
+/// Gives up the records of a damaged range in the segment `base` of the partition directory `dir`, which no node may
+/// be using. Returns the file that keeps the damaged bytes.
+///
+/// The range is replaced with a batch without records that has the leader epoch `epoch`. This moves the bytes after
+/// it, so give up the ranges of a segment from the last to the first. The next start rebuilds the indexes and the
+/// producer state.
+///
+/// # Errors
+/// Fails on an I/O error or a full disk. The segment is then either unchanged or completely rewritten.
+pub fn give_up(
+    disk: &dyn Disk,
+    dir: &Path,
+    base: Offset,
+    damage: &Damage,
+    epoch: LeaderEpoch,
+) -> Result<PathBuf, StorageError> {
+    let path = FileKind::Log.path(dir, base);
+    let file = disk.open(&path, FileMode::Create).context("open", &path)?;
+    let kept = keep_bytes(disk, dir, &*file, damage.bytes.clone(), damage.offsets.start)?;
+    let filler = if damage.offsets.is_empty() { Bytes::new() } else { gap_batch(&damage.offsets, Some(epoch)) };
+    let len = file.len().context("stat", &path)?;
+    let copy = write_copy(disk, &path, &*file, len, &damage.bytes, &filler)?;
+    disk.open(&dir.join(REBUILD_MARKER), FileMode::Create).context("create a file in", dir)?;
+    remove_indexes(disk, dir, base)?;
+    install_copy(disk, dir, &copy, &path).map(|()| kept)
+}
+
+/// Builds a batch without records that covers `offsets`, or as many of them as one batch can.
+pub(crate) fn gap_batch(offsets: &Range<Offset>, epoch: Option<LeaderEpoch>) -> Bytes {
+    let last_offset_delta = i32::try_from(offsets.end.get() - offsets.start.get() - 1).unwrap_or(i32::MAX);
+    let builder = BatchBuilder::new().base_offset(offsets.start).last_offset_delta(last_offset_delta);
+    epoch.into_iter().fold(builder, BatchBuilder::leader_epoch).build()
+}
+
+/// Returns whether a power loss can explain damage to unflushed batches. A write that did not reach the device leaves
+/// zeros in one of the sectors of the first damaged batch, whose size is `batch_bytes` if its header is readable.
+pub(crate) fn is_torn_write(file: &dyn DiskFile, damage: &Damage, batch_bytes: Option<u32>) -> bool {
+    let base_offset = damage.offsets.start.get().to_be_bytes();
+    let batch_end = damage.bytes.end.min(damage.bytes.start + batch_bytes.map_or(HEADER_BYTES as u64, u64::from));
+    let mut sector = [0; SECTOR_BYTES as usize];
+    let mut start = damage.bytes.start;
+    while start < batch_end {
+        let end = ((start / SECTOR_BYTES + 1) * SECTOR_BYTES).min(batch_end);
+        let bytes = sector.get_mut(..usize::try_from(end - start).unwrap_or(0)).unwrap_or_default();
+        // An intact batch starts with the high bytes of its base offset, and usually ends with one zero.
+        let is_telling = match base_offset.get(..bytes.len()).filter(|_| start == damage.bytes.start) {
+            Some(expected) => expected.iter().any(|byte| *byte != 0),
+            None => bytes.len() > 1,
+        };
+        if is_telling && file.read_exact_at(start, bytes).is_ok() && bytes.iter().all(|byte| *byte == 0) {
+            return true;
+        }
+        start = end;
+    }
+    damage.bytes.is_empty()
+}
+
+/// Durably copies `bytes` of `file`, which held the records from `offset` on, to a new file in `dir`. Returns its path.
+pub(crate) fn keep_bytes(
+    disk: &dyn Disk,
+    dir: &Path,
+    file: &dyn DiskFile,
+    bytes: Range<u64>,
+    offset: Offset,
+) -> Result<PathBuf, StorageError> {
+    let path = unused_cut_path(disk, dir, offset)?;
+    write_file(disk, &path, |to| copy(file, bytes, to, 0))?;
+    disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)?;
+    Ok(path)
+}
+
+/// Returns a new path for bytes that are cut from a log at `offset`. Apache Kafka ignores such files.
+pub(crate) fn unused_cut_path(disk: &dyn Disk, dir: &Path, offset: Offset) -> Result<PathBuf, StorageError> {
+    let taken = disk.list(dir).context("list", dir)?;
+    let mut names = (0..=taken.len()).map(|number| format!("{:020}-{number}.cut", offset.get()));
+    let name = names.find(|name| taken.iter().all(|entry| entry.name != *name));
+    Ok(dir.join(name.expect("there are more names than entries")))
+}
+
+/// Writes a synced copy of the first `len` bytes of the segment file at `path`, with `replacement` instead of the bytes
+/// in `range`. Returns the path of the copy, which the next start deletes unless [`install_copy`] was called.
+pub(crate) fn write_copy(
+    disk: &dyn Disk,
+    path: &Path,
+    file: &dyn DiskFile,
+    len: u64,
+    range: &Range<u64>,
+    replacement: &[u8],
+) -> Result<PathBuf, StorageError> {
+    let copy_path = append_suffix(path, CLEANED);
+    write_file(disk, &copy_path, |to| {
+        copy(file, 0..range.start, to, 0)?;
+        to.write_at(range.start, &[IoSlice::new(replacement)])?;
+        copy(file, range.end..len, to, range.start + replacement.len() as u64)
+    })?;
+    Ok(copy_path)
+}
+
+/// Durably replaces a segment file with the result of [`write_copy`]. Its indexes must have been removed.
+pub(crate) fn install_copy(disk: &dyn Disk, dir: &Path, copy: &Path, path: &Path) -> Result<(), StorageError> {
+    disk.rename(copy, path).map_err(into_fatal).context("rename", copy)?;
+    disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)
+}
+
+/// Durably removes the offset index and the time index of a segment.
+pub(crate) fn remove_indexes(disk: &dyn Disk, dir: &Path, base: Offset) -> Result<(), StorageError> {
+    remove_if_exists(disk, &FileKind::OffsetIndex.path(dir, base))?;
+    remove_if_exists(disk, &FileKind::TimeIndex.path(dir, base))?;
+    disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)
+}
+
+/// Creates, fills and syncs a file. Removes it on error.
+fn write_file(
+    disk: &dyn Disk,
+    path: &Path,
+    fill: impl FnOnce(&dyn DiskFile) -> io::Result<()>,
+) -> Result<(), StorageError> {
+    let written = disk.open(path, FileMode::CreateEmpty).and_then(|file| fill(&*file).and_then(|()| file.sync_data()));
+    written.context("write", path).inspect_err(|_| drop(disk.remove_file(path)))
+}
+
+/// Copies `range` of `from` to `position` in `to`. Sectors that cannot be read become zeros, which the batches'
+/// checksums then reveal.
+fn copy(from: &dyn DiskFile, range: Range<u64>, to: &dyn DiskFile, position: u64) -> io::Result<()> {
+    let mut start = range.start;
+    while start < range.end {
+        let end = ((start / COPY_BYTES + 1) * COPY_BYTES).min(range.end);
+        let mut buffer = vec![0; usize::try_from(end - start).map_err(io::Error::other)?];
+        if from.read_at(start, &mut buffer).is_err() {
+            // Fail if the whole device has stopped working, instead of replacing the file with zeros.
+            from.len()?;
+            let first = usize::try_from(SECTOR_BYTES - start % SECTOR_BYTES).map_err(io::Error::other)?;
+            let (head, rest) = buffer.split_at_mut(first.min(usize::try_from(end - start).unwrap_or(first)));
+            let mut at = start;
+            for sector in [head].into_iter().chain(rest.chunks_mut(SECTOR_BYTES as usize)) {
+                if from.read_at(at, sector).is_err() {
+                    sector.fill(0);
+                }
+                at += sector.len() as u64;
+            }
+        }
+        to.write_at(position + (start - range.start), &[IoSlice::new(&buffer)])?;
+        start = end;
+    }
+    Ok(())
+}

@@ -1,0 +1,139 @@
+//! What is known about a segment's damage.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::StorageError;
+
+use super::{Damage, Segment};
+use crate::error::{IoResultExt, corrupt, into_fatal};
+use crate::files::names::FileKind;
+use crate::{DiskFile, FileMode};
+
+/// The damage of one segment.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Health {
+    /// The damaged ranges, in order.
+    pub(crate) damage: Vec<Damage>,
+    /// Whether an operation has met damage that a scan of the whole segment has yet to locate.
+    pub(crate) is_suspect: bool,
+    /// Whether the segment has a damage marker file, which makes the next start verify it again.
+    pub(crate) is_marked: bool,
+}
+
+impl Segment {
+    pub(crate) fn health(&self) -> Health {
+        self.health.lock().as_deref().cloned().unwrap_or_default()
+    }
+
+    pub(crate) fn update_health(&self, update: impl FnOnce(&mut Health)) {
+        update(self.health.lock().get_or_insert_default());
+    }
+
+    /// Returns the known damage that covers `offset`, if any.
+    pub(crate) fn damage_at(&self, offset: Offset) -> Option<Damage> {
+        self.health.lock().as_ref()?.damage.iter().find(|damage| damage.offsets.contains(&offset)).cloned()
+    }
+
+    /// Returns the last known damage that ends at or below `offset`, if any.
+    pub(super) fn damage_before(&self, offset: Offset) -> Option<Damage> {
+        self.health.lock().as_ref()?.damage.iter().rfind(|damage| damage.offsets.end <= offset).cloned()
+    }
+
+    pub(crate) fn is_suspect(&self) -> bool {
+        self.health.lock().as_ref().is_some_and(|health| health.is_suspect)
+    }
+
+    /// Requests a scan of the segment.
+    pub(crate) fn suspect_anywhere(&self) {
+        self.update_health(|health| health.is_suspect = true);
+    }
+
+    /// Forgets the damage in bytes that were truncated.
+    pub(super) fn truncate_damage(&self, end: Offset) {
+        if let Some(health) = &mut *self.health.lock() {
+            health.damage.retain(|damage| damage.offsets.start < end);
+        }
+    }
+
+    /// Requests a scan of the segment, unless the damage that was met at `position` is already known.
+    pub(crate) fn suspect(&self, position: u64) {
+        self.update_health(|health| {
+            let is_known = health.damage.iter().any(|it| (it.bytes.start..=it.bytes.end).contains(&position));
+            health.is_suspect |= !is_known;
+        });
+    }
+
+    /// Like [`Self::suspect`], and returns the error for the operation that met the damage.
+    pub(crate) fn damaged(&self, position: u64, reason: &str) -> StorageError {
+        self.suspect(position);
+        corrupt("read", self.path().display(), &format!("{reason} at byte {position}"))
+    }
+
+    /// Adds context to the result of reading the segment's file at `path`. If the read has failed although the directory
+    /// can still be listed, only the file is damaged, for example by a bad sector. The log directory then stays online.
+    pub(crate) fn check_read<T>(&self, result: io::Result<T>, path: &Path) -> Result<T, StorageError> {
+        match result {
+            Err(error) if self.shared.disk.list(&self.dir).is_ok() => {
+                self.update_health(|health| health.is_suspect |= health.damage.iter().all(|it| !it.is_unreadable));
+                Err(corrupt("read", path.display(), &error.to_string()))
+            }
+            other => other.context("read", path),
+        }
+    }
+
+    /// Creates an empty file in place of the segment's deleted one.
+    pub(crate) fn recreate_file(&self) -> Result<(), StorageError> {
+        self.file.close();
+        self.shared.disk.open(self.path(), FileMode::Create).context("create", self.path()).map(drop)
+    }
+
+    /// Durably creates or removes the damage marker file.
+    pub(crate) fn set_marked(&self, is_marked: bool) -> Result<(), StorageError> {
+        if self.health().is_marked == is_marked {
+            return Ok(());
+        }
+        let (disk, path) = (self.shared.disk.as_ref(), FileKind::DamageMarker.path(&self.dir, self.base));
+        if is_marked {
+            disk.open(&path, FileMode::Create).context("create", &path)?;
+        } else {
+            super::remove_if_exists(disk, &path)?;
+        }
+        disk.sync_dir(&self.dir).map_err(into_fatal).context("flush", &self.dir)?;
+        self.update_health(|health| health.is_marked = is_marked);
+        Ok(())
+    }
+
+    /// Returns whether an index refers to `next_offset` or a later offset, which shows that the file was longer.
+    pub(crate) fn is_indexed_from(&self, next_offset: Offset) -> bool {
+        let by_offset = self.offset_index.last_offset().ok().flatten();
+        let by_time = self.time_index.last().ok().flatten().map(|entry| entry.offset);
+        let end = self.state().next_offset;
+        // An offset index entry of zero is unused space that Apache Kafka has preallocated.
+        let by_offset = by_offset.filter(|offset| *offset > self.base);
+        by_offset.into_iter().chain(by_time).any(|offset| (next_offset..end).contains(&offset))
+    }
+
+    /// Returns whether the segment's file has been removed from its directory.
+    pub(crate) fn is_file_missing(&self) -> Result<bool, StorageError> {
+        match self.shared.disk.file_len(self.path()) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(true),
+            other => other.map(|_| false).context("stat", self.path()),
+        }
+    }
+
+    /// Returns a handle that reads the bytes below `end` from the device instead of the page cache.
+    pub(crate) fn file_for_scrubbing(&self, end: u64, is_active: bool) -> Result<Arc<dyn DiskFile>, StorageError> {
+        // An uncached read first writes back the pages that it covers, which would stall appends to the last page. The
+        // end of an active segment may also still be in the journal.
+        const ACTIVE_TAIL_BYTES: u64 = 2 << 20;
+        let is_in_use = is_active && end.saturating_add(ACTIVE_TAIL_BYTES) > self.size_bytes();
+        let file = self.file()?;
+        if is_in_use || (self.file.is_journaled() && file.descriptor(0..end).is_none()) {
+            return Ok(file);
+        }
+        self.shared.disk.open(self.path(), FileMode::Uncached).context("open", self.path())
+    }
+}

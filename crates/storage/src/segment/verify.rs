@@ -1,0 +1,301 @@
+//! Separates the intact batches of a segment file from its damaged ranges.
+//!
+//! The CRC covers neither a batch's base offset nor its leader epoch, so those are compared with the neighbouring
+//! batches. After damage, the scan continues at the next intact batch. A misdirected write or a record's value can
+//! contain valid batches that do not belong to the log, so a batch counts as the next one only if the damaged batch's
+//! length points to it, or if a run of intact batches starts there.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::log::EpochCache;
+use ottla_protocol::records::{BatchError, BatchHeader, MAGIC};
+
+use super::scan::{BatchInfo, BatchScanner, Step};
+use crate::DiskFile;
+
+/// The position of the magic byte in a batch.
+const MAGIC_AT: u64 = 16;
+/// The search for the next batch reads blocks of this size, and skips those that cannot be read.
+const BLOCK_BYTES: u64 = 4096;
+/// A run of intact batches must have this size, unless it reaches the end of the file.
+const RUN_BYTES: u64 = 16 << 10;
+
+/// No partition changes its leader this often between two batches.
+const MAX_EPOCH_STEP: i32 = 1 << 24;
+
+/// What a segment file is expected to contain.
+#[derive(Debug, Clone)]
+pub struct Expected {
+    /// The size of the file, in bytes.
+    pub size_bytes: u64,
+    /// The end of the segment's offsets, exclusive. Any bytes after the batch that ends there are ignored.
+    pub end_offset: Offset,
+    /// Whether the batches must reach `end_offset`.
+    pub is_end_exact: bool,
+    /// Whether compaction may have left offset gaps between batches.
+    pub allows_gaps: bool,
+    /// The leader epochs of the log.
+    pub epochs: EpochCache,
+    /// The offset up to which `epochs` is complete, exclusive.
+    pub epochs_end: Offset,
+}
+
+/// A position between two batches.
+#[derive(Debug, Clone, Copy)]
+pub struct Boundary {
+    /// The file position.
+    pub position: u64,
+    /// The offset after the preceding batch.
+    pub next_offset: Offset,
+    previous: Option<BatchHeader>,
+}
+
+impl Boundary {
+    /// Returns the boundary at `position`, where the batches continue with `next_offset`.
+    #[must_use]
+    pub const fn new(position: u64, next_offset: Offset) -> Self {
+        Self { position, next_offset, previous: None }
+    }
+
+    fn after(batch: &BatchInfo) -> Self {
+        Self { position: batch.end(), next_offset: batch.header.next_offset(), previous: Some(batch.header) }
+    }
+}
+
+/// A part of a segment that is corrupt, unreadable or missing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Damage {
+    /// The damaged bytes of the file. Empty if batches are missing without a trace.
+    pub bytes: Range<u64>,
+    /// The offsets between the intact batches on either side.
+    pub offsets: Range<Offset>,
+    /// What is wrong at the start of the range.
+    pub reason: String,
+    /// Whether a read of the range failed.
+    pub is_unreadable: bool,
+}
+
+/// The next part of a segment.
+#[derive(Debug, Clone)]
+pub enum Found {
+    /// An intact batch.
+    Batch(BatchInfo),
+    /// Everything up to the next intact batch, or up to the end of the segment.
+    Damage(Damage),
+}
+
+/// Iterates over the intact batches and the damaged ranges of a segment file. A failed read counts as damage.
+#[derive(Debug)]
+pub struct Verifier {
+    scanner: BatchScanner,
+    expected: Expected,
+    at: Boundary,
+    has_failed_read: bool,
+}
+
+impl Verifier {
+    /// Starts a scan at `from`.
+    #[must_use]
+    pub fn new(file: Arc<dyn DiskFile>, expected: Expected, from: Boundary) -> Self {
+        let scanner = BatchScanner::new(file, from.position, expected.size_bytes);
+        Self { scanner, expected, at: from, has_failed_read: false }
+    }
+
+    /// Limits the read-ahead, for a scan that is going to end after about `len_bytes`.
+    pub(crate) fn limit_read_ahead(&mut self, len_bytes: u64) {
+        self.scanner.limit_read_ahead(len_bytes);
+    }
+
+    /// Returns the position after the last item.
+    pub(crate) const fn boundary(&self) -> Boundary {
+        self.at
+    }
+
+    /// Returns the next batch, or `None` at the end of the segment.
+    ///
+    /// # Errors
+    /// Describes the damage at the current position, without searching for its end.
+    pub(crate) fn next_batch(&mut self) -> Result<Option<BatchInfo>, String> {
+        let Boundary { position, next_offset, .. } = self.at;
+        let Expected { size_bytes, end_offset, is_end_exact, .. } = self.expected;
+        if next_offset >= end_offset || (position >= size_bytes && !is_end_exact) {
+            return Ok(None);
+        }
+        if position >= size_bytes {
+            return Err(format!("the file ends at offset {next_offset}, but the segment ends at {end_offset}"));
+        }
+        let batch = self.check(self.at)?;
+        self.at = Boundary::after(&batch);
+        Ok(Some(batch))
+    }
+
+    /// Returns the batch at `at` if it is intact and continues the log.
+    fn check(&mut self, at: Boundary) -> Result<BatchInfo, String> {
+        let header = self.header_at(at.position)?;
+        let (batch, base) = (BatchInfo { position: at.position, header }, header.base_offset);
+        let has_gap = base > at.next_offset;
+        if base < at.next_offset || (has_gap && !self.expected.allows_gaps) {
+            return Err(format!("the batch has base offset {base} instead of {}", at.next_offset));
+        }
+        if header.next_offset() > self.expected.end_offset {
+            return Err(format!("the batch at offset {base} extends beyond the segment"));
+        }
+        match self.scanner.checked(Step::Batch { position: at.position, header }) {
+            Ok(Step::Batch { .. } | Step::End) => {}
+            Ok(Step::Corrupt { reason, .. }) => return Err(reason.to_string()),
+            Err(error) => return Err(self.failed_read(&error)),
+        }
+        let is_new_epoch = at.previous.is_none_or(|previous| previous.leader_epoch != header.leader_epoch);
+        let next = (has_gap || is_new_epoch).then(|| self.peek(&batch)).flatten();
+        if has_gap && next.is_some_and(|next| next.base_offset < header.next_offset()) {
+            return Err(format!("the batch at offset {base} overlaps the next one"));
+        }
+        if is_new_epoch && !self.is_epoch_plausible(at.previous.as_ref(), &header, next.as_ref()) {
+            return Err(format!("the batch at offset {base} has a wrong leader epoch"));
+        }
+        Ok(batch)
+    }
+
+    /// Judges the leader epoch of a batch by its neighbours, or by the leader epoch cache if a neighbour is unknown.
+    /// The cache comes second, because its file has no checksum either.
+    fn is_epoch_plausible(
+        &self,
+        previous: Option<&BatchHeader>,
+        own: &BatchHeader,
+        next: Option<&BatchHeader>,
+    ) -> bool {
+        let epoch = own.leader_epoch;
+        match (previous.map(|it| it.leader_epoch), next.map(|it| it.leader_epoch)) {
+            (_, Some(next)) if next == epoch => true,
+            (Some(previous), Some(next)) if previous <= next => previous < epoch && epoch < next,
+            (previous, _) if own.base_offset >= self.expected.epochs_end => {
+                let step = previous.flatten().map(|previous| epoch.map_or(0, LeaderEpoch::get) - previous.get());
+                step.is_none_or(|step| step.abs() < MAX_EPOCH_STEP)
+            }
+            _ => {
+                let cached = self.expected.epochs.epoch_at(own.base_offset);
+                cached.is_none_or(|cached| cached == epoch.unwrap_or(LeaderEpoch::new(0)))
+            }
+        }
+    }
+
+    /// Returns the unverified header that follows `batch` in the segment.
+    fn peek(&mut self, batch: &BatchInfo) -> Option<BatchHeader> {
+        let is_last = batch.header.next_offset() >= self.expected.end_offset;
+        (!is_last).then(|| self.header_at(batch.end()).ok()).flatten()
+    }
+
+    fn header_at(&mut self, position: u64) -> Result<BatchHeader, String> {
+        self.scanner.seek(position);
+        match self.scanner.next_with_read_ahead() {
+            Ok(Step::Batch { header, .. }) => Ok(header),
+            Ok(Step::Corrupt { reason, .. }) => Err(reason.to_string()),
+            Ok(Step::End) => Err("the file ends".to_owned()),
+            Err(error) => Err(self.failed_read(&error)),
+        }
+    }
+
+    fn failed_read(&mut self, error: &std::io::Error) -> String {
+        self.has_failed_read = true;
+        format!("the bytes cannot be read: {error}")
+    }
+
+    /// Returns the start of the next intact batch after the damage at the current position.
+    fn find_next_batch(&mut self) -> Option<Boundary> {
+        let Boundary { position, next_offset, .. } = self.at;
+        let mut from = position;
+        if let Ok(header) = self.header_at(position) {
+            let end = position + u64::from(header.size_bytes);
+            let after = Offset::new(next_offset.get() + i64::from(header.last_offset_delta) + 1);
+            let overlaps = self.expected.allows_gaps
+                && self.header_at(end).is_ok_and(|next| next.base_offset < header.next_offset());
+            // If two batches overlap, either base offset may be the wrong one.
+            if overlaps {
+                from = end + 1;
+            } else if let Ok(next) = self.check(Boundary::new(end, after)) {
+                return Some(Boundary::new(end, next.header.base_offset));
+            }
+        }
+        while let Some(candidate) = self.find_header(from) {
+            let start = Boundary::new(candidate.position, candidate.header.base_offset);
+            // A gap without damaged bytes needs a second batch to confirm it, because the base offset may be what is damaged.
+            let is_confirmed = candidate.end() < self.expected.size_bytes
+                || candidate.header.next_offset() == self.expected.end_offset;
+            match self.check_run(start) {
+                Ok(()) if start.position > position || (start.next_offset > next_offset && is_confirmed) => {
+                    return Some(start);
+                }
+                Ok(()) => from = start.position + 1,
+                Err(run_end) => from = run_end.max(start.position + 1),
+            }
+        }
+        None
+    }
+
+    /// Returns the first header at or after `from` whose offsets fit the rest of the segment.
+    fn find_header(&mut self, from: u64) -> Option<BatchInfo> {
+        let mut block = from + MAGIC_AT;
+        while block < self.expected.size_bytes {
+            let end = ((block / BLOCK_BYTES + 1) * BLOCK_BYTES).min(self.expected.size_bytes);
+            let magics: Vec<u64> = match self.scanner.read(block..end) {
+                Ok(bytes) => (block..).zip(bytes).filter(|(_, it)| it.cast_signed() == MAGIC).map(|it| it.0).collect(),
+                Err(error) => {
+                    self.failed_read(&error);
+                    Vec::new()
+                }
+            };
+            for position in magics.into_iter().map(|magic| magic - MAGIC_AT) {
+                self.scanner.seek(position);
+                if let Ok(Step::Batch { header, .. }) = self.scanner.next_header()
+                    && (self.at.next_offset..self.expected.end_offset).contains(&header.base_offset)
+                {
+                    return Some(BatchInfo { position, header });
+                }
+            }
+            block = end;
+        }
+        None
+    }
+
+    /// Checks that a run of intact batches starts at `start`. The error is the position at which a shorter run ends.
+    fn check_run(&mut self, start: Boundary) -> Result<(), u64> {
+        let mut at = Boundary::after(&self.check(start).map_err(|_| start.position)?);
+        while at.position - start.position < RUN_BYTES && at.position < self.expected.size_bytes {
+            match self.check(at) {
+                Ok(batch) => at = Boundary::after(&batch),
+                Err(_) if self.is_incomplete_batch(at.position) => break,
+                Err(_) => return Err(at.position),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether the file ends within the batch at `position`, as it can after a crash.
+    fn is_incomplete_batch(&mut self, position: u64) -> bool {
+        self.scanner.seek(position);
+        matches!(self.scanner.next_header(), Ok(Step::Corrupt { reason: BatchError::Incomplete { .. }, .. }))
+    }
+}
+
+impl Iterator for Verifier {
+    type Item = Found;
+
+    fn next(&mut self) -> Option<Found> {
+        self.has_failed_read = false;
+        let reason = match self.next_batch() {
+            Ok(batch) => return batch.map(Found::Batch),
+            Err(reason) => reason,
+        };
+        let from = self.at;
+        let end = Boundary::new(self.expected.size_bytes.max(from.position), self.expected.end_offset);
+        self.at = self.find_next_batch().unwrap_or(end);
+        Some(Found::Damage(Damage {
+            bytes: from.position..self.at.position,
+            offsets: from.next_offset..self.at.next_offset,
+            reason,
+            is_unreadable: self.has_failed_read,
+        }))
+    }
+}

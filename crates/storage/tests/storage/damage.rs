@@ -1,0 +1,241 @@
+//! A damaged log never returns wrong records, and becomes identical to an intact replica again.
+
+mod fixture;
+
+use ottla_protocol::ids::Timestamp;
+use ottla_protocol::log::{LogRepair, LogScrub, StorageErrorKind};
+use ottla_storage::damage::{Boundary, Expected, Found, Verifier, give_up};
+use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, Operation};
+
+use self::fixture::{END, Harm, Moment, Replica, Topic};
+use crate::support::*;
+
+/// Returns a sample of the positions in a file of `len` bytes. It covers each field of some batch's header.
+fn positions(len: u64) -> impl Iterator<Item = u64> {
+    (0..len).filter(move |at| at % 97 == 0 || [7, 11, 12, 16, 22, 26, 50].contains(at) || at + 1 == len)
+}
+
+#[test]
+fn any_damage_to_a_segment_is_repaired_from_another_replica() {
+    for topic in [Topic::Plain, Topic::Compacted] {
+        let source = Replica::new(topic);
+        for moment in [Moment::Running, Moment::Stopped, Moment::Crashed] {
+            let segments = source.files(".log");
+            for file in [&segments[0], &segments[2], &segments[segments.len() - 1]] {
+                let is_active = Some(file) == segments.last();
+                let len = source.len(file);
+                let local = positions(len)
+                    .flat_map(|at| [Harm::Flip(at), Harm::Zero(at), Harm::Foreign(at), Harm::Unreadable(at)]);
+                let truncations = positions(len).chain(source.boundaries(file)).map(Harm::Truncate);
+                for harm in local.chain(truncations).chain([Harm::Delete]) {
+                    // Recovery truncates a damaged end of the log, and replication fetches it again.
+                    let may_truncate = is_active && moment != Moment::Running;
+                    let context = format!("{topic:?}, {moment:?}, {harm:?} in {file}");
+                    let mut replica = source.damaged(moment, |it| it.harm(file, harm));
+                    replica.assert_reads_are_right(&source, &context);
+                    replica.heal(&[&source]);
+                    if may_truncate {
+                        replica.catch_up(&source);
+                    }
+                    replica.assert_matches(&source, &context);
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn damage_to_any_other_file_is_repaired_without_another_replica() {
+    let source = Replica::new(Topic::Plain);
+    for suffix in [".index", ".timeindex", ".txnindex", ".snapshot", "leader-epoch-checkpoint"] {
+        for moment in [Moment::Running, Moment::Stopped, Moment::Crashed] {
+            let files = source.files(suffix);
+            for file in [&files[0], &files[files.len() / 2], &files[files.len() - 1]] {
+                let len = source.len(file);
+                let flips = (0..len.min(40)).map(Harm::Flip);
+                for harm in flips.chain([Harm::Zero(0), Harm::Truncate(len / 2), Harm::Truncate(0), Harm::Delete]) {
+                    let context = format!("{moment:?}, {harm:?} in {file}");
+                    let mut replica = source.damaged(moment, |it| it.harm(file, harm));
+                    replica.assert_reads_are_right(&source, &context);
+                    replica.heal(&[]);
+                    replica.assert_matches(&source, &context);
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn replicas_that_are_damaged_in_different_places_repair_each_other() {
+    let intact = Replica::new(Topic::Plain);
+    let file = &intact.files(".log")[1];
+    let batches = intact.boundaries(file);
+    for moment in [Moment::Running, Moment::Stopped, Moment::Crashed] {
+        let [mut a, mut b, mut c] =
+            [1, 2, 3].map(|n| intact.damaged(moment, |it| it.harm(file, Harm::Flip(batches[n] + 65))));
+        a.heal(&[&b, &c]);
+        b.heal(&[&c, &a]);
+        c.heal(&[&b]);
+        for replica in [a, b, c] {
+            replica.assert_matches(&intact, &format!("{moment:?}"));
+        }
+    }
+}
+
+#[test]
+fn segments_that_are_missing_with_all_their_files_are_fetched_again() {
+    let source = Replica::new(Topic::Plain);
+    let segments = source.files(".log");
+    for missing in [0..1, 0..3, 1..2, 1..4] {
+        let mut replica = source.damaged(Moment::Stopped, |it| {
+            for segment in &segments[missing.clone()] {
+                let names = it.files("").into_iter().filter(|name| name.starts_with(&segment[..20]));
+                names.for_each(|name| it.harm(&name, Harm::Delete));
+            }
+        });
+        replica.assert_reads_are_right(&source, &format!("{missing:?}"));
+        replica.heal(&[&source]);
+        replica.assert_matches(&source, &format!("{missing:?}"));
+        assert!(replica.files(".log").starts_with(&segments));
+    }
+}
+
+#[test]
+fn a_replica_that_has_compacted_more_or_less_can_be_the_source() {
+    let (compacted, mut dirty) = (Replica::new(Topic::Compacted), Replica::new(Topic::NotYetCompacted));
+    for (source, target) in [(&compacted, &dirty), (&dirty, &compacted)] {
+        for file in &target.files(".log")[..2] {
+            for harm in positions(target.len(file)).flat_map(|at| [Harm::Flip(at), Harm::Truncate(at)]) {
+                let mut replica = target.damaged(Moment::Running, |it| it.harm(file, harm));
+                replica.heal(&[source]);
+                assert_eq!(replica.damage(), [], "{harm:?} in {file}");
+                assert_eq!(replica.committed_values(), compacted.committed_values(), "{harm:?} in {file}");
+            }
+        }
+    }
+    dirty.heal(&[]);
+    assert_eq!(dirty.damage(), []);
+}
+
+#[test]
+fn a_crash_at_any_step_of_a_repair_loses_nothing_else() {
+    let source = Replica::new(Topic::Compacted);
+    let file = &source.files(".log")[1];
+    for harm in [Harm::Flip(100), Harm::Unreadable(100), Harm::Truncate(0), Harm::Delete] {
+        for steps in 1.. {
+            let mut replica = source.damaged(Moment::Stopped, |it| it.harm(file, harm));
+            replica.disk.set_faults(FaultPlan { stop_after: Some(steps), ..FaultPlan::default() });
+            let is_complete = replica.try_heal(&[&source]).is_ok();
+            let mut replica = replica.restart(CrashKind::Power { reorders_dir_entries: true });
+            let context = format!("{harm:?} after {steps} steps");
+            replica.assert_reads_are_right(&source, &context);
+            replica.heal(&[&source]);
+            replica.assert_matches(&source, &context);
+            if is_complete {
+                break;
+            }
+        }
+    }
+}
+
+#[test]
+fn damage_without_a_copy_is_remembered_and_the_rest_stays_readable() {
+    let intact = Replica::new(Topic::Plain);
+    let file = &intact.files(".log")[1];
+    let at = intact.boundaries(file)[2];
+    // Damage the magic byte, so that the batch's length cannot be used to skip it.
+    let mut replica = intact.damaged(Moment::Running, |it| it.harm(file, Harm::Flip(at + 16)));
+    replica.heal(&[]);
+    let damage = replica.damage();
+    assert_eq!(damage.len(), 1);
+    let replica = replica.restart(CrashKind::Process);
+    assert_eq!(replica.damage(), damage, "the damage is known before anything reads it");
+    for offset in 0..END {
+        let is_damaged = damage[0].contains(&offset);
+        assert_eq!(
+            replica.read(offset, false).err().map(|it| it.kind),
+            is_damaged.then_some(StorageErrorKind::Corrupt)
+        );
+    }
+    let wrong =
+        LogRepair { log: LOG, from: crate::support::at(damage[0].start), records: intact.read(0, false).unwrap().0 };
+    assert_eq!(replica.node().repair(&LogRepair { records: wrong.records.slice(..70), ..wrong }), Ok(0));
+    assert_eq!(replica.damage(), damage);
+}
+
+#[test]
+fn records_that_were_given_up_leave_a_readable_log_and_a_copy_of_their_bytes() {
+    let intact = Replica::new(Topic::Plain);
+    let (files, at) = (intact.files(".log"), intact.boundaries(&intact.files(".log")[1]));
+    let [base, end_offset] = [1, 2].map(|n| crate::support::at(files[n][..20].parse().unwrap()));
+    let mut replica = intact.damaged(Moment::Stopped, |it| {
+        it.harm(&files[1], Harm::Flip(at[2] + 70));
+        let file = it.disk.open(&it.path(&files[1]), FileMode::Read).unwrap();
+        let (size_bytes, epochs) = (file.len().unwrap(), Default::default());
+        let expected =
+            Expected { size_bytes, end_offset, is_end_exact: true, allows_gaps: false, epochs, epochs_end: base };
+        for found in Verifier::new(file, expected, Boundary::new(0, base)).collect::<Vec<_>>() {
+            if let Found::Damage(damage) = found {
+                let epoch = intact.state.derived.epochs().epoch_at(damage.offsets.start).unwrap();
+                let kept = give_up(&it.disk, &it.path(""), base, &damage, epoch).unwrap();
+                assert_eq!(it.disk.file_len(&kept).unwrap(), at[3] - at[2]);
+            }
+        }
+    });
+    replica.heal(&[]);
+    assert!(!replica.state.derived.has_damage());
+    assert!((0..END).all(|offset| replica.read(offset, true).is_ok()));
+}
+
+#[test]
+fn recovery_keeps_what_it_truncates_after_a_torn_write() {
+    let harness = Harness::memory();
+    let node = harness.start();
+    open(&node, config());
+    fill(&node, 0, 18);
+    let disk = harness.memory.as_ref().unwrap().copy();
+    let (harness, dir) = (Harness::on(&disk), harness.root.join("d0/t-0"));
+    let logs = || harness.names("d0/t-0").into_iter().filter(|name| name.ends_with(".log") || name.ends_with(".cut"));
+    let total_bytes = || logs().map(|name| disk.file_len(&dir.join(name)).unwrap()).sum::<u64>();
+    let before = total_bytes();
+    let first = disk.open(&dir.join("00000000000000000000.log"), FileMode::Write).unwrap();
+    first.write_at(512, &[std::io::IoSlice::new(&[0; 200])]).unwrap();
+    first.write_at(0, &[std::io::IoSlice::new(&[0; 512])]).unwrap();
+    let state = open(&harness.start(), config());
+    assert_eq!((state.log_end_offset, state.kept_files.len(), total_bytes()), (at(0), 3, before));
+}
+
+#[test]
+fn the_background_pass_is_paced_and_continues_after_a_restart() {
+    let replica = Replica::new(Topic::Plain);
+    let step = |replica: &Replica, now_ms| {
+        replica.node().scrub(&LogScrub { now: Timestamp::new(now_ms), max_bytes: 200, interval_ms: 1000 }).unwrap()
+    };
+    let steps_left = |replica: &Replica| (0..).take_while(|_| step(replica, 5000).next_pass_at.is_none()).count();
+    let total = steps_left(&Replica::new(Topic::Plain));
+    assert!(total > 3 * replica.files(".log").len(), "a segment takes several steps");
+    (0..total / 2).for_each(|_| drop(step(&replica, 0)));
+    let replica = replica.damaged(Moment::Stopped, |_| {});
+    assert!((total / 2..total * 3 / 4).contains(&steps_left(&replica)));
+    let replica = replica.restart(CrashKind::Process);
+    assert_eq!(step(&replica, 5999).next_pass_at, Some(Timestamp::new(6000)));
+    assert_eq!(step(&replica, 6000).next_pass_at, None);
+}
+
+#[test]
+fn a_device_that_fails_every_read_takes_the_log_directory_offline() {
+    let replica = Replica::new(Topic::Plain);
+    replica.disk.set_faults(FaultPlan { failing: vec![(Operation::Read, "t-0".to_owned())], ..FaultPlan::default() });
+    assert_eq!(replica.read(0, false).unwrap_err().kind, StorageErrorKind::Io);
+}
+
+#[test]
+fn a_damaged_log_start_offset_checkpoint_deletes_nothing() {
+    let source = Replica::new(Topic::Plain);
+    for start in [5, END - 1, END + 100] {
+        let replica = source.damaged(Moment::Stopped, |it| {
+            it.overwrite("../log-start-offset-checkpoint", format!("0\n1\nt 0 {start}\n").as_bytes());
+        });
+        replica.assert_matches(&source, &format!("start {start}"));
+    }
+}
