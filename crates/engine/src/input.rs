@@ -72,7 +72,8 @@ pub enum Input {
     RecordsChecked(Ticket, Vec<Result<CheckedBatch, ValidationError>>),
     /// The result of [`Effect::EncodeSnapshot`](crate::Effect::EncodeSnapshot): the snapshot's batches.
     SnapshotEncoded(SnapshotId, Result<Bytes, EncodeError>),
-    /// The result of [`Effect::Disk`](crate::Effect::Disk). Results for one log arrive in the order of their jobs.
+    /// The result of [`Effect::Disk`](crate::Effect::Disk). Results for one log arrive in the order of their jobs,
+    /// except that of a flush.
     Disk(DiskReport),
     /// The result of [`Effect::Call`](crate::Effect::Call). `None` if the peer is unreachable, the connection broke,
     /// the request timed out or the peer does not support the request. Even with `None`, the peer may have executed the

@@ -53,6 +53,8 @@ pub enum Link {
     /// To the leader of a partition that this node follows: Fetch. There are `num.replica.fetchers` such links, each
     /// with its own index.
     Replicas(u32),
+    /// To any replica of a partition whose log is damaged on this node: Fetch.
+    Repair,
     /// From the controller to a broker that may have crashed: ApiVersions, to check whether it is still listening.
     Liveness,
     /// From the controller to a replica of a leaderless partition: OffsetForLeaderEpoch, for unclean recovery.

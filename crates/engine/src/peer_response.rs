@@ -27,8 +27,9 @@ impl Input {
     /// checksum, all fetched records of that partition are replaced with the error `CORRUPT_MESSAGE`.
     #[must_use]
     pub fn peer_response(call: CallId, mut body: Box<ResponseBody>) -> Self {
-        // Skip responses for the metadata log. The quorum verifies those batches when it decodes them.
-        if call.link != Link::Quorum
+        // Skip responses for the metadata log. The quorum verifies those batches when it decodes them. A repair uses
+        // the batches up to the first wrong checksum, so the storage verifies those.
+        if !matches!(call.link, Link::Quorum | Link::Repair)
             && let ResponseBody::Fetch(response) = &mut *body
         {
             let partitions = response.responses.iter_mut().flat_map(|topic| &mut topic.partitions);

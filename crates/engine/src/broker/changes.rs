@@ -114,7 +114,9 @@ impl Broker {
 
     /// Updates everything that depends on a partition's leader or leader epoch.
     pub(super) fn on_leader_changed(&mut self, log: LogId, cx: &mut Context<'_>) {
-        if !self.replicas.get(log).is_some_and(Replica::is_leader) {
+        if self.replicas.get(log).is_some_and(Replica::is_leader) {
+            self.repairs.on_end_decided(log, true);
+        } else {
             self.queries.fail_deletions(log, ErrorCode::NotLeaderOrFollower, cx);
         }
         self.update_shard(log, cx);
@@ -127,9 +129,14 @@ impl Broker {
         self.cleaner.forget(log, cx.timers);
         self.missing_log_dir.remove(&log);
         self.withdrawals.forget(log);
+        self.repairs.forget(log);
         let replica = self.replicas.get(log);
         if replica.is_none_or(|replica| self.deletions.begin(&replica.name, log)) {
-            cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
+            if replica.is_some_and(Replica::is_flushing) {
+                self.deletions.await_flush(log);
+            } else {
+                cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
+            }
         }
         if let Some(mut replica) = self.replicas.remove(log) {
             let mut done = Vec::new();

@@ -9,7 +9,7 @@
 //! | paused | the cleaner is within its I/O limit | running |
 //! | running | the log was cleaned or will become cleanable later, or the disk is full | scheduled |
 //! | running | there is nothing to clean, the log is offline or missing, or an I/O error occurred | idle |
-//! | running | the log is corrupt | uncleanable until the node restarts |
+//! | running | the log is corrupt | uncleanable until it is repaired |
 //! | any | the log was deleted | removed |
 //!
 //! Only the storage layer can decide whether a log needs cleaning, so one disk job both checks and cleans it.
@@ -111,6 +111,11 @@ impl Cleaner {
     pub(crate) fn mark_uncleanable(&mut self, log: LogId, timers: &mut Timers) {
         self.forget(log, timers);
         self.uncleanable.insert(log);
+    }
+
+    /// Allows cleaning a log again after a repair.
+    pub(crate) fn clear_uncleanable(&mut self, log: LogId) {
+        self.uncleanable.remove(&log);
     }
 
     /// Removes a deleted log. A running or paused round stays registered until [`Self::end`].

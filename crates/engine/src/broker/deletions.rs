@@ -3,8 +3,10 @@
 //! A log's directory is named after its topic name and partition, not the topic id. Disk jobs of different logs run in
 //! any order. If a re-created topic opened its log too early, the new log would reuse the old directory, and the
 //! pending deletion would then remove the new log.
+//!
+//! A deletion also waits for the log's flush. Its report could otherwise reach a replica that was added again later.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use ottla_protocol::log::LogId;
 
@@ -15,6 +17,8 @@ use crate::event::PartitionName;
 pub(super) struct Deletions {
     by_name: BTreeMap<PartitionName, (LogId, Option<LogId>)>,
     names: BTreeMap<LogId, PartitionName>,
+    /// The logs whose deletion starts once their flush has been reported.
+    flushing: BTreeSet<LogId>,
 }
 
 impl Deletions {
@@ -36,6 +40,16 @@ impl Deletions {
         self.by_name.insert(name.clone(), (log, None));
         self.names.insert(log, name.clone());
         true
+    }
+
+    /// Delays the deletion of `log` until [`end_flush`](Self::end_flush).
+    pub(super) fn await_flush(&mut self, log: LogId) {
+        self.flushing.insert(log);
+    }
+
+    /// Returns whether the deletion of `log` was waiting for its flush, which has now been reported.
+    pub(super) fn end_flush(&mut self, log: LogId) -> bool {
+        self.flushing.remove(&log)
     }
 
     /// Returns whether the deletion of `log` has been requested and has not completed.

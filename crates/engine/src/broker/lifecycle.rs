@@ -18,7 +18,7 @@ use crate::event::{Cause, EventKind};
 use crate::metadata::{self, FEATURES, Feature, HostedPartition};
 use crate::replica::Replica;
 
-/// The delay between startup and the first retention check (Kafka's `log.initial.task.delay.ms`).
+/// The delay between startup and the first retention check or scrubber step (Kafka's `log.initial.task.delay.ms`).
 const INITIAL_RETENTION_DELAY_MS: i64 = 30_000;
 
 /// The backoff between registration attempts.
@@ -145,6 +145,8 @@ impl Broker {
                 self.state = BrokerState::Serving;
                 let interval_ms = cx.config.log_retention_check_interval_ms;
                 cx.timers.set(cx.now.mono.plus_ms(interval_ms.min(INITIAL_RETENTION_DELAY_MS)), Timer::Retention);
+                let delay_ms = cx.config.log_scrub_interval_ms.min(INITIAL_RETENTION_DELAY_MS);
+                self.start_scrubbing(cx.now.mono.plus_ms(delay_ms), cx);
                 cx.effects.push(Effect::Ready);
             }
             BrokerState::New

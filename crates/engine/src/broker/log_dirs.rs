@@ -23,7 +23,8 @@ impl Broker {
                 self.on_disk_full(error, DiskFull { size_bytes: BLOCK_BYTES, cause: Cause::Storage }, cx)
             }
             StorageErrorKind::Io | StorageErrorKind::Offline => self.on_log_dir_failed(error, cx),
-            StorageErrorKind::Corrupt | StorageErrorKind::Missing => {}
+            StorageErrorKind::Corrupt => self.examine_suspects(cx),
+            StorageErrorKind::Missing => {}
         }
     }
 

@@ -36,10 +36,12 @@ mod lifecycle;
 mod log_dirs;
 mod markers;
 mod producer_ids;
+mod repairs;
 mod reports;
 mod requests;
 mod responses;
 mod retention;
+mod scrubbing;
 #[cfg(test)]
 mod tests;
 mod updates;
@@ -80,8 +82,11 @@ use heartbeats::Heartbeats;
 use isr::IsrProposals;
 use lifecycle::BrokerState;
 use markers::PendingMarkers;
+pub use repairs::DamageReport;
+use repairs::Repairs;
 use responses::DelayedResponse;
 use retention::RetentionRound;
+use scrubbing::Scrubber;
 use warning_limiter::WarningLimiter;
 use withdrawals::Withdrawals;
 
@@ -115,6 +120,8 @@ pub(crate) struct Broker {
     verifier: Verifier,
     marker_requests: PartialResponses<RequestId, PendingMarkers>,
     cleaner: Cleaner,
+    scrubber: Scrubber,
+    repairs: Repairs,
     retention_round: Option<RetentionRound>,
     /// The InitProducerId requests without a transactional id that wait for a block of ids.
     awaiting_producer_id: VecDeque<RequestId>,
@@ -168,6 +175,8 @@ impl Broker {
             verifier: Verifier::default(),
             marker_requests: PartialResponses::default(),
             cleaner: Cleaner::default(),
+            scrubber: Scrubber::default(),
+            repairs: Repairs::default(),
             retention_round: None,
             awaiting_producer_id: VecDeque::new(),
             auto_create: AutoTopicCreation::default(),
@@ -288,6 +297,8 @@ impl Broker {
                     self.cleaner.on_throttle_timer();
                     self.start_due_cleanings(cx);
                 }
+                Timer::Scrub => self.continue_scrubbing(cx),
+                Timer::Repair(log) => self.on_repair_timer(log, cx),
                 Timer::Flush(log) => {
                     if let Some(replica) = self.replicas.get_mut(log) {
                         replica.on_flush_timer(cx.now, cx.effects);

@@ -34,11 +34,14 @@ impl Broker {
     pub(crate) fn on_disk_report(&mut self, report: DiskReport, cx: &mut Context<'_>) {
         let mut errors = Vec::new();
         match report {
+            DiskReport::Flushed(log, result) if self.deletions.end_flush(log) => {
+                cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
+                errors.extend(result.err());
+            }
             // Ignore the results of jobs that were issued before the log's deletion. A reassignment has since added the
             // replica again, and the results do not apply to the new replica.
             DiskReport::Opened(log, _)
             | DiskReport::Appended(log, _)
-            | DiskReport::Flushed(log, _)
             | DiskReport::LogStartAdvanced(log, _)
             | DiskReport::RetentionApplied(log, _)
                 if self.deletions.is_pending(log) && self.replicas.get(log).is_some() => {}
@@ -56,6 +59,8 @@ impl Broker {
             DiskReport::LogStartAdvanced(log, result) => self.on_log_start_advanced(log, result, cx),
             DiskReport::RetentionApplied(log, result) => self.on_retention_applied(log, result, cx),
             DiskReport::Cleaned(log, result) => self.on_log_cleaned(log, result, cx),
+            DiskReport::Scrubbed(result) => self.on_scrubbed(result, cx),
+            DiskReport::Repaired(_, result) => self.on_repaired(result, cx),
             DiskReport::Deleted(log, result) => {
                 self.on_log_deleted(log, cx);
                 errors.extend(result.err());
@@ -100,6 +105,10 @@ impl Broker {
             }
             Ok(state) => {
                 let may_lack_records = state.created || state.lost_below.is_some();
+                if let Some(end) = state.lost_below {
+                    self.repairs.on_end_missing(log, state.log_end_offset..end);
+                }
+                let needs_examination = state.needs_examination;
                 replica.on_opened(state, &mut cx.events);
                 cx.effects.push(Effect::Disk(DiskJob::UpdateHighWatermark(log, replica.high_watermark())));
                 self.update_shard(log, cx);
@@ -109,6 +118,7 @@ impl Broker {
                 if may_lack_records {
                     self.retract_clean_shutdown(log, cx);
                 }
+                self.on_state_reported(log, needs_examination, cx);
                 self.unreported_dirs.insert(log);
                 self.advance_withdrawal(log, cx);
                 self.send_dir_assignments(cx);
@@ -120,7 +130,7 @@ impl Broker {
                 } else {
                     replica.on_storage_error(&error, &mut Vec::new(), &mut cx.events);
                 }
-                self.on_replica_failed(log, &error, cx);
+                self.on_replica_failed(log, cx);
                 self.on_storage_error(&error, cx);
             }
         }
@@ -158,6 +168,7 @@ impl Broker {
 
     /// Handles the result of reopening a log after a truncation, or after an append failed on a full disk.
     fn on_log_reopened(&mut self, log: LogId, result: Result<LogState, StorageError>, cx: &mut Context<'_>) {
+        let needs_examination = result.as_ref().is_ok_and(|state| state.needs_examination);
         self.with_replica(log, cx, |replica, done, cx| match result {
             Ok(state) => (replica.on_reopened(&state, cx.now, done, cx.effects, &mut cx.events), None),
             Err(error) if error.kind == StorageErrorKind::Full => {
@@ -174,13 +185,25 @@ impl Broker {
         // A coordinator that is loading this partition may be waiting for records that the truncation removed, so let
         // it check again.
         self.continue_loading_shard(log, cx);
+        self.on_state_reported(log, needs_examination, cx);
+    }
+
+    /// Handles the damage that recovery or a truncation has met.
+    fn on_state_reported(&mut self, log: LogId, needs_examination: bool, cx: &mut Context<'_>) {
+        self.update_damage(log, cx);
+        if needs_examination {
+            self.examine_suspects(cx);
+        }
+        if self.replicas.get(log).is_some_and(Replica::is_leader) {
+            self.repairs.on_end_decided(log, true);
+        }
     }
 
     fn on_flushed(&mut self, log: LogId, result: Result<FlushReport, StorageError>, cx: &mut Context<'_>) {
         self.with_replica(log, cx, |replica, done, cx| match result {
             Ok(report) => (replica.on_flushed(report, cx.now, done, cx.effects, &mut cx.events), None),
             Err(error) => {
-                replica.on_storage_error(&error, done, &mut cx.events);
+                replica.on_flush_failed(&error, done, &mut cx.events);
                 (Advance::default(), Some(error))
             }
         });

@@ -1,6 +1,7 @@
 //! Replication tests. Node 1 runs the engine, and the test simulates the other brokers.
 
 mod coordinator_loading;
+mod damage;
 mod early_followers;
 mod health;
 mod idle_followers;
@@ -45,7 +46,14 @@ struct Fixture {
 impl Fixture {
     /// Creates the partition with all `replicas` in the ISR. The first one is the leader.
     fn new(replicas: &[i32]) -> Self {
-        let mut cluster = Cluster::with(&[], &[]);
+        let mut this = Self::unopened(replicas, &[]);
+        this.opened();
+        this
+    }
+
+    /// Like `new`, but does not report that the log is open.
+    fn unopened(replicas: &[i32], properties: &[(&str, &str)]) -> Self {
+        let mut cluster = Cluster::with(&[], properties);
         for id in replicas.iter().copied().filter(|id| *id != 1) {
             let listener = broker_registration_request::Listener {
                 name: "PLAINTEXT".into(),
@@ -63,9 +71,7 @@ impl Fixture {
         cluster.node.holds_logs = true;
         cluster.node.send(7, create_topics_request("orders", &[replicas]));
         let topic_id = cluster.node.image().topics.by_name("orders").unwrap().id;
-        let mut this = Self { cluster, log: LogId { topic_id, partition: PartitionId::new(0) } };
-        this.opened();
-        this
+        Self { cluster, log: LogId { topic_id, partition: PartitionId::new(0) } }
     }
 
     fn report(&mut self, report: DiskReport) {

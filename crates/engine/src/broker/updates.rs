@@ -75,10 +75,7 @@ impl Broker {
             self.follow_leader(log);
             self.queries.fail_deletions(log, ErrorCode::KafkaStorageError, cx);
             self.update_shard(log, cx);
-            match &error {
-                Some(error) => self.on_replica_failed(log, error, cx),
-                None => self.withdrawals.forget(log),
-            }
+            self.on_replica_failed(log, cx);
         }
         if let Some(error) = error {
             self.on_storage_error(&error, cx);

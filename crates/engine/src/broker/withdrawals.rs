@@ -10,7 +10,9 @@
 //! | `HandingOver` | the controller accepts | `AwaitingSpace`; the replica stops leading and does not fetch |
 //! | `HandingOver` | the periodic check finds that the request has failed | `Restoring` |
 //! | `AwaitingSpace` | the disk has free space, or the partition has no leader | `Restoring` |
-//! | none | a replica goes offline because its log is corrupt | `Corrupt` |
+//! | none | the repair of a leader's log takes long, and `min.insync.replicas` other replicas are in sync | `Repairing` |
+//! | `Repairing` | the repair ends, no replica can help, the request has failed, or the partition has no leader | `Restoring` |
+//! | none | a replica goes offline because its log is corrupt or it has violated an invariant | `Corrupt` |
 //! | `Corrupt` | the controller has accepted, and another replica leads | `Replacing`; the log is kept as a stray |
 //! | `Replacing` | an empty log is open | `Refetching` |
 //! | `Refetching` | the new log has reached the leader's high watermark, or the partition has no leader | `Restoring` |
@@ -23,7 +25,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{Offset, Uuid};
-use ottla_protocol::log::{DiskJob, LogDirUsage, LogId, LogState, StorageError, StorageErrorKind, Ticket};
+use ottla_protocol::log::{DiskJob, LogDirUsage, LogId, LogState, StorageError, Ticket};
 
 use super::Broker;
 use super::channel::Purpose;
@@ -42,6 +44,8 @@ const MAX_HEADROOM_BYTES: u64 = 64 << 20;
 
 const DISK_FULL: &str =
     "The disk is full, so another in-sync replica takes over. This replica rejoins when space is freed.";
+const LOG_DAMAGED: &str =
+    "The log is damaged, so another in-sync replica takes over. This replica rejoins when it has been repaired.";
 const LOG_CORRUPT: &str = "The log is corrupt. It is kept as a -stray directory and replicated again from the leader.";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,6 +56,9 @@ enum State {
     },
     AwaitingSpace {
         needed_bytes: u64,
+    },
+    Repairing {
+        is_accepted: bool,
     },
     Corrupt {
         is_accepted: bool,
@@ -107,12 +114,21 @@ impl Broker {
         }
     }
 
-    /// Handles a storage error that has taken a replica offline.
-    pub(super) fn on_replica_failed(&mut self, log: LogId, error: &StorageError, cx: &mut Context<'_>) {
+    /// Makes a leader with a damaged log give up its leadership, if the other replicas can accept `acks=all` writes
+    /// without it.
+    pub(super) fn hand_over_damaged_replica(&mut self, log: LogId, cx: &mut Context<'_>) {
+        if !self.withdrawals.states.contains_key(&log) && self.replicas.get(log).is_some_and(Replica::is_dispensable) {
+            self.enter(log, State::Repairing { is_accepted: false }, cx);
+            self.report_directory(log, cx);
+        }
+    }
+
+    /// Handles a replica that has gone offline.
+    pub(super) fn on_replica_failed(&mut self, log: LogId, cx: &mut Context<'_>) {
         // Replace a corrupt log only once. If the replacement is corrupt too, further attempts would only fill the disk
         // with stray logs.
         let is_replacement = self.withdrawals.states.remove(&log) == Some(State::Refetching);
-        if error.kind == StorageErrorKind::Corrupt && !is_replacement {
+        if self.replicas.get(log).is_some_and(Replica::is_corrupt) && !is_replacement {
             self.enter(log, State::Corrupt { is_accepted: false }, cx);
             self.advance_withdrawal(log, cx);
         }
@@ -128,6 +144,9 @@ impl Broker {
                 self.restore(log, cx);
             }
             Some(State::AwaitingSpace { .. } | State::Refetching) if partition.leader.is_none() => {
+                self.restore(log, cx);
+            }
+            Some(State::Repairing { .. }) if partition.leader.is_none() || !self.is_repair_pending(log) => {
                 self.restore(log, cx);
             }
             Some(State::Corrupt { is_accepted }) => {
@@ -155,6 +174,10 @@ impl Broker {
                 self.enter(log, State::AwaitingSpace { needed_bytes }, cx);
                 self.resign(log, DISK_FULL, cx);
             }
+            (Some(State::Repairing { is_accepted: false }), true) => {
+                self.enter(log, State::Repairing { is_accepted: true }, cx);
+                self.resign(log, LOG_DAMAGED, cx);
+            }
             (Some(State::Corrupt { is_accepted: false }), true) => {
                 self.enter(log, State::Corrupt { is_accepted: true }, cx);
                 self.resign(log, LOG_CORRUPT, cx);
@@ -177,13 +200,17 @@ impl Broker {
         for (log, state) in states {
             self.schedule_withdrawal_check(cx);
             match state {
-                State::HandingOver { .. } | State::Restoring if !is_request_pending => self.restore(log, cx),
+                State::HandingOver { .. } | State::Repairing { is_accepted: false } | State::Restoring
+                    if !is_request_pending =>
+                {
+                    self.restore(log, cx)
+                }
                 State::AwaitingSpace { .. } if self.withdrawals.measurement.is_none() => {
                     let ticket = cx.tickets.next();
                     self.withdrawals.measurement = Some(ticket);
                     cx.effects.push(Effect::Disk(DiskJob::DescribeLogDirs(ticket)));
                 }
-                State::Corrupt { .. } => self.advance_withdrawal(log, cx),
+                State::Repairing { .. } | State::Corrupt { .. } => self.advance_withdrawal(log, cx),
                 State::HandingOver { .. }
                 | State::AwaitingSpace { .. }
                 | State::Replacing
@@ -230,6 +257,7 @@ impl Broker {
             (Some(replica), Ok(state)) if state.created => {
                 cx.effects.push(Effect::Disk(DiskJob::Configure(log, replica.config.log.clone())));
                 self.cleaner.forget(log, cx.timers);
+                self.repairs.forget(log);
                 self.replicas.insert(replica);
                 self.enter(log, State::Refetching, cx);
             }
@@ -278,7 +306,9 @@ impl Broker {
     }
 
     fn replace_log(&mut self, log: LogId, cx: &mut Context<'_>) {
-        let Some(replica) = self.replicas.get(log).filter(|_| self.state != BrokerState::Stopping) else { return };
+        // Wait for the old log's flush, because its report is not ordered with the jobs below.
+        let replica = self.replicas.get(log).filter(|replica| !replica.is_flushing());
+        let Some(replica) = replica.filter(|_| self.state != BrokerState::Stopping) else { return };
         // The offline replica stays until the new log is open, so that the results of the old log's pending disk jobs
         // do not reach the new replica.
         cx.effects.push(Effect::Disk(DiskJob::MarkStray(log)));
@@ -290,8 +320,10 @@ impl Broker {
     fn restore(&mut self, log: LogId, cx: &mut Context<'_>) {
         let previous = self.withdrawals.states.get(&log).copied();
         self.enter(log, State::Restoring, cx);
-        if let (Some(State::AwaitingSpace { .. } | State::Refetching), Some(replica)) =
-            (previous, self.replicas.get(log))
+        if let (
+            Some(State::AwaitingSpace { .. } | State::Repairing { is_accepted: true } | State::Refetching),
+            Some(replica),
+        ) = (previous, self.replicas.get(log))
         {
             let part = replica.name.clone();
             cx.events.report(Cause::Node, || EventKind::ReplicaRestored { part });

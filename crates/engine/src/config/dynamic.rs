@@ -10,7 +10,7 @@ pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = "ottla.transaction.state.
 /// The property that sets whether the controller adds replicas to the schema registry's topic as brokers join.
 pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = "ottla.registry.topic.auto.replication.enable";
 
-const RECONFIGURABLE: [&str; 13] = [
+const RECONFIGURABLE: [&str; 15] = [
     "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
     "leader.replication.throttled.rate",
@@ -20,6 +20,8 @@ const RECONFIGURABLE: [&str; 13] = [
     "log.cleaner.threads",
     "num.replica.fetchers",
     OFFSETS_AUTO_REPLICATION,
+    "ottla.log.scrub.bytes.per.second",
+    "ottla.log.scrub.interval.ms",
     "producer.id.expiration.ms",
     SCHEMAS_AUTO_REPLICATION,
     "transaction.partition.verification.enable",
@@ -42,6 +44,8 @@ impl NodeConfig {
         changed.log_cleaner_dedupe_buffer_size = reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs();
         changed.log_cleaner_io_max_bytes_per_second = reader.double("log.cleaner.io.max.bytes.per.second");
         changed.log_cleaner_threads = reader.unsigned("log.cleaner.threads");
+        changed.log_scrub_bytes_per_second = reader.integer("ottla.log.scrub.bytes.per.second").unsigned_abs();
+        changed.log_scrub_interval_ms = reader.integer("ottla.log.scrub.interval.ms");
         changed.producer_id_expiration_ms = reader.integer("producer.id.expiration.ms");
         changed.replication.fetchers_per_leader = reader.unsigned("num.replica.fetchers");
         changed.replication.leader_throttled_rate = reader.integer("leader.replication.throttled.rate");

@@ -168,6 +168,10 @@ pub struct NodeConfig {
     pub producer_id_expiration_ms: i64,
     /// `log.retention.check.interval.ms`.
     pub log_retention_check_interval_ms: i64,
+    /// `ottla.log.scrub.bytes.per.second`; 0 disables the background pass.
+    pub log_scrub_bytes_per_second: u64,
+    /// `ottla.log.scrub.interval.ms`.
+    pub log_scrub_interval_ms: i64,
     /// `log.cleaner.enable`.
     pub log_cleaner_enable: bool,
     /// `log.cleaner.threads`: the number of logs compacted concurrently.
@@ -282,6 +286,8 @@ impl NodeConfig {
             log_cleaner_enable: reader.boolean("log.cleaner.enable"),
             log_cleaner_threads: reader.unsigned("log.cleaner.threads"),
             log_cleaner_io_max_bytes_per_second: reader.double("log.cleaner.io.max.bytes.per.second"),
+            log_scrub_bytes_per_second: reader.integer("ottla.log.scrub.bytes.per.second").unsigned_abs(),
+            log_scrub_interval_ms: reader.integer("ottla.log.scrub.interval.ms"),
             log_cleaner_backoff_ms: reader.integer("log.cleaner.backoff.ms"),
             log_cleaner_dedupe_buffer_size: reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs(),
             groups: reader.groups(),

@@ -17,6 +17,10 @@ pub(crate) enum Timer {
     Clean(LogId),
     /// Check whether the cleaner's I/O limit allows further jobs.
     CleanerThrottle,
+    /// Start the next step of the scrubber.
+    Scrub,
+    /// Retry the repair of a damaged log, or hand its partition over.
+    Repair(LogId),
     /// Flush a log because `flush.ms` has elapsed.
     Flush(LogId),
     /// Retry opening or reopening a log after a full disk.

@@ -184,6 +184,13 @@ impl<S: Shard> Runtime<S> {
         }
     }
 
+    /// Loads a shard again if its log could not be replayed. Called once the log has no known damage.
+    pub(crate) fn retry_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        if self.slots.get(&log).is_some_and(|slot| matches!(slot.phase, Phase::Failed)) {
+            self.load(log, replicas, cx);
+        }
+    }
+
     /// Creates an empty shard and starts to replay its log.
     pub(super) fn load(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
         let Some(replica) = replicas.get(log).filter(|_| !self.is_stopping) else { return };

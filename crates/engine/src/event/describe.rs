@@ -114,6 +114,8 @@ impl EventKind {
             Self::LossDetected { .. } => "loss.detected",
             Self::LogExpired { .. } => "log.expired",
             Self::LogCompacted { .. } => "log.compacted",
+            Self::LogDamage { change, .. } => change.name(),
+            Self::LogsScrubbed { .. } => "logs.scrubbed",
             Self::LogUncleanable { .. } => "log.uncleanable",
             Self::LogFlushed { .. } => "log.flushed",
             Self::HighWatermarkAdvanced { .. } => "hw.advanced",
@@ -211,6 +213,8 @@ impl EventKind {
             | Self::TransactionsLoaded { .. }
             | Self::ProducerFailed { .. } => Level::Info,
             Self::Transaction { change, .. } => change.level(),
+            Self::LogDamage { change, .. } => change.level(),
+            Self::LogsScrubbed { .. } => Level::Trace,
         }
     }
 
@@ -222,6 +226,7 @@ impl EventKind {
             Self::BrokerStopping { node }
             | Self::ControlledShutdownFailed { node }
             | Self::BrokerRegistrationPending { node, .. }
+            | Self::LogsScrubbed { node, .. }
             | Self::GroupMemoryExhausted { node, .. }
             | Self::GroupMemoryAvailable { node } => {
                 format!("broker:{node}")
@@ -232,6 +237,7 @@ impl EventKind {
             | Self::LossDetected { part, node, .. }
             | Self::LogExpired { part, node, .. }
             | Self::LogCompacted { part, node, .. }
+            | Self::LogDamage { part, node, .. }
             | Self::LogUncleanable { part, node, .. }
             | Self::LogFlushed { part, node, .. } => format!("rep:{part}@{node}"),
             Self::HighWatermarkAdvanced { part, .. }
@@ -319,6 +325,8 @@ impl EventKind {
             Self::PartitionOffline { reason, .. } | Self::LogUncleanable { reason, .. } => {
                 visit("reason", Text(reason))
             }
+            Self::LogDamage { change, .. } => change.fields(visit),
+            Self::LogsScrubbed { bytes, .. } => visit("bytes", Integer(i64::try_from(*bytes).unwrap_or(i64::MAX))),
             Self::ReplicaWithdrawn { reason, .. } => visit("reason", Text(reason)),
             Self::ReplicaRestored { .. } => {}
             Self::ProducerAcked { base_offset, latency_us, is_duplicate, .. } => {

@@ -8,6 +8,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, ProducerId, Uuid};
 use ottla_protocol::log::RemovalReason;
 
+use super::damage::DamageChange;
 use super::metadata::MetadataEventKind;
 use super::transaction::TransactionChange;
 use super::{classic_group, consumer_group};
@@ -209,8 +210,24 @@ pub enum EventKind {
         /// The size of the segments that replaced them, in bytes.
         bytes_after: u64,
     },
-    /// Compaction found corrupt data. The log is not compacted again until the node restarts, so it keeps growing
-    /// (`log.uncleanable`).
+    /// Damage was found in a log, or its repair has advanced. The change determines the event's name.
+    LogDamage {
+        /// The partition.
+        part: PartitionName,
+        /// The broker that hosts the replica.
+        node: NodeId,
+        /// What has happened.
+        change: DamageChange,
+    },
+    /// The background scrubber has completed a step (`logs.scrubbed`).
+    LogsScrubbed {
+        /// The broker.
+        node: NodeId,
+        /// The bytes that count toward the scrubber's rate.
+        bytes: u64,
+    },
+    /// Compaction found corrupt data. The log is not compacted again until it is repaired or the node restarts, so it
+    /// keeps growing (`log.uncleanable`).
     LogUncleanable {
         /// The partition.
         part: PartitionName,

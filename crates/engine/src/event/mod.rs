@@ -5,6 +5,7 @@
 
 pub(crate) mod classic_group;
 pub(crate) mod consumer_group;
+mod damage;
 mod describe;
 mod field;
 mod group;
@@ -26,6 +27,7 @@ use crate::time::{Mono, Now};
 
 use metadata::MetadataEvent;
 
+pub use damage::DamageChange;
 pub use describe::Level;
 pub use field::FieldValue;
 pub(crate) use group::{epoch_trigger, trigger_name};

@@ -13,6 +13,9 @@ use crate::input::RequestId;
 use crate::metadata::Image;
 use crate::replica::{FollowerPosition, Replicas};
 
+/// The first version with `ReplicaState` (KIP-903).
+const FIRST_VERSION_WITH_STATE: i16 = 15;
+
 /// The follower that sent a fetch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Follower {
@@ -23,12 +26,14 @@ pub(super) struct Follower {
 
 impl Follower {
     pub(super) fn of(version: i16, body: &FetchRequest) -> Option<Self> {
-        let (id, epoch) = match version {
-            15.. => (body.replica_state.replica_id, body.replica_state.replica_epoch),
-            _ => (body.replica_id, -1),
-        };
-        let broker_epoch = Some(BrokerEpoch::new(epoch)).filter(|_| epoch >= 0);
-        NodeId::from_wire(id).map(|node| Self { node, broker_epoch })
+        let epoch = body.replica_state.replica_epoch;
+        let broker_epoch = Some(BrokerEpoch::new(epoch)).filter(|_| version >= FIRST_VERSION_WITH_STATE && epoch >= 0);
+        NodeId::from_wire(Self::replica_id(version, body)).map(|node| Self { node, broker_epoch })
+    }
+
+    /// Returns the request's replica id, which is negative unless a follower sent the request.
+    pub(super) const fn replica_id(version: i16, body: &FetchRequest) -> i32 {
+        if version >= FIRST_VERSION_WITH_STATE { body.replica_state.replica_id } else { body.replica_id }
     }
 
     /// Returns the position that the follower reports for one partition.

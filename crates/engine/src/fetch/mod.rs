@@ -131,7 +131,7 @@ impl Fetches {
             session.has_backlog
         });
         let is_over_rate = fetch.requester.follower.is_some() && self.throttle.is_exceeded(cx.now.mono);
-        let reads = fetch.plan(View::of(replicas, cx), is_over_rate);
+        let reads = fetch.plan(View::of(replicas, cx), is_over_rate, cx.now.mono);
         if reads.is_throttled {
             fetch.limit_wait(self.throttle.available_at(cx.now.mono));
         }
@@ -170,7 +170,8 @@ impl Fetches {
             match result {
                 Ok(read) => slot.read = Some(read),
                 Err(error) => {
-                    slot.lookup = Err(plan::read_error_code(&error, slot.lookup.as_ref().ok(), replicas));
+                    slot.lookup =
+                        Err(plan::read_error_code(&error, slot.lookup.as_ref().ok(), &fetch.requester, replicas));
                     failed = true;
                 }
             }

@@ -15,6 +15,7 @@ use crate::context::Context;
 use crate::event::Isolation;
 use crate::metadata::{Image, locate};
 use crate::replica::{Replica, Replicas};
+use crate::time::Mono;
 
 /// The first version that supports zstd (KIP-110).
 const FIRST_VERSION_WITH_ZSTD: i16 = 10;
@@ -83,7 +84,7 @@ impl Fetch {
     /// [`Fetch::trim`] then enforces the limit of the whole response.
     ///
     /// If `is_over_rate` is set, throttled replicas return no records to a follower outside the ISR (KIP-73).
-    pub(super) fn plan(&mut self, view: View<'_>, is_over_rate: bool) -> Reads {
+    pub(super) fn plan(&mut self, view: View<'_>, is_over_rate: bool, now: Mono) -> Reads {
         let (mut reads, requester) = (Reads::default(), &self.requester);
         let is_held_back = |log: LogId| {
             let follower = requester.follower.filter(|_| is_over_rate);
@@ -108,6 +109,7 @@ impl Fetch {
                 max_bytes: slot.request.max_bytes.min(u32::try_from(self.max_bytes).unwrap_or(u32::MAX)),
                 at_least_one: true,
                 with_aborted: requester.isolation == Isolation::ReadCommitted && requester.follower.is_none(),
+                is_recent: view.replicas.get(found.log).is_some_and(|replica| replica.is_recent(found.from, now)),
             });
             reads.slots.push(index);
         }
@@ -146,9 +148,10 @@ impl Requester {
             .map_err(|code| if is_unknown(code) { ErrorCode::NotLeaderOrFollower } else { code })?;
         // Do not serve reads from a follower that is withdrawn because its disk is full or its log is corrupt.
         // DeleteRecords does not wait for such a follower, so the follower could return deleted records. Apache Kafka
-        // does not serve an offline replica either.
+        // does not serve an offline replica either. A repair may need such a follower, and drops deleted records itself.
         let partition = || view.image.topics.by_id(log.topic_id)?.partition(log.partition);
-        if !replica.is_leader() && partition().is_some_and(|partition| partition.is_lost(view.config.node_id)) {
+        let is_withdrawn = || partition().is_some_and(|partition| partition.is_lost(view.config.node_id));
+        if !replica.is_leader() && !self.is_repair && is_withdrawn() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let zstd = matches!(replica.config.log.compression, TargetCompression::Codec { codec: Compression::Zstd, .. });
@@ -156,6 +159,9 @@ impl Requester {
             return Err(ErrorCode::UnsupportedCompressionType);
         }
         let from = Offset::from_wire(request.fetch_offset).ok_or(ErrorCode::OffsetOutOfRange)?;
+        if self.is_repair && from >= replica.log_end_offset() {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
         // A consumer that sends no leader epoch may mistake an out-of-sync follower for the leader, and fetch beyond
         // the end of its log. Return NOT_LEADER_OR_FOLLOWER in that case. Apache Kafka returns OFFSET_OUT_OF_RANGE,
         // which makes the consumer reset a valid position just because this replica is behind.
@@ -220,14 +226,28 @@ fn check_follower(follower: Follower, request: &PartitionRequest, log: LogId, im
     if is_stale_epoch { Err(ErrorCode::NotLeaderOrFollower) } else { Ok(()) }
 }
 
-/// Maps a failed read to an error code. A corrupt read returns `CORRUPT_MESSAGE` and leaves the partition online.
-pub(super) fn read_error_code(error: &StorageError, found: Option<&PartitionLookup>, replicas: &Replicas) -> ErrorCode {
+/// Maps a failed read to an error code. A read of damaged records leaves the partition online.
+///
+/// Many clients stop at `CORRUPT_MESSAGE`, so they get a retriable error for as long as a repair may succeed.
+pub(super) fn read_error_code(
+    error: &StorageError,
+    found: Option<&PartitionLookup>,
+    requester: &Requester,
+    replicas: &Replicas,
+) -> ErrorCode {
+    let replica = found.and_then(|found| replicas.get(found.log)).filter(|replica| replica.is_online());
     match error.kind {
-        StorageErrorKind::Corrupt => ErrorCode::CorruptMessage,
-        StorageErrorKind::Missing => {
-            let is_hosted = found.is_some_and(|found| replicas.get(found.log).is_some_and(Replica::is_online));
-            if is_hosted { ErrorCode::KafkaStorageError } else { ErrorCode::UnknownTopicOrPartition }
+        StorageErrorKind::Corrupt if requester.is_repair || replica.is_some_and(|it| it.has_unrepairable_damage) => {
+            ErrorCode::CorruptMessage
         }
-        StorageErrorKind::Full | StorageErrorKind::Io | StorageErrorKind::Offline => ErrorCode::KafkaStorageError,
+        StorageErrorKind::Corrupt if requester.version <= LAST_VERSION_WITHOUT_STORAGE_ERROR => {
+            ErrorCode::NotLeaderOrFollower
+        }
+        StorageErrorKind::Missing if replica.is_none() => ErrorCode::UnknownTopicOrPartition,
+        StorageErrorKind::Corrupt
+        | StorageErrorKind::Missing
+        | StorageErrorKind::Full
+        | StorageErrorKind::Io
+        | StorageErrorKind::Offline => ErrorCode::KafkaStorageError,
     }
 }

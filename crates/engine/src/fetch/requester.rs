@@ -15,6 +15,7 @@ use crate::authorization::{Access, Guard};
 use crate::context::Context;
 use crate::event::Isolation;
 use crate::input::{Origin, Request};
+use crate::query::DEBUGGING_REPLICA_ID;
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
 /// The first version that lets consumers read from a follower (KIP-392).
@@ -30,6 +31,9 @@ pub(super) struct Requester {
     pub(super) follower: Option<Follower>,
     /// Whether the request claims to come from a follower, but its sender is not authorized to fetch as one.
     pub(super) is_impostor: bool,
+    /// Whether the request comes from a broker that repairs its log (ADR 0019). It reads like a consumer, but is
+    /// authorized like a follower.
+    pub(super) is_repair: bool,
     /// The consumer's `client.rack`; empty if it is not set.
     pub(super) rack: String,
 }
@@ -37,10 +41,10 @@ pub(super) struct Requester {
 impl PartialEq for Requester {
     /// Compares two requesters without regard to their connections, because a session can continue on a new connection.
     fn eq(&self, other: &Self) -> bool {
-        let Self { origin, version, isolation, follower, is_impostor, rack } = self;
+        let Self { origin, version, isolation, follower, is_impostor, is_repair, rack } = self;
         (&origin.principal, origin.address) == (&other.origin.principal, other.origin.address)
-            && (*version, *isolation, *follower, *is_impostor, rack)
-                == (other.version, other.isolation, other.follower, other.is_impostor, &other.rack)
+            && (*version, *isolation, *follower, *is_impostor, *is_repair, rack)
+                == (other.version, other.isolation, other.follower, other.is_impostor, other.is_repair, &other.rack)
     }
 }
 
@@ -48,13 +52,19 @@ impl Requester {
     /// Identifies the sender of a request, and authorizes it if it claims to be a follower.
     pub(super) fn of(request: &Request, body: &mut FetchRequest, cx: &mut Context<'_>) -> Self {
         let follower = Follower::of(request.version, body);
-        let access = follower.and_then(|_| Access::of(&request.origin, cx.config, cx.image));
-        let is_impostor = access.is_some_and(|access| {
+        let is_debugging = Follower::replica_id(request.version, body) == DEBUGGING_REPLICA_ID;
+        let is_broker = follower.is_some() || is_debugging;
+        let access = is_broker.then(|| Access::of(&request.origin, cx.config, cx.image)).flatten();
+        let is_denied = access.is_some_and(|access| {
             let mut guard = Guard::new(access, cx.grants, ApiKey::Fetch);
             let is_denied = guard.on_cluster(Operation::ClusterAction).is_err();
-            guard.finish(cx.effects);
+            // Tools use the debugging replica id too. They are authorized as consumers, so nothing has been denied.
+            if !is_debugging {
+                guard.finish(cx.effects);
+            }
             is_denied
         });
+        let is_impostor = is_denied && follower.is_some();
         Self {
             origin: request.origin.clone(),
             version: request.version,
@@ -62,6 +72,7 @@ impl Requester {
             // Do not record an unauthorized request as progress of the follower that it claims to come from.
             follower: follower.filter(|_| !is_impostor),
             is_impostor,
+            is_repair: is_debugging && !is_denied,
             rack: core::mem::take(&mut body.rack_id),
         }
     }
@@ -71,6 +82,7 @@ impl Requester {
         if self.is_impostor {
             slots.iter_mut().for_each(|slot| slot.denial = Some(ErrorCode::TopicAuthorizationFailed));
         } else if self.follower.is_none()
+            && !self.is_repair
             && let Some(access) = Access::of(&self.origin, cx.config, cx.image)
         {
             let mut guard = Guard::new(access, cx.grants, ApiKey::Fetch);

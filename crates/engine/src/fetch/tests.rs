@@ -34,7 +34,7 @@ fn consumer() -> Requester {
         principal: Principal::anonymous(),
     };
     let (origin, isolation) = (Arc::new(origin), Isolation::ReadUncommitted);
-    Requester { origin, version: 12, isolation, follower: None, is_impostor: false, rack: "".into() }
+    Requester { origin, version: 12, isolation, follower: None, is_impostor: false, is_repair: false, rack: "".into() }
 }
 
 fn follower() -> Requester {

@@ -58,6 +58,11 @@ impl Node {
         })
     }
 
+    /// Lists the records that this node's replicas cannot serve, because they are damaged or lost (ADR 0019).
+    pub fn damage(&self) -> impl Iterator<Item = super::DamageReport> {
+        self.broker.damage_reports().into_iter()
+    }
+
     /// Returns how far this node has followed the metadata log.
     #[must_use]
     pub fn metadata_status(&self) -> MetadataStatus {

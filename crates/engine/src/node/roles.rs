@@ -131,6 +131,10 @@ impl Node {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_leader_response(id, body, &mut cx);
             }
+            Link::Repair => {
+                let (broker, mut cx) = self.broker(io);
+                broker.on_repair_response(id, body, &mut cx);
+            }
             Link::Markers => {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_markers_response(id, body.as_ref(), &mut cx);
@@ -153,6 +157,7 @@ impl Node {
             | Link::Partitions
             | Link::Forwarding
             | Link::Replicas(_)
+            | Link::Repair
             | Link::Recovery
             | Link::Markers
             | Link::Verification => self.on_peer_response(id, None, io),

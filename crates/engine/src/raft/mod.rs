@@ -254,6 +254,8 @@ impl Raft {
             | DiskReport::LogStartAdvanced(..)
             | DiskReport::RetentionApplied(..)
             | DiskReport::Cleaned(..)
+            | DiskReport::Scrubbed(_)
+            | DiskReport::Repaired(..)
             | DiskReport::Deleted(..)
             | DiskReport::LogDirsDescribed(..)
             | DiskReport::LogDirFailed(_) => false,

@@ -165,6 +165,7 @@ impl Replica {
             self.on_violation("I1", detail, done, events);
             return Advance::default();
         }
+        self.recent_appends.on_append(self.log_end_offset, now.mono);
         self.log_end_offset = append.end;
         if let Some(id) = append.producer_id {
             self.unwritten.written(id, append.end);

@@ -6,7 +6,7 @@
 //! log has at most one flush in flight. The appends written in the meantime share the next flush.
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, FlushReport};
+use ottla_protocol::log::{DiskJob, FlushReport, StorageError};
 
 use super::Replica;
 use super::acks::Completion;
@@ -34,6 +34,22 @@ impl Replica {
         }
     }
 
+    /// Returns whether a flush has not been reported yet. Its report is not ordered with those of later jobs.
+    pub(crate) const fn is_flushing(&self) -> bool {
+        self.flush_in_flight.is_some()
+    }
+
+    /// Takes the replica offline after a flush has failed.
+    pub(crate) fn on_flush_failed(
+        &mut self,
+        error: &StorageError,
+        done: &mut impl Extend<Completion>,
+        events: &mut Events<'_>,
+    ) {
+        self.flush_in_flight = None;
+        self.on_storage_error(error, done, events);
+    }
+
     /// Handles a completed flush.
     pub(crate) fn on_flushed(
         &mut self,
@@ -43,13 +59,13 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
+        let requested = self.flush_in_flight.take();
         // A flush that covers less than requested would leave producers waiting forever, so it is treated as
         // unexpected.
-        let requested = self.flush_in_flight.filter(|requested| *requested <= report.up_to);
+        let requested = requested.filter(|requested| *requested <= report.up_to && self.is_online());
         if self.expect_report(requested, format_args!("a flush reached {}", report.up_to), done, events).is_none() {
             return Advance::default();
         }
-        self.flush_in_flight = None;
         // A flush may cover appends whose completion the storage has not reported yet. Count those appends as flushed
         // too, so that they need no further flush when their reports arrive.
         let up_to = report.up_to.min(self.next_offset);

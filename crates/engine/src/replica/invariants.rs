@@ -1,4 +1,5 @@
-//! Replica invariants. A violation takes the partition offline but does not stop the node.
+//! Replica invariants. A violation takes the replica offline but does not stop the node. The broker then withdraws the
+//! replica and replaces its log, as if that were corrupt.
 
 use alloc::format;
 use alloc::string::String;
@@ -81,6 +82,7 @@ impl Replica {
     ) {
         let reason = format!("invariant {name} is violated: {detail}");
         let seq = events.report(Cause::Event(self.last_append_event), || EventKind::InvariantViolated { name, detail });
+        self.is_corrupt = true;
         self.fail(Cause::Event(seq), &reason, done, events);
     }
 }

@@ -40,6 +40,7 @@ mod leadership;
 mod leading;
 mod log_start;
 mod progress;
+mod recent;
 mod reopen;
 mod replicas;
 mod report;
@@ -60,7 +61,7 @@ use ottla_protocol::log::{DerivedState, LogConfig, LogId, LogOpen, LogState, Sto
 
 use crate::config::TopicConfig;
 use crate::effect::Effects;
-use crate::event::{Cause, EventKind, Events, Isolation, PartitionName};
+use crate::event::{Cause, DamageChange, EventKind, Events, Isolation, PartitionName};
 use crate::metadata::HostedPartition;
 use crate::time::{Mono, Now};
 
@@ -81,6 +82,7 @@ use append::InFlight;
 use leadership::Leadership;
 use log_start::LogStartTarget;
 use progress::WrittenAppend;
+use recent::RecentAppends;
 use reopen::ReopenReason;
 use transactions::Verifications;
 use unwritten::Unwritten;
@@ -138,7 +140,7 @@ pub(crate) struct Replica {
     /// All written records below this offset are durable. This offset may be ahead of `log_end_offset`, because a flush
     /// can cover appends that the storage has not reported yet.
     flushed_offset: Offset,
-    /// The end offset of the flush in flight, if any.
+    /// The end offset of the flush in flight, if any. An offline replica still waits for its report.
     flush_in_flight: Option<Offset>,
     /// The `flush.ms` deadline.
     flush_due: Option<Mono>,
@@ -152,8 +154,11 @@ pub(crate) struct Replica {
     reopening: Option<ReopenReason>,
     /// Whether the log could not be opened because the disk is full.
     is_disk_full: bool,
-    /// Whether the replica is offline because its log is corrupt.
+    /// Whether the replica is offline because its log is corrupt, or is in doubt after an invariant violation.
     is_corrupt: bool,
+    /// Whether the log has damage that no other replica can repair.
+    pub(crate) has_unrepairable_damage: bool,
+    recent_appends: RecentAppends,
     awaiting_flush: VecDeque<WrittenAppend>,
     /// Appends that are ackable but not yet below the high watermark.
     awaiting_commit: VecDeque<WrittenAppend>,
@@ -207,6 +212,8 @@ impl Replica {
             reopening: None,
             is_disk_full: false,
             is_corrupt: false,
+            has_unrepairable_damage: false,
+            recent_appends: RecentAppends::default(),
             awaiting_flush: VecDeque::new(),
             awaiting_commit: VecDeque::new(),
             leader_acks: AckQueue::default(),
@@ -238,6 +245,10 @@ impl Replica {
                 to: self.log_end_offset,
                 bytes: state.truncated_bytes,
             });
+        }
+        for kept_in in state.kept_files {
+            let (part, node, change) = (self.name.clone(), self.node, DamageChange::Cut { kept_in });
+            events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
         }
         if let Some(expected) = state.lost_below {
             events.report(Cause::Storage, || EventKind::LossDetected {
@@ -322,7 +333,6 @@ impl Replica {
         self.reopening = None;
         self.awaiting_flush.clear();
         self.awaiting_commit.clear();
-        self.flush_in_flight = None;
         self.flush_due = None;
         self.fail_waiting(ErrorCode::KafkaStorageError, done);
         let part = self.name.clone();
@@ -418,6 +428,21 @@ impl Replica {
     /// Returns whether no append, flush or reopen is in flight.
     pub(crate) fn is_idle(&self) -> bool {
         self.in_flight.is_empty() && self.flush_in_flight.is_none() && !self.is_reopening()
+    }
+
+    /// Returns whether the log must be replaced before this replica can serve again.
+    pub(crate) const fn is_corrupt(&self) -> bool {
+        self.is_corrupt
+    }
+
+    /// Returns whether the records from `offset` on were appended so recently that a read need not verify them.
+    pub(crate) fn is_recent(&self, offset: Offset, now: Mono) -> bool {
+        self.recent_appends.contains(offset, now)
+    }
+
+    /// Returns the size of the partition's replica set.
+    pub(crate) const fn replica_count(&self) -> usize {
+        self.replica_count
     }
 
     pub(crate) const fn leader_epoch(&self) -> LeaderEpoch {

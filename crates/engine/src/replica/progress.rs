@@ -123,6 +123,13 @@ impl Replica {
         }
     }
 
+    /// Advances the last stable offset if the rebuilt producer state has fewer open transactions.
+    pub(crate) fn on_producers_rebuilt(&mut self, events: &mut Events<'_>) -> Advance {
+        let before = self.last_stable_offset;
+        let stable_bytes = self.advance_last_stable_offset(Cause::Storage, events);
+        Advance { stable_bytes: stable_bytes.max((self.last_stable_offset > before).into()), ..Advance::default() }
+    }
+
     /// Advances the last stable offset, and returns an upper bound on the bytes that have become stable. The bound is
     /// the number of bytes committed since `last_stable_offset` was last equal to `high_watermark`.
     fn advance_last_stable_offset(&mut self, cause: Cause, events: &mut Events<'_>) -> u64 {

@@ -59,6 +59,8 @@ fn empty_log() -> LogState {
         derived: DerivedState::default(),
         created: true,
         truncated_bytes: 0,
+        kept_files: Vec::new(),
+        needs_examination: false,
         lost_below: None,
     }
 }

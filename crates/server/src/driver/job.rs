@@ -10,7 +10,8 @@ use ottla_protocol::log::DiskJob;
 
 /// An append up to this size is usually only a copy into the page cache, which is cheaper than waking another thread.
 const MAX_INLINE_APPEND_BYTES: usize = 256 * 1024;
-/// The maximum number of reads resolved inline. A read is only an index lookup; its bytes are sent later.
+/// The maximum number of reads resolved inline. A read of recent records is only an index lookup; its bytes are
+/// sent later. Other reads verify their batches.
 const MAX_INLINE_READS: usize = 64;
 /// The number of bytes that a thread appends inline before it hands further appends to a pool, where they run in
 /// parallel.
@@ -74,7 +75,9 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
             (is_fast && bytes <= MAX_INLINE_APPEND_BYTES).then_some(bytes)
         }
         // Do not read inline on a congested disk, because a blocked append may be holding the index's lock.
-        DiskJob::Read(_, reads, _) => (is_fast && reads.len() <= MAX_INLINE_READS).then_some(0),
+        DiskJob::Read(_, reads, _) => {
+            (is_fast && reads.len() <= MAX_INLINE_READS && reads.iter().all(|read| read.is_recent)).then_some(0)
+        }
         DiskJob::Open(_)
         | DiskJob::LoadRecords { .. }
         | DiskJob::FindOffset { .. }
@@ -84,6 +87,8 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
         | DiskJob::ReadSnapshot { .. }
         | DiskJob::ApplyRetention { .. }
         | DiskJob::Clean(_)
+        | DiskJob::Scrub(_)
+        | DiskJob::Repair(_)
         | DiskJob::Delete(_)
         | DiskJob::MarkStray(_)
         | DiskJob::DescribeLogDirs(_)

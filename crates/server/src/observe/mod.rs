@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use ottla_engine::event::{Level, TransactionChange};
+use ottla_engine::event::{DamageChange, Level, TransactionChange};
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::{Event, EventKind, Observer};
 use ottla_protocol::records::TransactionResult;
@@ -36,6 +36,10 @@ pub struct Counters {
     pub(crate) compactions: AtomicU64,
     pub(crate) bytes_compacted: AtomicU64,
     pub(crate) logs_uncleanable: AtomicU64,
+    pub(crate) bytes_scrubbed: AtomicU64,
+    pub(crate) damaged_ranges_found: AtomicU64,
+    pub(crate) bytes_repaired: AtomicU64,
+    pub(crate) rebuilds: AtomicU64,
     pub(crate) partitions_online: AtomicU64,
     pub(crate) partitions_offline: AtomicU64,
     pub(crate) log_dirs_full: AtomicU64,
@@ -105,6 +109,12 @@ impl Counters {
                 add(&self.compactions, 1);
                 add(&self.bytes_compacted, bytes_before.saturating_sub(*bytes_after));
             }
+            EventKind::LogsScrubbed { bytes, .. } => add(&self.bytes_scrubbed, *bytes),
+            EventKind::LogDamage { change: DamageChange::Found { .. }, .. } => add(&self.damaged_ranges_found, 1),
+            EventKind::LogDamage { change: DamageChange::Repaired { bytes, .. }, .. } => {
+                add(&self.bytes_repaired, *bytes)
+            }
+            EventKind::LogDamage { change: DamageChange::Rebuilt { .. }, .. } => add(&self.rebuilds, 1),
             EventKind::LogUncleanable { .. } => add(&self.logs_uncleanable, 1),
             EventKind::LogFlushed { .. } => add(&self.flushes, 1),
             EventKind::PartitionOnline { .. } => add(&self.partitions_online, 1),

@@ -91,6 +91,25 @@ pub(super) const KEYS: &[Row] = &[
          port 0 picks a free port, and an empty value disables the endpoint.",
     ),
     key(
+        "ottla.log.scrub.bytes.per.second",
+        Long,
+        Some("8388608"),
+        AtLeast(0),
+        ClusterWide,
+        Supported,
+        "Rate at which the broker reads its logs in the background, to find damage before a consumer does. With 0, \
+         damage is found only when the records are read, and is repaired all the same.",
+    ),
+    key(
+        "ottla.log.scrub.interval.ms",
+        Long,
+        Some("21600000"),
+        AtLeast(100),
+        ClusterWide,
+        Supported,
+        "Pause between the end of one background pass over all logs and the start of the next.",
+    ),
+    key(
         "ottla.metrics.max.series",
         Int,
         Some("2000"),

@@ -360,6 +360,9 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
         | DiskJob::Read(..)
         | DiskJob::FindOffset { .. }
         | DiskJob::DescribeLogDirs(_)
+        | DiskJob::Flush(..)
+        | DiskJob::Scrub(_)
+        | DiskJob::Repair(_)
         | DiskJob::Truncate(..)
         | DiskJob::TruncateFully(..) => return None,
         other => panic!("unexpected disk job for an empty partition log: {other:?}"),

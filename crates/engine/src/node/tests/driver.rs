@@ -15,7 +15,7 @@ use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::{
     AppendReport, CleanReport, DerivedStateWriter, DiskJob, DiskReport, EndTxn, FlushReport, LogClean, LogDirUsage,
     LogId, LogRead, LogState, LogWrite, OffsetQuery, ReadSlice, RemovalReason, RemovedSegments, ScannedLog,
-    StartupScan, StorageError, StorageErrorKind, TimestampAndOffset,
+    ScrubReport, StartupScan, StorageError, StorageErrorKind, TimestampAndOffset,
 };
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -60,6 +60,8 @@ impl DiskLog {
             derived: self.derived.state().clone(),
             created: self.batches.is_empty(),
             truncated_bytes: 0,
+            kept_files: Vec::new(),
+            needs_examination: false,
             lost_below: None,
         }
     }
@@ -401,6 +403,7 @@ impl TestNode {
                     max_bytes,
                     at_least_one: true,
                     with_aborted: false,
+                    is_recent: false,
                 };
                 let bytes = self.on_log(log, |log| log.read(&read).records.in_memory().unwrap().clone());
                 Input::Disk(DiskReport::RecordsLoaded(log, bytes))
@@ -437,6 +440,11 @@ impl TestNode {
                 let report = self.disk.cleanings.pop_front().unwrap_or_default();
                 Input::Disk(DiskReport::Cleaned(log, self.on_log(log, |_| report)))
             }
+            Effect::Disk(DiskJob::Scrub(scrub)) => {
+                let next_pass_at = Some(Timestamp::new(scrub.now.get() + scrub.interval_ms));
+                Input::Disk(DiskReport::Scrubbed(Ok(ScrubReport { next_pass_at, ..ScrubReport::default() })))
+            }
+            Effect::Disk(DiskJob::Repair(repair)) => Input::Disk(DiskReport::Repaired(repair.log, Ok(0))),
             Effect::Disk(DiskJob::Delete(log)) => {
                 self.disk.logs.remove(&log);
                 Input::Disk(DiskReport::Deleted(log, Ok(())))

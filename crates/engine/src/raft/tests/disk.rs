@@ -91,6 +91,8 @@ impl Disk {
             derived: self.derived.state().clone(),
             created: self.log.is_empty(),
             truncated_bytes: 0,
+            kept_files: Vec::new(),
+            needs_examination: false,
             lost_below: None,
         }
     }

@@ -56,10 +56,28 @@ pub(super) const METRICS: &[Metric] = &[
     }),
     counter(
         "ottla_logs_uncleanable_total",
-        "Logs in which compaction found corrupt data; such a log is not compacted again until the node restarts",
+        "Logs in which compaction found corrupt data; such a log is not compacted again until it is repaired",
         |s, out| out.value(&s.node.counters.logs_uncleanable),
     )
     .jmx("kafka.log:type=LogCleanerManager,name=uncleanable-partitions-count,logDirectory=*"),
+    counter(
+        "ottla_log_scrubbed_bytes_total",
+        "Bytes that the background scrubber has verified; a step counts as at least 64 KiB",
+        |s, out| out.value(&s.node.counters.bytes_scrubbed),
+    ),
+    counter(
+        "ottla_log_damage_found_total",
+        "Ranges of corrupt, unreadable or missing records that were found",
+        |s, out| out.value(&s.node.counters.damaged_ranges_found),
+    ),
+    counter("ottla_log_repaired_bytes_total", "Bytes of damaged records replaced from other replicas", |s, out| {
+        out.value(&s.node.counters.bytes_repaired)
+    }),
+    counter(
+        "ottla_log_rebuilds_total",
+        "Rebuilds of damaged indexes, producer snapshots or leader epochs",
+        |s, out| out.value(&s.node.counters.rebuilds),
+    ),
     gauge("ottla_log_files_cached", "Segment and index files currently held open in the file cache", |s, out| {
         out.value(s.node.descriptors.file_stats().cached)
     }),

@@ -1,0 +1,155 @@
+//! One attempt to repair a damaged range: asks one replica after the other, until the storage can use the batches.
+//!
+//! The request is a Fetch with the debugging replica id. Apache Kafka serves it like a consumer's, on the leader and on
+//! followers alike. Either implementation returns only committed records, so a copy is part of the partition's history
+//! whatever the state of its source.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::log::{DamagedRange, DiskJob, LogId, LogRepair, StorageError};
+use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use ottla_protocol::messages::{FetchRequest, ResponseBody};
+
+use crate::broker::Broker;
+use crate::context::Context;
+use crate::effect::Effect;
+use crate::event::DamageChange;
+use crate::peer::{Call, CallId, Link};
+use crate::query::DEBUGGING_REPLICA_ID;
+use crate::replica::Replica;
+
+/// The maximum size of one fetch, in bytes.
+const MAX_FETCH_BYTES: u64 = 4 << 20;
+/// Added to the size of the damaged bytes, because a replica that has compacted less needs more.
+const EXTRA_FETCH_BYTES: u64 = 64 << 10;
+/// How long to wait for one replica before the next one is asked.
+const TIMEOUT_MS: i64 = 5_000;
+
+/// An attempt in flight.
+#[derive(Debug)]
+pub(super) struct Attempt {
+    log: LogId,
+    range: DamagedRange,
+    /// The replicas that have not been asked. The last one is next.
+    sources: Vec<NodeId>,
+    /// The replica that was asked last.
+    source: Option<NodeId>,
+    /// The fetch in flight. `None` while the batches are being written.
+    call: Option<CallId>,
+    /// Whether all replicas that were asked have reported that they lack the range.
+    is_lacking: bool,
+}
+
+impl Broker {
+    pub(super) fn start_attempt(&mut self, log: LogId, range: DamagedRange, cx: &mut Context<'_>) {
+        let partition = cx.image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
+        let Some((partition, replica)) = partition.zip(self.replicas.get(log)) else { return };
+        let mut attempt = Attempt { log, range, sources: Vec::new(), source: None, call: None, is_lacking: true };
+        let offsets = &attempt.range.offsets;
+        if offsets.end <= offsets.start.max(replica.log_start_offset()) || offsets.start >= replica.log_end_offset() {
+            // No record has to be fetched, so the storage only removes the damaged bytes.
+            attempt.is_lacking = false;
+            return self.write_repair(attempt, Bytes::new(), cx);
+        }
+        // A follower's uncommitted records may have diverged, and must not be mixed with committed ones.
+        if replica.is_leader() || offsets.end <= replica.high_watermark() {
+            attempt.sources.extend(partition.replicas.iter().filter(|node| **node != self.node));
+            attempt.sources.sort_by_key(|node| partition.isr.contains(node));
+            self.ask_next_source(attempt, cx);
+        }
+    }
+
+    fn ask_next_source(&mut self, mut attempt: Attempt, cx: &mut Context<'_>) {
+        while let Some((source, replica)) = attempt.sources.pop().zip(self.replicas.get(attempt.log)) {
+            let broker = cx.image.brokers.get(&source).filter(|broker| !broker.is_fenced);
+            let Some(listener) = broker.and_then(|it| it.listener_for_brokers(&cx.config.replication.listener)) else {
+                attempt.is_lacking = false;
+                continue;
+            };
+            self.repairs.last_call += 1;
+            let id = CallId { link: Link::Repair, number: self.repairs.last_call };
+            let body = fetch_request(replica, &attempt.range).into();
+            cx.effects.push(Effect::Call(Call { id, to: listener.to_peer(), timeout_ms: TIMEOUT_MS, body }.into()));
+            self.repairs.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
+            return;
+        }
+        self.on_attempt_failed(attempt.log, attempt.range.offsets, attempt.is_lacking, cx);
+    }
+
+    /// Handles a replica's response, or the request's failure (`None`).
+    pub(crate) fn on_repair_response(&mut self, call: CallId, body: Option<ResponseBody>, cx: &mut Context<'_>) {
+        let Some(mut attempt) = self.repairs.attempt.take_if(|attempt| attempt.call == Some(call)) else { return };
+        let data = match &body {
+            Some(ResponseBody::Fetch(response)) => response.responses.first().and_then(|it| it.partitions.first()),
+            _ => None,
+        };
+        let records = data.and_then(|data| data.records.as_ref()?.in_memory()).filter(|records| !records.is_empty());
+        // The replica may have become a follower during the fetch, and a replacement log has other damage.
+        let is_current = self.repairs.is_damaged(attempt.log)
+            && self
+                .replicas
+                .get(attempt.log)
+                .is_some_and(|replica| replica.is_leader() || attempt.range.offsets.end <= replica.high_watermark());
+        match records {
+            _ if !is_current => {}
+            Some(records) => self.write_repair(attempt, records.clone(), cx),
+            None => {
+                let code = data.and_then(|data| ErrorCode::from_code(data.error_code));
+                attempt.is_lacking &= matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::OffsetOutOfRange));
+                self.ask_next_source(attempt, cx);
+            }
+        }
+        self.continue_repairs(cx);
+    }
+
+    fn write_repair(&mut self, attempt: Attempt, records: Bytes, cx: &mut Context<'_>) {
+        let job = LogRepair { log: attempt.log, from: attempt.range.offsets.start, records };
+        cx.effects.push(Effect::Disk(DiskJob::Repair(job)));
+        self.repairs.attempt = Some(Attempt { call: None, ..attempt });
+    }
+
+    /// Handles the result of writing a replica's batches.
+    pub(in crate::broker) fn on_repaired(&mut self, result: Result<u64, StorageError>, cx: &mut Context<'_>) {
+        let Some(attempt) = self.repairs.attempt.take_if(|attempt| attempt.call.is_none()) else { return };
+        let (log, offsets) = (attempt.log, attempt.range.offsets.clone());
+        let ranges = self.replicas.get(log).map(|replica| replica.derived().damage().ranges).unwrap_or_default();
+        let rest = ranges.iter().map(|range| range.offsets.start).find(|start| *start >= offsets.start);
+        let repaired_to: Offset = rest.map_or(offsets.end, |rest| rest.min(offsets.end));
+        match result {
+            Ok(bytes) if bytes > 0 || (repaired_to > offsets.start && attempt.source.is_some()) => {
+                let change =
+                    DamageChange::Repaired { offsets: offsets.start..repaired_to, source: attempt.source, bytes };
+                self.report_damage(log, change, cx);
+            }
+            Ok(_) => self.ask_next_source(attempt, cx),
+            Err(error) => self.on_storage_error(&error, cx),
+        }
+        self.update_damage(log, cx);
+        self.continue_repairs(cx);
+    }
+}
+
+fn fetch_request(replica: &Replica, range: &DamagedRange) -> FetchRequest {
+    let max_bytes = range.size_bytes.map_or(MAX_FETCH_BYTES, |size| MAX_FETCH_BYTES.min(size + EXTRA_FETCH_BYTES));
+    let max_bytes = i32::try_from(max_bytes).expect("the size is at most `MAX_FETCH_BYTES`");
+    let partition = FetchPartition {
+        partition: replica.log.partition.get(),
+        current_leader_epoch: replica.leader_epoch().get(),
+        fetch_offset: range.offsets.start.max(replica.log_start_offset()).get(),
+        partition_max_bytes: max_bytes,
+        ..Default::default()
+    };
+    FetchRequest {
+        replica_state: ReplicaState { replica_id: DEBUGGING_REPLICA_ID, ..Default::default() },
+        max_bytes,
+        topics: Vec::from([FetchTopic {
+            topic_id: replica.log.topic_id,
+            partitions: Vec::from([partition]),
+            ..Default::default()
+        }]),
+        ..Default::default()
+    }
+}

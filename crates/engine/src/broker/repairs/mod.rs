@@ -1,0 +1,275 @@
+//! Repairs damaged records with copies from the other replicas (ADR 0019).
+//!
+//! The storage publishes each log's damaged ranges. A *round* visits the ranges of one log in order, and for each of
+//! them asks one replica after the other ([`attempt`]). A log with damage left gets another round after a backoff. One
+//! fetch or write is in flight at a time, which bounds the memory and the traffic of repairs.
+//!
+//! A leader whose repair takes longer than [`HANDOVER_MS`] withdraws from its partition, so that clients continue on an
+//! intact replica. It does not withdraw for records that the other replicas lack too.
+
+mod attempt;
+
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{LogDamage, LogId};
+
+use self::attempt::Attempt;
+use super::Broker;
+use super::lifecycle::BrokerState;
+use crate::context::{Context, Timer};
+use crate::event::{Cause, DamageChange, EventKind, PartitionName};
+use crate::replica::Replica;
+use crate::time::Mono;
+
+/// How long a leader tries to repair its log before it hands the partition over.
+const HANDOVER_MS: i64 = 1_000;
+/// The backoff between two rounds.
+const RETRY_MS: i64 = 1_000;
+/// The backoff if no replica has an intact copy of any range.
+const UNREPAIRABLE_RETRY_MS: i64 = 5_000;
+
+/// Records that a replica cannot serve.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DamageReport {
+    /// The replica's log.
+    pub log: LogId,
+    /// The partition.
+    pub name: PartitionName,
+    /// The offsets of the records. While the transaction indexes are being rebuilt, only `read_committed` consumers
+    /// cannot read them.
+    pub offsets: Range<Offset>,
+    /// Whether no other replica has an intact copy.
+    pub is_unrepairable: bool,
+    /// Whether the records were missing from the end of the log when the broker started, and this replica has become
+    /// the leader without getting them back. Their offsets are in use again. Implies `is_unrepairable`.
+    pub is_lost: bool,
+}
+
+/// The damaged logs and their repairs.
+#[derive(Debug, Default)]
+pub(super) struct Repairs {
+    logs: BTreeMap<LogId, DamagedLog>,
+    /// The logs that are in a round, in the order in which they get their next attempt.
+    queue: VecDeque<LogId>,
+    attempt: Option<Attempt>,
+    last_call: u64,
+    /// The flushed records that were missing from the end of a log when it was opened, and whether they are lost.
+    missing_ends: BTreeMap<LogId, (Range<Offset>, bool)>,
+}
+
+#[derive(Debug)]
+struct DamagedLog {
+    damage: LogDamage,
+    found_at: Mono,
+    /// The current round has visited the ranges that start below this offset.
+    round_at: Offset,
+    next_round_at: Mono,
+    /// The start offsets of the ranges that every other replica lacked in the last round.
+    lacking: BTreeSet<Offset>,
+    /// The subset of `lacking` that stayed so for two rounds. One round is not enough, because a replica also rejects a
+    /// read while it rebuilds an index.
+    unrepairable: BTreeSet<Offset>,
+}
+
+impl Repairs {
+    pub(super) fn is_damaged(&self, log: LogId) -> bool {
+        self.logs.contains_key(&log)
+    }
+
+    /// Forgets a log that is deleted or replaced.
+    pub(super) fn forget(&mut self, log: LogId) {
+        self.logs.remove(&log);
+        self.missing_ends.remove(&log);
+    }
+
+    /// Records that a log was opened without its last flushed records.
+    pub(super) fn on_end_missing(&mut self, log: LogId, offsets: Range<Offset>) {
+        self.missing_ends.insert(log, (offsets, false));
+    }
+
+    /// Records that a replica leads its partition, or has caught up with the leader.
+    pub(super) fn on_end_decided(&mut self, log: LogId, is_leader: bool) {
+        match self.missing_ends.get_mut(&log) {
+            Some((_, is_lost)) if is_leader || *is_lost => *is_lost = true,
+            Some(_) => drop(self.missing_ends.remove(&log)),
+            None => {}
+        }
+    }
+}
+
+impl Broker {
+    /// Lists the records that this broker's replicas cannot serve.
+    pub(crate) fn damage_reports(&self) -> Vec<DamageReport> {
+        let mut reports = Vec::new();
+        let mut report = |log: &LogId, offsets: &Range<Offset>, is_unrepairable, is_lost| {
+            let Some(replica) = self.replicas.get(*log).filter(|replica| replica.is_online()) else { return };
+            let (name, offsets) = (replica.name.clone(), offsets.start.max(replica.log_start_offset())..offsets.end);
+            let offsets = offsets.start..if is_lost { offsets.end } else { offsets.end.min(replica.log_end_offset()) };
+            reports.extend((!offsets.is_empty()).then_some(DamageReport {
+                log: *log,
+                name,
+                offsets,
+                is_unrepairable,
+                is_lost,
+            }));
+        };
+        for (log, DamagedLog { damage, unrepairable, .. }) in &self.repairs.logs {
+            for range in &damage.ranges {
+                report(log, &range.offsets, unrepairable.contains(&range.offsets.start), false);
+            }
+            if let Some(from) = damage.rebuild_from.filter(|_| damage.ranges.is_empty()) {
+                report(log, &(from..Offset::new(i64::MAX)), false, false);
+            }
+        }
+        for (log, (offsets, _)) in self.repairs.missing_ends.iter().filter(|(_, (_, is_lost))| *is_lost) {
+            report(log, offsets, true, true);
+        }
+        reports
+    }
+
+    /// Reads a log's damage from the storage. Reports new ranges and starts to repair them.
+    pub(super) fn update_damage(&mut self, log: LogId, cx: &mut Context<'_>) {
+        let replica = self.replicas.get(log).filter(|replica| replica.is_online());
+        let damage = replica.map(|replica| replica.derived().damage()).unwrap_or_default();
+        if damage.is_empty() {
+            if self.repairs.logs.remove(&log).is_some() {
+                self.cleaner.clear_uncleanable(log);
+                self.resume_after_damage(log, cx);
+            }
+            return;
+        }
+        let now = cx.now.mono;
+        let damaged = self.repairs.logs.entry(log).or_insert_with(|| {
+            cx.timers.set(now.plus_ms(HANDOVER_MS), Timer::Repair(log));
+            let (lacking, unrepairable) = Default::default();
+            let damage = LogDamage::default();
+            DamagedLog { damage, found_at: now, round_at: Offset::ZERO, next_round_at: now, lacking, unrepairable }
+        });
+        let known = core::mem::replace(&mut damaged.damage, damage.clone()).ranges;
+        let exists = |start: &Offset| damage.ranges.iter().any(|range| range.offsets.start == *start);
+        damaged.lacking.retain(exists);
+        damaged.unrepairable.retain(exists);
+        let is_within =
+            |outer: &Range<Offset>, inner: &Range<Offset>| outer.start <= inner.start && inner.end <= outer.end;
+        let is_rebuild_due = damage.ranges.is_empty();
+        for range in
+            damage.ranges.into_iter().filter(|it| !known.iter().any(|old| is_within(&old.offsets, &it.offsets)))
+        {
+            self.report_damage(log, DamageChange::Found { offsets: range.offsets, reason: range.detail }, cx);
+            self.start_round(log);
+        }
+        self.update_unrepairable_flag(log);
+        if is_rebuild_due {
+            self.examine_suspects(cx);
+        }
+        self.continue_repairs(cx);
+    }
+
+    /// Like [`Self::update_damage`], for all logs. Visits every replica, so it is reserved for rare errors.
+    pub(super) fn update_all_damage(&mut self, cx: &mut Context<'_>) {
+        let damaged = self.replicas.iter().filter(|replica| replica.derived().has_damage());
+        for log in damaged.map(|replica| replica.log).collect::<Vec<_>>() {
+            self.update_damage(log, cx);
+        }
+    }
+
+    /// Starts the next round if it is due, and checks whether the replica should hand its partition over.
+    pub(super) fn on_repair_timer(&mut self, log: LogId, cx: &mut Context<'_>) {
+        self.update_damage(log, cx);
+        let Some(damaged) = self.repairs.logs.get(&log) else { return };
+        let is_overdue = damaged.found_at.plus_ms(HANDOVER_MS) <= cx.now.mono;
+        if damaged.next_round_at <= cx.now.mono && !self.repairs.queue.contains(&log) {
+            self.start_round(log);
+        }
+        if is_overdue && self.is_repair_pending(log) {
+            self.hand_over_damaged_replica(log, cx);
+        }
+        self.advance_withdrawal(log, cx);
+        self.continue_repairs(cx);
+    }
+
+    /// Returns whether another replica may be able to serve records that this one cannot. That includes damage above
+    /// the high watermark, which ends if another leader makes this replica truncate it.
+    pub(super) fn is_repair_pending(&self, log: LogId) -> bool {
+        let Some((damaged, replica)) = self.repairs.logs.get(&log).zip(self.replicas.get(log)) else { return false };
+        let is_pending = |offsets: &Range<Offset>| {
+            !damaged.lacking.contains(&offsets.start) || offsets.start >= replica.high_watermark()
+        };
+        damaged.damage.ranges.is_empty() || damaged.damage.ranges.iter().any(|range| is_pending(&range.offsets))
+    }
+
+    fn start_round(&mut self, log: LogId) {
+        let Some(damaged) = self.repairs.logs.get_mut(&log) else { return };
+        damaged.round_at = Offset::ZERO;
+        if !self.repairs.queue.contains(&log) {
+            self.repairs.queue.push_back(log);
+        }
+    }
+
+    /// Starts the next attempt, unless one is in flight.
+    fn continue_repairs(&mut self, cx: &mut Context<'_>) {
+        while self.repairs.attempt.is_none()
+            && self.state != BrokerState::Stopping
+            && let Some(log) = self.repairs.queue.pop_front()
+        {
+            let Some(damaged) = self.repairs.logs.get_mut(&log) else { continue };
+            if let Some(range) = damaged.damage.ranges.iter().find(|range| range.offsets.start >= damaged.round_at) {
+                let range = range.clone();
+                damaged.round_at = range.offsets.start.next();
+                self.repairs.queue.push_back(log);
+                self.start_attempt(log, range, cx);
+                continue;
+            }
+            let is_hopeless = !damaged.lacking.is_empty() && damaged.unrepairable.len() == damaged.damage.ranges.len();
+            damaged.next_round_at = cx.now.mono.plus_ms(if is_hopeless { UNREPAIRABLE_RETRY_MS } else { RETRY_MS });
+            cx.timers.set(damaged.next_round_at, Timer::Repair(log));
+        }
+    }
+
+    /// Records whether every other replica has just reported that it lacks the range.
+    fn on_attempt_failed(&mut self, log: LogId, offsets: Range<Offset>, is_lacking: bool, cx: &mut Context<'_>) {
+        let is_only_replica = self.replicas.get(log).is_some_and(|replica| replica.replica_count() == 1);
+        let Some(damaged) = self.repairs.logs.get_mut(&log) else { return };
+        if !is_lacking {
+            damaged.lacking.remove(&offsets.start);
+            damaged.unrepairable.remove(&offsets.start);
+        } else if (!damaged.lacking.insert(offsets.start) || is_only_replica)
+            && damaged.unrepairable.insert(offsets.start)
+        {
+            self.report_damage(log, DamageChange::Unrepairable { offsets }, cx);
+        }
+        self.update_unrepairable_flag(log);
+    }
+
+    fn update_unrepairable_flag(&mut self, log: LogId) {
+        let is_unrepairable = self.repairs.logs.get(&log).is_some_and(|damaged| !damaged.unrepairable.is_empty());
+        if self.replicas.get(log).is_some_and(|replica| replica.has_unrepairable_damage != is_unrepairable)
+            && let Some(replica) = self.replicas.get_mut(log)
+        {
+            replica.has_unrepairable_damage = is_unrepairable;
+        }
+    }
+
+    /// Resumes the work that damage may have stopped: compaction, the loading of a coordinator, and leadership.
+    pub(super) fn resume_after_damage(&mut self, log: LogId, cx: &mut Context<'_>) {
+        if !self.replicas.get(log).is_some_and(Replica::is_online) {
+            return;
+        }
+        self.update_unrepairable_flag(log);
+        self.with_replica(log, cx, |replica, _, cx| (replica.on_producers_rebuilt(&mut cx.events), None));
+        self.schedule_cleaning(log, cx);
+        self.groups.retry_loading(log, &self.replicas, cx);
+        self.transactions.retry_loading(log, &self.replicas, cx);
+        self.advance_withdrawal(log, cx);
+    }
+
+    pub(super) fn report_damage(&self, log: LogId, change: DamageChange, cx: &mut Context<'_>) {
+        if let Some(replica) = self.replicas.get(log) {
+            let (part, node) = (replica.name.clone(), self.node);
+            cx.events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
+        }
+    }
+}

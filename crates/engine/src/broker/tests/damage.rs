@@ -1,0 +1,101 @@
+//! Repairs of damaged logs, and replicas that the broker can no longer trust.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use ottla_protocol::log::{DamagedRange, DerivedStateWriter, FlushReport, LogDamage};
+
+use super::*;
+use crate::peer::Link;
+
+const DAMAGED: Range<Offset> = Offset::new(4)..Offset::new(6);
+
+impl Fixture {
+    /// Opens the log with [`DAMAGED`] unreadable, and with all records committed.
+    fn damaged(replicas: &[i32]) -> (Self, DerivedStateWriter) {
+        let (mut this, storage) = (Self::unopened(replicas, &[]), DerivedStateWriter::default());
+        let range = DamagedRange { offsets: DAMAGED, size_bytes: Some(100), detail: String::new() };
+        storage.update_damage(|damage| damage.ranges = vec![range]);
+        let (end, derived) = (Offset::new(10), storage.state().clone());
+        let state = LogState { log_end_offset: end, high_watermark: end, derived, ..Disk::default().state() };
+        this.report(DiskReport::Opened(this.log, Ok(state)));
+        (this, storage)
+    }
+
+    /// Responds to the pending repair fetch with an error, or with batches.
+    fn respond_to_repair(&mut self, result: Result<&'static [u8], ErrorCode>) {
+        let calls = &mut self.cluster.node.calls;
+        let call = calls.remove(calls.iter().position(|call| call.id.link == Link::Repair).expect("a repair fetch"));
+        let records = result.ok().map(|bytes| Records::Memory(Bytes::from_static(bytes)));
+        let error_code = result.err().map_or(0, ErrorCode::code);
+        self.respond_to_fetch(&call, PartitionData { error_code, records, ..partition_data(10, 0) });
+    }
+
+    fn reports(&self) -> Vec<(Range<Offset>, bool)> {
+        self.cluster.node.node.damage().map(|report| (report.offsets, report.is_unrepairable)).collect()
+    }
+
+    fn leader(&self) -> Option<i32> {
+        self.cluster.state("orders", 0).0
+    }
+}
+
+#[test]
+fn repair_moves_on_to_the_next_replica_if_one_is_damaged_too() {
+    let (mut f, storage) = Fixture::damaged(&[1, 2, 3]);
+    assert_eq!(f.reports(), [(DAMAGED, false)]);
+    f.respond_to_repair(Err(ErrorCode::CorruptMessage));
+    f.respond_to_repair(Ok(b"batch"));
+    assert!(f.has_job(|job| matches!(job, DiskJob::Repair(it) if it.from == DAMAGED.start && it.records == "batch")));
+    storage.update_damage(|damage| *damage = LogDamage::default());
+    f.report(DiskReport::Repaired(f.log, Ok(5)));
+    f.cluster.node.advance_with_ticks(2000);
+    assert_eq!((f.reports(), f.leader()), (vec![], Some(1)));
+}
+
+#[test]
+fn leader_hands_over_while_its_repair_takes_long() {
+    let (mut f, _storage) = Fixture::damaged(&[1, 2, 3]);
+    f.cluster.node.advance_with_ticks(1500);
+    assert_eq!(f.leader(), Some(2));
+}
+
+#[test]
+fn damage_is_unrepairable_only_after_every_replica_has_said_so_twice() {
+    let (mut f, _storage) = Fixture::damaged(&[1, 2, 3]);
+    for is_unrepairable in [false, true] {
+        f.respond_to_repair(Err(ErrorCode::CorruptMessage));
+        f.respond_to_repair(Err(ErrorCode::CorruptMessage));
+        assert_eq!(f.reports(), [(DAMAGED, is_unrepairable)]);
+        f.cluster.node.advance_with_ticks(1500);
+        assert_eq!(f.leader(), Some(1), "no other replica could serve more");
+    }
+}
+
+#[test]
+fn replica_that_violates_an_invariant_is_withdrawn_and_replaced() {
+    let mut f = Fixture::new(&[1, 2, 3]);
+    f.report(DiskReport::Flushed(f.log, Ok(FlushReport { up_to: Offset::new(5) })));
+    assert_eq!((f.leader(), f.cluster.state("orders", 0).1), (Some(2), vec![2, 3]));
+    assert!(f.has_job(|job| matches!(job, DiskJob::MarkStray(_))));
+}
+
+/// A flush may complete after later jobs of its log. Its report must not reach a replica that was added again.
+#[test]
+fn removed_replica_is_deleted_only_after_its_flush() {
+    let mut f = Fixture::unopened(&[2, 3, 1], &[("log.flush.interval.messages", "1")]);
+    f.opened();
+    let mut batch = BatchBuilder::new().base_offset(Offset::new(10));
+    batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
+    let (call, records) = (f.call(), Some(Records::Memory(batch.build())));
+    f.respond_to_fetch(&call, PartitionData { records, ..partition_data(10, 0) });
+    assert!(f.has_job(|job| matches!(job, DiskJob::Flush(..))));
+    for replicas in [vec![2, 3], vec![2, 3, 1]] {
+        assert_eq!(f.cluster.reassign("orders", Some(replicas)), 0);
+    }
+    assert!(!f.has_job(|job| matches!(job, DiskJob::Delete(_))));
+    f.report(DiskReport::Flushed(f.log, Ok(FlushReport { up_to: Offset::new(11) })));
+    assert!(f.has_job(|job| matches!(job, DiskJob::Delete(_))));
+    f.opened();
+    assert!(f.cluster.node.node.replicas(None).all(|replica| replica.is_online));
+}

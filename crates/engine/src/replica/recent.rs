@@ -1,0 +1,54 @@
+//! Tells the records that were appended moments ago from older ones.
+//!
+//! Recent records are still in the page cache, so a read returns them without verifying their checksums. That keeps
+//! followers and consumers at the end of the log on the zero-copy path. A reader that is stuck at a damaged batch soon
+//! reads an old one, and the broker then finds the damage.
+
+use ottla_protocol::ids::Offset;
+
+use crate::time::Mono;
+
+/// A record is recent for at most this long, and for at least half as long.
+const RECENT_MS: i64 = 1000;
+
+/// The time and the base offset of two appends, the older one first.
+#[derive(Debug, Default)]
+pub(super) struct RecentAppends([Option<(Mono, Offset)>; 2]);
+
+impl RecentAppends {
+    pub(super) fn on_append(&mut self, base: Offset, now: Mono) {
+        let [older, newer] = &mut self.0;
+        if newer.is_none_or(|(at, _)| at.plus_ms(RECENT_MS / 2) <= now) {
+            *older = newer.replace((now, base));
+        }
+    }
+
+    /// Returns whether all records from `offset` on are recent.
+    pub(super) fn contains(&self, offset: Offset, now: Mono) -> bool {
+        self.0.iter().flatten().any(|(at, base)| *base <= offset && now < at.plus_ms(RECENT_MS))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_record_stops_being_recent_whether_or_not_appends_continue() {
+        let at_ms = |ms| Mono::default().plus_ms(ms);
+        for interval_ms in [10, 400, 700, 5000] {
+            let mut recent = RecentAppends::default();
+            assert!(!recent.contains(Offset::ZERO, at_ms(0)));
+            for offset in 0..300 {
+                let now_ms = offset * interval_ms;
+                recent.on_append(Offset::new(offset), at_ms(now_ms));
+                for earlier in 0..=offset {
+                    let (is_recent, age_ms) =
+                        (recent.contains(Offset::new(earlier), at_ms(now_ms)), now_ms - earlier * interval_ms);
+                    assert!(if is_recent { age_ms < RECENT_MS } else { age_ms >= RECENT_MS / 2 }, "{age_ms} ms");
+                }
+                assert!(!recent.contains(Offset::new(offset), at_ms(now_ms + RECENT_MS)));
+            }
+        }
+    }
+}
