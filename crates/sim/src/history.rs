@@ -329,6 +329,8 @@ pub enum MachineFault {
     DiskFull,
     /// The disk returned I/O errors until the node restarted.
     DiskFailed,
+    /// Files of partition logs were damaged.
+    Damaged,
     /// The node was down or shutting down.
     Down,
     /// The node was paused, or its network links were partitioned or slow.

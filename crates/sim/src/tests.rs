@@ -88,6 +88,8 @@ const fn expected_codes(bug: InjectedBug) -> &'static [&'static str] {
         InjectedBug::FollowersForgetProducers => &["A2"],
         InjectedBug::CommitsAreNotAwaited => &["A19"],
         InjectedBug::RestartedBrokersStayFenced => &["L1"],
+        InjectedBug::RepairIsSkipped => &["A35"],
+        InjectedBug::ScrubIsSkipped => &["A36"],
         InjectedBug::MarkerIsRepeated | InjectedBug::TimeoutOverridesCommit | InjectedBug::LateEndTxnIsAccepted => {
             &["A8"]
         }
@@ -150,6 +152,17 @@ fn every_injected_replication_bug_is_detected_by_expected_check() {
             report.anomalies.iter().any(|a| expected_codes(*bug).contains(&a.code))
         };
         assert!((0..50).any(is_found), "{bug:?} was not detected in 50 cluster seeds");
+    }
+}
+
+#[test]
+fn every_injected_repair_bug_is_detected_by_expected_check() {
+    for &bug in InjectedBug::WITH_DAMAGE {
+        let plans = (0..50).map(|seed| (seed, Plan { bug, ..Plan::of_cluster(seed, 3) }));
+        let mut reports =
+            plans.filter(|(_, plan)| plan.damages_logs).map(|(seed, plan)| Simulation::new(seed, plan).run());
+        let is_found = reports.any(|report| report.anomalies.iter().any(|a| expected_codes(bug).contains(&a.code)));
+        assert!(is_found, "{bug:?} was not detected in 50 cluster seeds");
     }
 }
 

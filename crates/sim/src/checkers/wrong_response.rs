@@ -66,10 +66,12 @@ fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
 }
 
 /// Returns whether the partition may be offline. A replica corrupted by a dropped fsync may be elected leader before it
-/// leaves the ISR, or may be the last ISR member.
+/// leaves the ISR, or may be the last ISR member. Without replication, reads fail with a storage error only until the
+/// broker has located the damage.
 fn may_be_offline(op: &Operation, history: &History) -> bool {
     let mut losses = op.kind.tp().into_iter().flat_map(|tp| history.losses_of(tp));
-    history.is_replicated && losses.any(|loss| loss.observed_until <= op.completed)
+    (history.is_replicated || matches!(op.kind, OpKind::Poll { .. }))
+        && losses.any(|loss| loss.observed_until <= op.completed)
 }
 
 /// Returns whether a fault window justifies the operation's storage error.
@@ -86,6 +88,7 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
     window.overlaps(op)
         && match window.kind {
             MachineFault::DiskFailed => true,
+            MachineFault::Damaged => reads && history.server_had_fault(MachineFault::Damaged, op),
             MachineFault::DiskFull => !reads || is_new(),
             MachineFault::Down | MachineFault::Isolated | MachineFault::Deposed => false,
         }

@@ -52,7 +52,7 @@ impl Simulation {
         // legitimately be lost.
         let is_replicated = self.metadata.partitions().all(|(.., partition)| partition.isr.len() > 1);
         let is_possible = self.plan.loses_unflushed && is_replicated && self.machines.iter().all(Machine::is_serving);
-        if !is_possible || !self.faults.chance(1, 3) {
+        if !is_possible || self.damage.is_outstanding() || !self.faults.chance(1, 3) {
             return false;
         }
         let is_whole_cluster = self.faults.chance(2, 3);

@@ -87,6 +87,10 @@ pub enum InjectedBug {
     CommitsAreNotAwaited,
     /// Restarted brokers request to stay fenced, so they never lead.
     RestartedBrokersStayFenced,
+    /// Another replica's batches are not written over the damaged ones.
+    RepairIsSkipped,
+    /// Logs are never scanned for damage.
+    ScrubIsSkipped,
     /// A transaction's marker is written to a partition again, during the next transaction.
     MarkerIsRepeated,
     /// A coordinator that has taken over from another one writes no markers to other nodes.
@@ -153,6 +157,9 @@ impl InjectedBug {
         Self::CommitsAreNotAwaited,
         Self::RestartedBrokersStayFenced,
     ];
+
+    /// The bugs that are detectable only if logs are damaged.
+    pub const WITH_DAMAGE: &'static [Self] = &[Self::RepairIsSkipped, Self::ScrubIsSkipped];
 
     /// The bugs that are detectable only with transactional clients.
     pub const TRANSACTIONAL: &'static [Self] = &[

@@ -12,6 +12,7 @@ mod clients;
 mod compaction;
 mod connections;
 mod coordinator_faults;
+mod damage;
 mod dump;
 mod faults;
 mod finish;
@@ -45,6 +46,7 @@ use ottla_protocol::log::LogId;
 use self::clients::SimClient;
 use self::connections::{Connections, Packet};
 use self::coordinator_faults::CoordinatorFault;
+use self::damage::LogDamage;
 use self::images::Images;
 pub use self::injected_bugs::InjectedBug;
 use self::late_requests::{DelayedRequest, LateRequests};
@@ -112,6 +114,8 @@ enum ScheduledEvent {
     Alarm { client: usize },
     /// The next random fault is injected.
     Fault,
+    /// Damaged logs are checked, and another log may be damaged.
+    Damage,
     /// A delayed transactional request reaches its machine.
     LateRequest(Box<DelayedRequest>),
     /// A full disk has free space again.
@@ -154,6 +158,7 @@ pub struct Simulation {
     coordinator_fault: Option<CoordinatorFault>,
     network: Random,
     faults: Random,
+    damage: LogDamage,
     history: History,
     propagation: Propagation,
     leaders: Leaders,
@@ -181,6 +186,9 @@ impl Simulation {
         for machine in 0..plan.machines {
             queue.push(0, ScheduledEvent::Boot { machine });
         }
+        if plan.has_faults && plan.damages_logs {
+            queue.push(0, ScheduledEvent::Damage);
+        }
         let (is_cluster, is_replicated) = (plan.machines > 1, plan.replication_factor() > 1);
         let history = History { is_cluster, is_replicated, ..History::default() };
         Self {
@@ -199,6 +207,7 @@ impl Simulation {
             coordinator_fault: None,
             network: Random::stream(seed, "network"),
             faults: Random::stream(seed, "faults"),
+            damage: LogDamage::new(seed),
             history,
             propagation: Propagation::default(),
             leaders: Leaders::default(),
@@ -320,6 +329,7 @@ impl Simulation {
             }
             ScheduledEvent::Alarm { client } => self.observations.push(Observation::Alarm(client)),
             ScheduledEvent::Fault => self.inject_fault(),
+            ScheduledEvent::Damage => self.on_damage_timer(),
             ScheduledEvent::LateRequest(request) => self.deliver_late_request(*request),
             ScheduledEvent::SpaceFreed { machine, incarnation } => self.free_disk(machine, incarnation),
             ScheduledEvent::Drain => self.drain(),

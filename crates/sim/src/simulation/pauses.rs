@@ -78,6 +78,7 @@ impl Simulation {
             | ScheduledEvent::Wake { .. }
             | ScheduledEvent::Alarm { .. }
             | ScheduledEvent::Fault
+            | ScheduledEvent::Damage
             | ScheduledEvent::LateRequest(_)
             | ScheduledEvent::SpaceFreed { .. }
             | ScheduledEvent::Drain => None,

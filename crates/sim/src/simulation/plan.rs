@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use ottla_client_core::{Assignor, IsolationLevel, TransactionProtocol};
 use ottla_protocol::ids::NodeId;
+use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::ApiKey;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_storage::{CrashKind, JournalConfig};
@@ -227,6 +228,9 @@ pub struct Plan {
     /// Whether faults include dropped fsyncs: the disk reports success for fsyncs of topic files without persisting the
     /// data.
     pub drops_fsyncs: bool,
+    /// Whether faults include damage to partition logs: bit rot, lost and misdirected writes, bad sectors, and
+    /// truncated or deleted files. Requires three replicas on three machines, and no dropped fsyncs.
+    pub damages_logs: bool,
     /// The log directories. The first also holds the metadata log.
     pub log_dirs: &'static [&'static str],
     /// The journal settings of each log directory.
@@ -309,6 +313,7 @@ impl Plan {
             has_disk_errors: random.chance(1, 3),
             recreates_topics: random.chance(1, 3),
             drops_fsyncs: random.chance(1, 2) && is_power,
+            damages_logs: false,
             log_dirs: *random.pick(LOG_DIRS),
             fills_up: random.chance(1, 3),
             journal: journal_of(seed),
@@ -339,6 +344,8 @@ impl Plan {
         plan.loses_unflushed = replication_factor > 1
             && plan.crash == CrashKind::Process
             && Random::stream(seed, "unflushed").chance(2, 3);
+        plan.damages_logs =
+            replication_factor == 3 && !plan.drops_fsyncs && Random::stream(seed, "damages").chance(1, 2);
         // Faults are spread over more machines, so inject them more often.
         plan.fault_every_us /= 2;
         let mut random = Random::stream(seed, "replication");
@@ -361,6 +368,7 @@ impl Plan {
             fault_every_us: 300_000,
             isolation: IsolationFaults { pauses: true, partitions: true, delays: true },
             drops_fsyncs: false,
+            damages_logs: false,
             recreates_topics: false,
             ..Self::of_cluster(seed, 3)
         }
@@ -386,6 +394,11 @@ impl Plan {
             is_manual: true,
             ..Self::of(0)
         }
+    }
+
+    /// Returns whether `job` is a flush that may complete after later jobs of its log.
+    pub(super) fn reorders_flushes(&self, job: &DiskJob) -> bool {
+        !self.is_manual && matches!(job, DiskJob::Flush(log, _) if *log != LogId::METADATA)
     }
 
     /// Returns whether the nodes need cluster configuration.

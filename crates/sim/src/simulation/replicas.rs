@@ -42,7 +42,8 @@ impl Simulation {
             .metadata
             .partitions()
             .map(|(log, topic, _)| (log, self.plan.topic(topic).is_none_or(PlannedTopic::is_compacted)));
-        logs.find_map(|(log, is_compacted)| self.compare_replicas(log, is_compacted))
+        self.find_unrepaired()
+            .or_else(|| logs.find_map(|(log, is_compacted)| self.compare_replicas(log, is_compacted)))
             .or_else(|| self.compare_metadata())
     }
 

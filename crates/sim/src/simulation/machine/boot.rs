@@ -107,6 +107,9 @@ impl Machine {
         if self.custom_properties.is_none() {
             self.shorten_timeouts(&mut set);
         }
+        if self.plan.is_manual {
+            set("ottla.log.scrub.bytes.per.second", "0");
+        }
         properties
     }
 
@@ -130,6 +133,10 @@ impl Machine {
         if self.seed.is_multiple_of(4) {
             // Make the buffer too small for all keys, so that cleaning rounds stop before the end of the dirty range.
             set("log.cleaner.dedupe.buffer.size", "1000");
+        }
+        if self.plan.damages_logs || self.seed.is_multiple_of(3) {
+            set("ottla.log.scrub.interval.ms", &Random::stream(self.seed, "scrubber").between(1000, 3000).to_string());
+            set("ottla.log.scrub.bytes.per.second", "67108864");
         }
         if self.plan.is_cluster() {
             set("broker.heartbeat.interval.ms", "300");

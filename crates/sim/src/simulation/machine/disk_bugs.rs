@@ -59,6 +59,10 @@ impl Machine {
                 self.log_history.flushed(*log, *up_to);
                 Some(Some(DiskReport::Flushed(*log, Ok(done))))
             }
+            (InjectedBug::RepairIsSkipped, DiskJob::Repair(repair)) => {
+                Some(Some(DiskReport::Repaired(repair.log, Ok(0))))
+            }
+            (InjectedBug::ScrubIsSkipped, DiskJob::Scrub(_)) => Some(None),
             (InjectedBug::LogStartIsForgotten, DiskJob::AdvanceLogStart(log, to)) => {
                 Some(Some(DiskReport::LogStartAdvanced(*log, Ok(*to))))
             }

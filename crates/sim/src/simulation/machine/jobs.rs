@@ -1,5 +1,5 @@
 //! Executes disk jobs on the real storage, where an injected bug may alter the job or its report. Reports are delivered
-//! in order per log.
+//! in order per log, except those of flushes.
 
 use std::collections::btree_map::Entry;
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use super::{Machine, OpenedLog, Task};
 impl Machine {
     /// Executes a disk job and schedules its report.
     pub(super) fn run_job(&mut self, now: u64, job: DiskJob) {
-        let log = job.ordering_key();
+        let log = job.ordering_key().filter(|_| !self.plan.reorders_flushes(&job));
         if let Some(report) = self.execute(job) {
             self.schedule_report(now, log, Input::Disk(report));
         }

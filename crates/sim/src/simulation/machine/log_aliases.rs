@@ -33,6 +33,7 @@ impl LogAliases {
         let log = match job {
             DiskJob::Open(open) => &mut open.log,
             DiskJob::Append(write) => &mut write.log,
+            DiskJob::Repair(repair) => &mut repair.log,
             DiskJob::Clean(clean) => &mut clean.log,
             DiskJob::Flush(log, _)
             | DiskJob::LoadRecords { log, .. }
@@ -49,6 +50,7 @@ impl LogAliases {
             }
             DiskJob::Delete(_)
             | DiskJob::MarkStray(_)
+            | DiskJob::Scrub(_)
             | DiskJob::DescribeLogDirs(_)
             | DiskJob::WriteQuorumState(_)
             | DiskJob::WriteSnapshot { .. }
@@ -68,9 +70,11 @@ impl LogAliases {
             | DiskReport::LogStartAdvanced(log, _)
             | DiskReport::RetentionApplied(log, _)
             | DiskReport::Cleaned(log, _)
+            | DiskReport::Repaired(log, _)
             | DiskReport::Deleted(log, _) => *log = original,
             DiskReport::Read(..)
             | DiskReport::OffsetFound(..)
+            | DiskReport::Scrubbed(_)
             | DiskReport::LogDirsDescribed(..)
             | DiskReport::QuorumStateWritten(_)
             | DiskReport::SnapshotWritten(..)

@@ -1,6 +1,7 @@
 //! A simulated machine: the real engine and storage on an in-memory disk that persists across crashes and restarts.
 
 mod boot;
+mod damaged_logs;
 mod disk_bugs;
 mod jobs;
 mod log_aliases;
@@ -465,6 +466,7 @@ impl Machine {
                 let detail = format!("node {}: {detail}", self.node_id());
                 self.anomalies.push(Anomaly { code: name, name: "invariant-violated", detail });
             }
+            EventKind::LogDamage { part, change, .. } => self.check_damage_event(part, change),
             EventKind::Metadata(MetadataEventKind::ControllerElected { epoch, .. }) => self.elections.push(*epoch),
             _ => {}
         }
@@ -532,6 +534,12 @@ impl Machine {
                 }
                 let delay = self.delays.between(5, 400);
                 let at = match job.ordering_key() {
+                    // As in production, a flush starts after the log's earlier jobs but does not delay the later ones.
+                    Some(log) if self.plan.reorders_flushes(&job) => {
+                        let is_stalled = delay.is_multiple_of(64);
+                        let earliest = process.job_at.get(&log).map_or(now, |last| now.max(*last));
+                        earliest + if is_stalled { delay * 100 } else { delay }
+                    }
                     Some(log) => {
                         let last = process.job_at.entry(log).or_insert(0);
                         *last = (now + delay).max(*last + 1);

@@ -31,6 +31,8 @@ pub(super) struct LogHistory {
     suspect: BTreeMap<LogId, Range<Offset>>,
     /// The fsync losses found since the last `take_losses`, as (log, first lost offset, recovered log end offset).
     losses: Vec<(LogId, Offset, Offset)>,
+    /// The lowest offset at which the files of each log were ever damaged.
+    pub(super) damaged: BTreeMap<LogId, Offset>,
     /// Logs that were compacted.
     pub(super) cleaned: BTreeSet<LogId>,
     /// Logs whose last compaction round failed. The next startup may complete that round.
@@ -152,14 +154,16 @@ impl Machine {
             return;
         }
         let is_half_cleaned = self.log_history.half_cleaned.remove(&log);
-        let before_restart = before_restart.map(|before_restart| LogBeforeRestart {
-            first_lost: self.log_history.recovered(log, before_restart.first_lost, state.log_end_offset),
-            ..before_restart
+        // Recovery may truncate a log at its damage. A35 checks that replication brings the records back.
+        let damaged = self.log_history.damaged.get(&log).copied();
+        let before_restart = before_restart.map(|before_restart| {
+            let first_lost = self.log_history.recovered(log, before_restart.first_lost, state.log_end_offset);
+            LogBeforeRestart { first_lost: first_lost.into_iter().chain(damaged).min(), ..before_restart }
         });
         let contents = dump::load(&process.manager, self.log_aliases.resolve(log));
         let (headers, broken) = dump::headers(log, &contents);
-        // A dropped fsync can leave corrupt batches in the log, so these checks do not apply.
-        if !self.log_history.has_fsync_loss(log) {
+        // Damage or a dropped fsync can leave corrupt batches in the log, so these checks do not apply.
+        if !self.log_history.has_fsync_loss(log) && damaged.is_none() {
             self.anomalies.extend(broken);
             // `compare_state` derives the expected state from the batches, so skip it if compaction may have removed
             // some of them.

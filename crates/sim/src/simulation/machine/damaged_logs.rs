@@ -1,0 +1,51 @@
+//! What the checks of damaged logs need to know about a machine.
+
+use std::path::Path;
+
+use ottla_engine::event::{DamageChange, PartitionName};
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
+use ottla_storage::MemDisk;
+
+use super::Machine;
+use crate::checkers::Anomaly;
+
+impl Machine {
+    /// Returns the disk and the directory of an open log, unless a disk fault prevents access to its files.
+    pub(crate) fn files_of(&self, log: LogId) -> Option<(&MemDisk, &Path)> {
+        Some((&self.disk, self.opened(log).filter(|_| self.disk_faults.failing.is_empty())?.path.as_path()))
+    }
+
+    /// Returns whether the disk is full or fails.
+    pub(crate) const fn has_disk_fault(&self) -> bool {
+        self.disk_faults.capacity_bytes.is_some() || !self.disk_faults.failing.is_empty()
+    }
+
+    /// Records that the files of a log were damaged from `offset` on.
+    pub(crate) fn on_damaged(&mut self, log: LogId, offset: Offset) {
+        self.log_history.damaged.entry(log).and_modify(|first| *first = offset.min(*first)).or_insert(offset);
+    }
+
+    /// Returns whether the node's health reports that it cannot serve some records of a log.
+    pub(crate) fn reports_problem_with(&self, log: LogId) -> bool {
+        self.node().is_some_and(|node| {
+            node.damage().any(|report| report.log == log && !report.is_lost)
+                || node.replicas(None).any(|replica| replica.log == log && !replica.is_online)
+        })
+    }
+
+    /// Returns the error of a read that meets damage at `offset`.
+    pub(crate) fn read_error(&self, log: LogId, offset: Offset) -> Option<StorageError> {
+        let error = self.process.as_ref()?.manager.load_records(log, offset, 1).err()?;
+        (error.kind == StorageErrorKind::Corrupt).then_some(error)
+    }
+
+    /// A36: reports damage that the node has found although its disk was never damaged.
+    pub(super) fn check_damage_event(&mut self, part: &PartitionName, change: &DamageChange) {
+        let is_explained = self.plan.drops_fsyncs || !self.log_history.damaged.is_empty();
+        if !is_explained && matches!(change, DamageChange::Found { .. } | DamageChange::Rebuilt { .. }) {
+            let detail = format!("node {} reports damage in the intact log of {part}: {change:?}", self.node_id());
+            self.anomalies.push(Anomaly { code: "A36", name: "false-health", detail });
+        }
+    }
+}
