@@ -200,8 +200,9 @@ impl Search {
 
 const fn storage_error_code(kind: StorageErrorKind) -> ErrorCode {
     match kind {
-        StorageErrorKind::Corrupt => ErrorCode::CorruptMessage,
         StorageErrorKind::Missing => ErrorCode::UnknownTopicOrPartition,
-        StorageErrorKind::Full | StorageErrorKind::Io | StorageErrorKind::Offline => ErrorCode::KafkaStorageError,
+        StorageErrorKind::Corrupt | StorageErrorKind::Full | StorageErrorKind::Io | StorageErrorKind::Offline => {
+            ErrorCode::KafkaStorageError
+        }
     }
 }

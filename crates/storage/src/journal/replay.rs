@@ -2,8 +2,8 @@
 //!
 //! Replay is idempotent, so data that was already drained is simply written again. An entry torn by a power loss fails
 //! its checksum and is skipped. If the entry's header is torn, the rest of the area is skipped too. This is safe,
-//! because no flush covered the skipped entries. Skipping an entry can leave a hole in the segment, and log recovery
-//! truncates the log there.
+//! because no flush covered the skipped entries. The segment's later entries are then skipped too, or they
+//! would leave a hole that log recovery could not tell from damage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IoSlice};
@@ -132,11 +132,14 @@ impl SegmentWriter<'_> {
 
     fn write_run(&mut self) -> io::Result<()> {
         let Some(Run { path, position, bytes }) = self.run.take() else { return Ok(()) };
-        match self.disk.open(&self.log_dir.join(&path), FileMode::Write) {
+        let file = match self.disk.open(&self.log_dir.join(&path), FileMode::Write) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            file => file?.write_at(position, &[IoSlice::new(&bytes)])?,
+            file => file?,
+        };
+        if position <= file.len()? {
+            file.write_at(position, &[IoSlice::new(&bytes)])?;
+            self.written.insert(path);
         }
-        self.written.insert(path);
         Ok(())
     }
 

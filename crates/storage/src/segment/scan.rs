@@ -170,7 +170,11 @@ impl BatchScanner {
             Some(at) => at,
             None => {
                 let remaining = usize::try_from(self.end.saturating_sub(position)).unwrap_or(usize::MAX);
-                self.window.resize(read_bytes.max(len).min(remaining), 0);
+                let window_bytes = read_bytes.max(len).min(remaining);
+                if window_bytes > self.window.len() {
+                    self.window = vec![0; window_bytes];
+                }
+                self.window.truncate(window_bytes);
                 self.window_start = position;
                 let mut read = self.file.read_at(position, &mut self.window);
                 if read.is_err() && self.window.len() > len {

@@ -2,10 +2,13 @@
 
 mod fixture;
 
-use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{LogRepair, LogScrub, StorageErrorKind};
+use std::io::IoSlice;
+
+use ottla_protocol::ids::{LeaderEpoch, Timestamp};
+use ottla_protocol::log::{CleanupPolicy, LogConfig, LogRepair, LogScrub, StorageErrorKind};
+use ottla_protocol::records::patch;
 use ottla_storage::damage::{Boundary, Expected, Found, Verifier, give_up};
-use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, Operation};
+use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, MemDisk, Operation};
 
 use self::fixture::{END, Harm, Moment, Replica, Topic};
 use crate::support::*;
@@ -199,8 +202,8 @@ fn recovery_keeps_what_it_truncates_after_a_torn_write() {
     let total_bytes = || logs().map(|name| disk.file_len(&dir.join(name)).unwrap()).sum::<u64>();
     let before = total_bytes();
     let first = disk.open(&dir.join("00000000000000000000.log"), FileMode::Write).unwrap();
-    first.write_at(512, &[std::io::IoSlice::new(&[0; 200])]).unwrap();
-    first.write_at(0, &[std::io::IoSlice::new(&[0; 512])]).unwrap();
+    first.write_at(512, &[IoSlice::new(&[0; 200])]).unwrap();
+    first.write_at(0, &[IoSlice::new(&[0; 512])]).unwrap();
     let state = open(&harness.start(), config());
     assert_eq!((state.log_end_offset, state.kept_files.len(), total_bytes()), (at(0), 3, before));
 }
@@ -237,5 +240,32 @@ fn a_damaged_log_start_offset_checkpoint_deletes_nothing() {
             it.overwrite("../log-start-offset-checkpoint", format!("0\n1\nt 0 {start}\n").as_bytes());
         });
         replica.assert_matches(&source, &format!("start {start}"));
+    }
+}
+
+/// Apache Kafka starts a follower's segment at its first batch, which may follow a gap that the leader's compaction has
+/// left. Its preallocated index shows that Kafka was the last writer.
+#[test]
+fn recovery_accepts_a_gap_between_segments_only_from_a_killed_kafka_follower() {
+    for is_from_kafka in [true, false] {
+        let disk = MemDisk::new(1);
+        let harness = Harness::on(&disk);
+        let config = || LogConfig { cleanup_policy: CleanupPolicy { compact: true, delete: false }, ..config() };
+        let node = harness.start();
+        open(&node, config());
+        fill(&node, 0, 2);
+        drop(node);
+        let create = |name: &str| disk.open(&harness.root.join("d0/t-0").join(name), FileMode::CreateEmpty).unwrap();
+        let mut bytes = batch(50, &[1, 2]).bytes.to_vec();
+        patch(&mut bytes, at(50), LeaderEpoch::new(0)).unwrap();
+        create("00000000000000000050.log").write_at(0, &[IoSlice::new(&bytes)]).unwrap();
+        if is_from_kafka {
+            create("00000000000000000050.index").set_len((config().segment_index_bytes / 8 * 8).into()).unwrap();
+        }
+        let state = open(&harness.start(), config());
+        assert_eq!(
+            (state.log_end_offset, state.kept_files.len()),
+            if is_from_kafka { (at(52), 0) } else { (at(4), 1) }
+        );
     }
 }

@@ -178,7 +178,7 @@ fn corrupt_read_returns_error_and_keeps_partition_online() {
     let log = m.log_id("orders", 0);
     m.disk.broken.push((log, StorageErrorKind::Corrupt));
     let response = fetched(m.request(12, fetch(0, 1, "orders", &[(0, 0)])));
-    assert_eq!(partitions(&response)[0].error_code, ErrorCode::CorruptMessage.code());
+    assert_eq!(partitions(&response)[0].error_code, ErrorCode::KafkaStorageError.code());
     m.disk.broken.clear();
     let response = fetched(m.request(12, fetch(0, 1, "orders", &[(0, 0)])));
     assert_eq!(partitions(&response)[0].error_code, 0);

@@ -52,8 +52,10 @@ impl Log {
         self.check_not_aborted()?;
         if let Some(segment) = self.first_suspect() {
             paused_round.abandon();
+            let rebuilt = self.examine_segment(&segment, save)?;
+            // Only now, because the scan itself meets the damage again. So does any read that it has missed.
             segment.update_health(|health| health.is_suspect = false);
-            return self.examine_segment(&segment, save).inspect_err(|_| segment.suspect_anywhere());
+            return Ok(rebuilt);
         }
         let damage = self.derived().damage();
         let Some(from) = damage.rebuild_from.filter(|_| damage.ranges.is_empty()) else { return Ok(None) };
