@@ -81,7 +81,9 @@ impl Broker {
     }
 
     pub(super) fn new_replica(&self, hosted: &HostedPartition, config: TopicConfig, cx: &Context<'_>) -> Replica {
-        Replica::new(self.node, hosted, config, cx.config.replication.lag_time_max_ms, cx.now)
+        let mut replica = Replica::new(self.node, hosted, config, cx.config.replication.lag_time_max_ms, cx.now);
+        replica.is_flush_blocked = self.deletions.is_flushing(hosted.log);
+        replica
     }
 
     fn on_partition_changed(&mut self, hosted: &HostedPartition, cx: &mut Context<'_>) {
@@ -131,12 +133,11 @@ impl Broker {
         self.withdrawals.forget(log);
         self.repairs.forget(log);
         let replica = self.replicas.get(log);
+        if replica.is_some_and(Replica::is_flushing) {
+            self.deletions.abandon_flush(log);
+        }
         if replica.is_none_or(|replica| self.deletions.begin(&replica.name, log)) {
-            if replica.is_some_and(Replica::is_flushing) {
-                self.deletions.await_flush(log);
-            } else {
-                cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
-            }
+            cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
         }
         if let Some(mut replica) = self.replicas.remove(log) {
             let mut done = Vec::new();

@@ -4,7 +4,8 @@
 //! any order. If a re-created topic opened its log too early, the new log would reuse the old directory, and the
 //! pending deletion would then remove the new log.
 //!
-//! A deletion also waits for the log's flush. Its report could otherwise reach a replica that was added again later.
+//! A flush may be reported after its log's deletion. A replica that is added again starts no flush until then, so that
+//! the report cannot be taken for its own.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +18,7 @@ use crate::event::PartitionName;
 pub(super) struct Deletions {
     by_name: BTreeMap<PartitionName, (LogId, Option<LogId>)>,
     names: BTreeMap<LogId, PartitionName>,
-    /// The logs whose deletion starts once their flush has been reported.
+    /// The deleted logs whose flush has not been reported.
     flushing: BTreeSet<LogId>,
 }
 
@@ -42,12 +43,17 @@ impl Deletions {
         true
     }
 
-    /// Delays the deletion of `log` until [`end_flush`](Self::end_flush).
-    pub(super) fn await_flush(&mut self, log: LogId) {
+    /// Records that `log` is deleted while its flush is in flight.
+    pub(super) fn abandon_flush(&mut self, log: LogId) {
         self.flushing.insert(log);
     }
 
-    /// Returns whether the deletion of `log` was waiting for its flush, which has now been reported.
+    /// Returns whether the flush of a deleted log with this id has yet to be reported.
+    pub(super) fn is_flushing(&self, log: LogId) -> bool {
+        self.flushing.contains(&log)
+    }
+
+    /// Returns whether the flush that has just been reported belongs to a deleted log.
     pub(super) fn end_flush(&mut self, log: LogId) -> bool {
         self.flushing.remove(&log)
     }

@@ -35,7 +35,10 @@ impl Broker {
         let mut errors = Vec::new();
         match report {
             DiskReport::Flushed(log, result) if self.deletions.end_flush(log) => {
-                cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
+                self.with_replica(log, cx, |replica, _, cx| {
+                    replica.unblock_flush(cx.now, cx.effects);
+                    (Advance::default(), None)
+                });
                 errors.extend(result.err());
             }
             // Ignore the results of jobs that were issued before the log's deletion. A reassignment has since added the

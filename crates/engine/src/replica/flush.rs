@@ -39,6 +39,14 @@ impl Replica {
         self.flush_in_flight.is_some()
     }
 
+    /// Allows flushes, now that the flush of this replica's deleted predecessor has been reported.
+    pub(crate) fn unblock_flush(&mut self, now: Now, effects: &mut Effects) {
+        self.is_flush_blocked = false;
+        if self.is_online() && !self.is_truncating() {
+            self.flush_if_due(now, effects);
+        }
+    }
+
     /// Takes the replica offline after a flush has failed.
     pub(crate) fn on_flush_failed(
         &mut self,
@@ -90,7 +98,7 @@ impl Replica {
 
     /// Starts a flush if an append is waiting for one. Otherwise sets the `flush.ms` deadline for unflushed records.
     pub(super) fn flush_if_due(&mut self, now: Now, effects: &mut Effects) {
-        if self.flush_in_flight.is_some() {
+        if self.flush_in_flight.is_some() || self.is_flush_blocked {
             return;
         }
         if self.awaiting_flush.iter().any(|append| append.needs_flush && append.end > self.flushed_offset) {

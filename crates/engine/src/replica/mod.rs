@@ -142,6 +142,8 @@ pub(crate) struct Replica {
     flushed_offset: Offset,
     /// The end offset of the flush in flight, if any. An offline replica still waits for its report.
     flush_in_flight: Option<Offset>,
+    /// Whether the flush of a deleted log with the same id is still in flight. This replica starts none until then.
+    pub(crate) is_flush_blocked: bool,
     /// The `flush.ms` deadline.
     flush_due: Option<Mono>,
     /// The log's producer state and leader epoch cache.
@@ -204,6 +206,7 @@ impl Replica {
             unstable_bytes: 0,
             flushed_offset: Offset::ZERO,
             flush_in_flight: None,
+            is_flush_blocked: false,
             flush_due: None,
             derived: DerivedState::default(),
             in_flight: VecDeque::new(),

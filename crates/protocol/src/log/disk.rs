@@ -126,7 +126,8 @@ pub enum DiskJob {
 
 impl DiskJob {
     /// Returns the job's ordering key, which is a log id. Jobs with the same key are executed and reported in
-    /// submission order, except that a [`DiskJob::Flush`] may complete late. `None` means that the job is not ordered with any other job.
+    /// submission order, except that a [`DiskJob::Flush`] may complete late. `None` means that the job is not
+    /// ordered with any other job.
     #[must_use]
     pub const fn ordering_key(&self) -> Option<LogId> {
         match self {

@@ -80,22 +80,25 @@ fn replica_that_violates_an_invariant_is_withdrawn_and_replaced() {
     assert!(f.has_job(|job| matches!(job, DiskJob::MarkStray(_))));
 }
 
-/// A flush may complete after later jobs of its log. Its report must not reach a replica that was added again.
+/// A flush may complete after its log's deletion.
 #[test]
-fn removed_replica_is_deleted_only_after_its_flush() {
+fn re_added_replica_does_not_take_the_flush_of_its_predecessor_for_its_own() {
     let mut f = Fixture::unopened(&[2, 3, 1], &[("log.flush.interval.messages", "1")]);
-    f.opened();
-    let mut batch = BatchBuilder::new().base_offset(Offset::new(10));
-    batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
-    let (call, records) = (f.call(), Some(Records::Memory(batch.build())));
-    f.respond_to_fetch(&call, PartitionData { records, ..partition_data(10, 0) });
-    assert!(f.has_job(|job| matches!(job, DiskJob::Flush(..))));
+    let is_flushed_after_append = |f: &mut Fixture| {
+        f.opened();
+        let mut batch = BatchBuilder::new().base_offset(Offset::new(10));
+        batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
+        let (call, records) = (f.call(), Some(Records::Memory(batch.build())));
+        f.respond_to_fetch(&call, PartitionData { records, ..partition_data(10, 0) });
+        f.has_job(|job| matches!(job, DiskJob::Flush(..)))
+    };
+    assert!(is_flushed_after_append(&mut f));
     for replicas in [vec![2, 3], vec![2, 3, 1]] {
         assert_eq!(f.cluster.reassign("orders", Some(replicas)), 0);
     }
-    assert!(!f.has_job(|job| matches!(job, DiskJob::Delete(_))));
-    f.report(DiskReport::Flushed(f.log, Ok(FlushReport { up_to: Offset::new(11) })));
-    assert!(f.has_job(|job| matches!(job, DiskJob::Delete(_))));
-    f.opened();
+    assert!(!is_flushed_after_append(&mut f));
+    let flushed = DiskReport::Flushed(f.log, Ok(FlushReport { up_to: Offset::new(11) }));
+    f.report(flushed);
+    assert!(f.has_job(|job| matches!(job, DiskJob::Flush(..))));
     assert!(f.cluster.node.node.replicas(None).all(|replica| replica.is_online));
 }
