@@ -3,6 +3,7 @@
 mod coordinator_loading;
 mod damage;
 mod early_followers;
+mod full_followers;
 mod health;
 mod idle_followers;
 mod isr_proposals;

@@ -6,7 +6,7 @@
 //!
 //! | state | event | next |
 //! |---|---|---|
-//! | none | a leader's disk is full, and `min.insync.replicas` other replicas are in sync | `HandingOver` |
+//! | none | an ISR member's disk is full, and `min.insync.replicas` other replicas are in sync | `HandingOver` |
 //! | `HandingOver` | the controller accepts | `AwaitingSpace`; the replica stops leading and does not fetch |
 //! | `HandingOver` | the periodic check finds that the request has failed | `Restoring` |
 //! | `AwaitingSpace` | the disk has free space, or the partition has no leader | `Restoring` |
@@ -43,7 +43,7 @@ const CHECK_INTERVAL_MS: i64 = 5_000;
 const MAX_HEADROOM_BYTES: u64 = 64 << 20;
 
 const DISK_FULL: &str =
-    "The disk is full, so another in-sync replica takes over. This replica rejoins when space is freed.";
+    "The disk is full, so the other in-sync replicas take over. This replica rejoins when space is freed.";
 const LOG_DAMAGED: &str =
     "The log is damaged, so another in-sync replica takes over. This replica rejoins when it has been repaired.";
 const LOG_CORRUPT: &str = "The log is corrupt. It is kept as a -stray directory and replicated again from the leader.";
@@ -105,10 +105,12 @@ impl Withdrawals {
 }
 
 impl Broker {
-    /// Handles a write of `needed_bytes` that failed on a full disk. A leader gives up its leadership if the other
+    /// Handles a write of `needed_bytes` that failed on a full disk. The replica leaves the ISR if the other
     /// replicas can accept `acks=all` writes without it.
     pub(super) fn hand_over_full_replica(&mut self, log: LogId, needed_bytes: u64, cx: &mut Context<'_>) {
-        if !self.withdrawals.states.contains_key(&log) && self.replicas.get(log).is_some_and(Replica::is_dispensable) {
+        let isr = partition_of(log, cx).map_or(&[][..], |partition| &partition.isr);
+        let is_dispensable = |replica: &Replica| replica.is_dispensable() || replica.is_dispensable_follower(isr);
+        if !self.withdrawals.states.contains_key(&log) && self.replicas.get(log).is_some_and(is_dispensable) {
             self.enter(log, State::HandingOver { needed_bytes }, cx);
             self.report_directory(log, cx);
         }
@@ -199,6 +201,9 @@ impl Broker {
         let states: Vec<_> = self.withdrawals.states.iter().map(|(log, state)| (*log, *state)).collect();
         for (log, state) in states {
             self.schedule_withdrawal_check(cx);
+            if self.withdrawals.is_awaiting_space(log) {
+                self.query_leader_log_start(log);
+            }
             match state {
                 State::HandingOver { .. } | State::Repairing { is_accepted: false } | State::Restoring
                     if !is_request_pending =>

@@ -4,6 +4,7 @@
 //! until the log is reopened ([`reopen`](super::reopen)). Reads continue in the meantime.
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::{DiskJob, StorageError};
 
 use super::acks::{AppendError, Completion};
@@ -41,6 +42,11 @@ impl Replica {
         self.all_acks.fail_beyond(self.log_end_offset, &failure, done);
         effects.push(Effect::Disk(DiskJob::Open(self.to_open())));
         Some(DiskFull { size_bytes: append.size_bytes.into(), cause: append.cause })
+    }
+
+    /// Returns whether this replica is a follower in `isr`, and `isr` would satisfy `min.insync.replicas` without it.
+    pub(crate) fn is_dispensable_follower(&self, isr: &[NodeId]) -> bool {
+        !self.is_leader() && isr.contains(&self.node) && isr.len() > (self.config.min_insync_replicas as usize).max(1)
     }
 
     /// Handles a log that cannot be opened because the disk is full. Clients get `KAFKA_STORAGE_ERROR` until it opens.

@@ -44,6 +44,9 @@ use stalls::Stalls;
 
 /// The backoff after the first error. It doubles with each subsequent error, up to `replica.fetch.backoff.ms`.
 const INITIAL_BACKOFF_MS: i64 = 20;
+/// The index of the fetcher that has no partitions and only queries log start offsets. It has its own connection, so
+/// that the queries do not delay replication.
+const LOG_START_FETCHER: u32 = u32::MAX;
 
 /// Exponential backoff for a fetcher or one of its partitions.
 #[derive(Debug, Default)]
@@ -77,12 +80,12 @@ impl LogBound {
     }
 }
 
-/// A ListOffsets query for a partition whose fetch failed with `OFFSET_OUT_OF_RANGE`.
+/// A ListOffsets query for a partition whose fetch failed with `OFFSET_OUT_OF_RANGE`, or that waits for disk space.
 #[derive(Debug, Clone, Copy)]
 struct BoundQuery {
     log: LogId,
     bound: LogBound,
-    /// The position of the failed fetch. The response is ignored if the replica's fetch offset or leader epoch has
+    /// The replica's position at the time of the query. The response is ignored if its fetch offset or leader epoch has
     /// changed since.
     position: FetchPosition,
 }
@@ -206,6 +209,20 @@ impl Broker {
         self.fetchers.follow(log, leader.filter(|_| !self.withdrawals.is_awaiting_space(log)));
     }
 
+    /// Requests the leader's log start offset for a replica that does not fetch because its disk is full. Otherwise
+    /// DeleteRecords would free no space on that disk. Must be called in ascending order of `log` within one step.
+    pub(super) fn query_leader_log_start(&mut self, log: LogId) {
+        let Some(replica) = self.replicas.get(log) else { return };
+        let (Some(leader), Some(position)) = (replica.leader(), replica.fetch_position()) else { return };
+        let id = FetcherId { leader, index: LOG_START_FETCHER };
+        let queries = &mut self.fetchers.by_id.entry(id).or_default().queries;
+        // Keep the queue sorted, so that it has no duplicates while the leader is unreachable.
+        if queries.last().is_none_or(|last| last.log < log) {
+            queries.push(BoundQuery { log, bound: LogBound::Earliest, position });
+        }
+        self.fetchers.due.insert(id);
+    }
+
     /// Sends the next request of every fetcher that is ready. Called at the end of a step.
     pub(crate) fn fetch_from_leaders(&mut self, cx: &mut Context<'_>) {
         self.propagate_replica_changes();
@@ -218,7 +235,8 @@ impl Broker {
         let Some(epoch) = self.epoch else { return };
         let Fetchers { by_id, throttle, last_call, .. } = &mut self.fetchers;
         let Some(fetcher) = by_id.get_mut(&id).filter(|fetcher| fetcher.in_flight.is_none()) else { return };
-        if fetcher.partitions.is_empty() {
+        while fetcher.queries.pop_if(|query| self.replicas.get(query.log).is_none()).is_some() {}
+        if fetcher.partitions.is_empty() && fetcher.queries.is_empty() {
             by_id.remove(&id);
             return;
         }

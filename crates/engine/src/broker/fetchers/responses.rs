@@ -165,8 +165,12 @@ impl Broker {
             LogBound::Latest if found < position.from => replica.truncate(found, cx.effects),
             LogBound::Latest => fetcher.queries.push(BoundQuery { bound: LogBound::Earliest, ..query }),
             LogBound::Earliest if found > position.from => replica.truncate_fully_and_start_at(found, cx.effects),
-            // The fetch offset is within the leader's log after all. Retry the fetch.
-            LogBound::Earliest => self.fetchers.back_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms),
+            // The fetch offset is within the leader's log. Retry the fetch, if there was one.
+            LogBound::Earliest => {
+                replica.on_leader_log_start(found);
+                replica.follow_log_start(cx.effects);
+                self.fetchers.back_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
+            }
         }
     }
 }

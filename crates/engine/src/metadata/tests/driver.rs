@@ -14,7 +14,8 @@ use ottla_protocol::log::{
     AppendReport, CleanReport, DiskJob, DiskReport, FlushReport, LogId, LogState, LogWrite, StartupScan, StorageError,
     StorageErrorKind,
 };
-use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_protocol::messages::{IncrementalAlterConfigsRequest, RequestBody, ResponseBody};
 use ottla_protocol::records::{batches, check};
 use ottla_protocol::wire::Message;
 
@@ -293,6 +294,17 @@ impl Node {
     pub(crate) fn request(&mut self, version: i16, body: impl Into<RequestBody>) -> ResponseBody {
         let id = self.send(version, body);
         self.take_response(id).expect("the node responds immediately")
+    }
+
+    /// Sets a topic config, or deletes it if `value` is `None`. Returns the error code.
+    pub(crate) fn alter_topic_config(&mut self, topic: &str, name: &str, value: Option<&str>) -> i16 {
+        let (config_operation, value) = (value.is_none().into(), value.map(String::from));
+        let configs = vec![AlterableConfig { name: name.into(), config_operation, value, ..Default::default() }];
+        let resource_name = topic.into();
+        let resources = vec![AlterConfigsResource { resource_type: 2, resource_name, configs, ..Default::default() }];
+        let response = self.request(1, IncrementalAlterConfigsRequest { resources, ..Default::default() });
+        let ResponseBody::IncrementalAlterConfigs(response) = response else { panic!("{response:?}") };
+        response.responses[0].error_code
     }
 
     pub(crate) fn take_response(&mut self, id: RequestId) -> Option<ResponseBody> {
