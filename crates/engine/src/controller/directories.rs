@@ -70,9 +70,13 @@ impl Controller {
             return Err(ErrorCode::EligibleLeadersNotAvailable);
         }
         // If an out-of-sync replica changes directory or returns from a withdrawal, its log may have been re-created
-        // and be empty. So the replica must leave the ELR and the last known ELR.
+        // and be empty. So the replica must leave the ELR and the last known ELR. But a broker re-creates a log
+        // elsewhere only if the previous directory is gone and another replica has the records. Otherwise, the log was
+        // moved.
         let had_directory = previous.as_u128() >= RESERVED_DIRECTORY_IDS || previous == LOST_DIRECTORY;
-        let may_be_empty = had_directory && !partition.isr.contains(&node);
+        let is_online = |log_dir| self.image.brokers[&node].log_dirs.contains(log_dir);
+        let was_moved = is_online(&log_dir) && (is_online(&previous) || partition.replicas.len() == 1);
+        let may_be_empty = had_directory && !was_moved && !partition.isr.contains(&node);
         let remaining = |nodes: &[NodeId]| {
             let others: Vec<NodeId> = nodes.iter().copied().filter(|other| *other != node).collect();
             (may_be_empty && others.len() < nodes.len()).then(|| node_ids_to_wire(&others))

@@ -158,20 +158,34 @@ fn replica_assigned_to_lost_directory_stays_out_of_isr_until_assigned_to_a_real_
     assert_eq!(expand(&mut cluster), 0);
 }
 
+/// Restarts broker 2, the only ELR member, with `log_dirs`. Its replica was in directory 20, and is now in directory
+/// 21. Returns the leader afterwards.
+fn leader_after_log_dir_change(replicas: &[i32], log_dirs: &[i32]) -> Option<i32> {
+    let mut cluster = Cluster::with(&[3], &[]);
+    cluster.register(BrokerRegistrationRequest { log_dirs: vec![log_dir(20)], ..Cluster::registration(2, 7) });
+    cluster.send_heartbeat(2);
+    let id = cluster.create("orders", &[replicas]);
+    for broker in [3, 2] {
+        cluster.heartbeat(broker, |request| request.want_fence = true);
+    }
+    assert_eq!(cluster.state("orders", 0), (None, vec![], vec![2]));
+    let (log_dirs, previous_broker_epoch) =
+        (log_dirs.iter().copied().map(log_dir).collect(), cluster.brokers[&2].epoch);
+    cluster.register(BrokerRegistrationRequest { log_dirs, previous_broker_epoch, ..Cluster::registration(2, 8) });
+    assert_eq!(assign(&mut cluster, 2, id, log_dir(21), 0), 0);
+    assert!(!cluster.send_heartbeat(2).is_fenced);
+    cluster.state("orders", 0).0
+}
+
 #[test]
 fn replica_recreated_in_another_log_dir_is_not_elected() {
-    let mut cluster = Cluster::new(&[]);
-    let log_dirs = vec![log_dir(20), log_dir(21)];
-    cluster.register(BrokerRegistrationRequest { log_dirs: log_dirs.clone(), ..Cluster::registration(2, 7) });
-    cluster.send_heartbeat(2);
-    let id = cluster.create("orders", &[&[2], &[2]]);
-    cluster.heartbeat(2, |request| request.want_fence = true);
-    assert_eq!(cluster.state("orders", 0), (None, vec![], vec![2]));
-    let other = log_dirs.into_iter().find(|log_dir| !cluster.partition("orders", 0).directories.contains(log_dir));
-    assert_eq!(assign(&mut cluster, 2, id, other.unwrap(), 0), 0);
-    assert!(!cluster.send_heartbeat(2).is_fenced);
-    assert_eq!(cluster.state("orders", 0), (None, vec![], vec![]));
-    assert_eq!(cluster.state("orders", 1), (Some(2), vec![2], vec![]));
+    assert_eq!(leader_after_log_dir_change(&[2, 3], &[21]), None);
+}
+
+#[test]
+fn replica_moved_to_another_log_dir_is_elected() {
+    assert_eq!(leader_after_log_dir_change(&[2, 3], &[20, 21]), Some(2));
+    assert_eq!(leader_after_log_dir_change(&[2], &[21]), Some(2), "an only replica is never re-created");
 }
 
 #[test]
