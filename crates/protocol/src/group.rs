@@ -16,7 +16,8 @@ use crate::messages::{
     ConsumerGroupRegularExpressionValue, ConsumerGroupTargetAssignmentMemberKey,
     ConsumerGroupTargetAssignmentMemberValue, ConsumerGroupTargetAssignmentMetadataKey,
     ConsumerGroupTargetAssignmentMetadataValue, GroupMetadataKey, GroupMetadataValue, LegacyOffsetCommitKey,
-    LegacyOffsetCommitValue, OffsetCommitKey, OffsetCommitValue,
+    LegacyOffsetCommitValue, OffsetCommitKey, OffsetCommitValue, ShareGroupMetadataKey, ShareGroupMetadataValue,
+    StreamsGroupMetadataKey, StreamsGroupMetadataValue,
 };
 use crate::wire::{DecodeError, EncodeError, Message, Reader, Writer};
 
@@ -64,7 +65,7 @@ macro_rules! first_versions {
 first_versions! {
     LegacyOffsetCommitValue ConsumerGroupMetadataValue ConsumerGroupPartitionMetadataValue ConsumerGroupMemberMetadataValue
     ConsumerGroupTargetAssignmentMetadataValue ConsumerGroupTargetAssignmentMemberValue ConsumerGroupCurrentMemberAssignmentValue
-    ConsumerGroupRegularExpressionValue
+    ConsumerGroupRegularExpressionValue ShareGroupMetadataValue StreamsGroupMetadataValue
 }
 
 /// A record key that contains a group id.
@@ -86,7 +87,8 @@ keys! {
     group: LegacyOffsetCommitKey OffsetCommitKey GroupMetadataKey;
     group_id: ConsumerGroupMetadataKey ConsumerGroupPartitionMetadataKey ConsumerGroupMemberMetadataKey
         ConsumerGroupTargetAssignmentMetadataKey ConsumerGroupTargetAssignmentMemberKey
-        ConsumerGroupCurrentMemberAssignmentKey ConsumerGroupRegularExpressionKey;
+        ConsumerGroupCurrentMemberAssignmentKey ConsumerGroupRegularExpressionKey ShareGroupMetadataKey
+        StreamsGroupMetadataKey;
 }
 
 macro_rules! records {
@@ -156,8 +158,12 @@ records! {
     TargetAssignmentMember = 7: ConsumerGroupTargetAssignmentMemberKey => ConsumerGroupTargetAssignmentMemberValue,
     /// A member's current assignment.
     CurrentAssignment = 8: ConsumerGroupCurrentMemberAssignmentKey => ConsumerGroupCurrentMemberAssignmentValue,
+    /// A share group's epoch (KIP-932). The group's other record types are not decoded.
+    ShareGroupMetadata = 11: ShareGroupMetadataKey => ShareGroupMetadataValue,
     /// The topics that a subscription's regular expression resolves to.
     RegularExpression = 16: ConsumerGroupRegularExpressionKey => ConsumerGroupRegularExpressionValue,
+    /// A streams group's epoch (KIP-1071). The group's other record types are not decoded.
+    StreamsGroupMetadata = 17: StreamsGroupMetadataKey => StreamsGroupMetadataValue,
 }
 
 /// Returns the `__consumer_offsets` partition that stores a group. That partition's leader is the group's coordinator.

@@ -33,6 +33,7 @@ impl Broker {
                 self.on_partition_changed(&hosted, cx);
                 self.exclude_withdrawn_followers(hosted.log, cx);
                 self.advance_withdrawal(hosted.log, cx);
+                self.reject_if_tiered(hosted.log, cx);
                 // A broker in controlled shutdown cannot rejoin an ISR, so fetching would only add load (KIP-841).
                 let is_shutting_down = self.state == BrokerState::ControlledShutdown && !cx.image.is_active(self.node);
                 if is_shutting_down && !hosted.isr.contains(&self.node) {
@@ -73,6 +74,10 @@ impl Broker {
             return;
         }
         let replica = self.new_replica(hosted, config.clone(), cx);
+        if config.is_tiered {
+            self.replicas.insert(replica);
+            return self.reject_if_tiered(hosted.log, cx);
+        }
         if !self.deletions.must_wait(&replica.name, hosted.log) {
             cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
         }
@@ -153,9 +158,10 @@ impl Broker {
 
     /// Handles a completed deletion. If a re-created topic was waiting for the same directory name, opens its log.
     pub(super) fn on_log_deleted(&mut self, log: LogId, cx: &mut Context<'_>) {
-        let next = self.deletions.end(log).and_then(|next| self.replicas.get(next));
-        if let Some(replica) = next.filter(|replica| replica.is_opening()) {
-            cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
+        let Some(next) = self.deletions.end(log) else { return };
+        match self.replicas.get(next).filter(|replica| replica.is_opening()) {
+            Some(replica) => cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open()))),
+            None => self.finish_opening(next, cx),
         }
     }
 
@@ -176,6 +182,7 @@ impl Broker {
             }
             if let Some(settings) = self.replicas.get_mut(log).and_then(|replica| replica.configure(config.clone())) {
                 cx.effects.push(Effect::Disk(DiskJob::Configure(log, settings)));
+                self.reject_if_tiered(log, cx);
                 self.schedule_cleaning(log, cx);
                 // A lower `min.insync.replicas` may let the high watermark advance.
                 self.with_replica(log, cx, |replica, done, cx| {

@@ -32,7 +32,7 @@ impl Broker {
             directories.entry(directory).or_default().entry(log.topic_id).or_default().push(log.partition.get());
             count += 1;
             // `check_withdrawals` decides whether to retry a withdrawal.
-            if directory != LOST_DIRECTORY {
+            if !self.withdrawals.is_withdrawn(log) {
                 self.unaccepted_dirs.insert(log);
             }
         }
@@ -88,11 +88,11 @@ impl Broker {
     }
 
     /// Returns the directory id to report for a replica, or `None` if there is nothing to report. A replica that was
-    /// withdrawn from its partition, because of a full disk or a corrupt log, is reported as `LOST_DIRECTORY`. An
-    /// online replica is reported if the metadata has a different directory, or if the replica is being restored after
-    /// a withdrawal.
+    /// withdrawn from its partition, because of a full disk, a corrupt log or tiered storage, is reported as
+    /// `LOST_DIRECTORY`. An online replica is reported if the metadata has a different directory, or if the replica is
+    /// being restored after a withdrawal.
     fn directory_to_report(&self, log: LogId, cx: &Context<'_>) -> Option<Uuid> {
-        if self.withdrawals.is_withdrawn(log) {
+        if self.withdrawals.is_withdrawn(log) || self.must_withdraw_tiered(log, cx) {
             return Some(LOST_DIRECTORY);
         }
         let directory = self.replicas.get(log).filter(|replica| replica.is_online())?.log_dir()?;

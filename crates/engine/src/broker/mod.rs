@@ -44,6 +44,7 @@ mod retention;
 mod scrubbing;
 #[cfg(test)]
 mod tests;
+mod tiered;
 mod updates;
 mod wakeups;
 mod warning_limiter;

@@ -164,6 +164,8 @@ pub struct TopicConfig {
     pub min_insync_replicas: u32,
     /// `unclean.leader.election.enable`.
     pub unclean_leader_election_enable: bool,
+    /// `remote.storage.enable`, which only an Apache Kafka controller can set.
+    pub is_tiered: bool,
     /// `max.decompressed.message.bytes`.
     pub max_decompressed_message_bytes: u32,
     /// How keys are validated against the schema registry, if at all.
@@ -234,6 +236,7 @@ impl TopicReader<'_> {
             log: Arc::new(log),
             min_insync_replicas: self.unsigned("min.insync.replicas"),
             unclean_leader_election_enable: self.boolean("unclean.leader.election.enable"),
+            is_tiered: self.boolean("remote.storage.enable"),
             max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),
             key_schema: self.schema_rule(schema_validation::FOR_KEYS),
             value_schema: self.schema_rule(schema_validation::FOR_VALUES),

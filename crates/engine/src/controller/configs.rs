@@ -155,6 +155,7 @@ impl Controller {
         self.check_combination(&resource, &result)?;
         if resource.kind == ResourceType::Topic {
             self.protect_registry_records(&resource.name, &result)?;
+            self.protect_remote_records(current, &result)?;
         }
         let removed = current.keys().filter(|name| !result.contains_key(*name)).map(|name| (name.clone(), None));
         let set = result.iter().filter(|(name, value)| current.get(*name) != Some(*value));
@@ -180,6 +181,16 @@ impl Controller {
             if affects_elections {
                 self.apply_election_config((resource.kind == ResourceType::Topic).then_some(&*resource.name));
             }
+        }
+        Ok(())
+    }
+
+    /// Rejects turning off tiered storage, which would make a topic's remote records unreachable (KIP-950).
+    fn protect_remote_records(&self, current: &ConfigMap, next: &ConfigMap) -> Outcome {
+        let is_tiered = |overrides| self.layers().topic_config(overrides).is_tiered;
+        if is_tiered(current) && !is_tiered(next) {
+            let message = "Only an Apache Kafka controller can turn off remote.storage.enable.";
+            return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }
         Ok(())
     }

@@ -17,6 +17,7 @@ mod releases;
 mod security_events;
 mod snapshot_changes;
 mod snapshot_job;
+mod takeover;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -41,5 +42,6 @@ pub use names::{OFFSETS_TOPIC, TRANSACTION_TOPIC};
 pub use partition_changes::PartitionChanges;
 pub(crate) use publisher::Publisher;
 pub use snapshot_job::SnapshotJob;
+pub use takeover::check_takeover;
 
 pub use crate::event::metadata::{Cause, MetadataEvent, MetadataEventKind};

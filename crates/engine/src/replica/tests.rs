@@ -89,6 +89,7 @@ impl Harness {
             log: Arc::new(LogConfig { flush_messages, ..LogConfig::default() }),
             min_insync_replicas,
             unclean_leader_election_enable: false,
+            is_tiered: false,
             max_decompressed_message_bytes: 1 << 30,
             key_schema: None,
             value_schema: None,

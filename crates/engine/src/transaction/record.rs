@@ -48,6 +48,7 @@ fn to_value(transaction: &Transaction, is_flexible: bool) -> TransactionLogValue
         producer_epoch: transaction.producer.epoch.get(),
         previous_producer_id: tagged_id(transaction.previous_producer_id),
         next_producer_id: tagged_id(transaction.next_producer_id),
+        next_producer_epoch: transaction.next_producer_epoch.filter(|_| is_flexible).map_or(-1, ProducerEpoch::get),
         transaction_timeout_ms: transaction.timeout_ms,
         transaction_status: transaction.state as i8,
         transaction_partitions: (transaction.state != TransactionState::Empty).then(|| topics.collect()),
@@ -63,6 +64,8 @@ fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
     let state = TransactionState::from_code(status).ok_or_else(|| format!("unknown transaction status {status}"))?;
     let has_partitions = state == TransactionState::Ongoing || state.prepared_result().is_some();
     let topics = value.transaction_partitions.into_iter().flatten().filter(|_| has_partitions);
+    let next_producer_epoch = (value.next_producer_epoch >= 0).then(|| ProducerEpoch::new(value.next_producer_epoch));
+    let has_next_producer = state.prepared_result().is_some() || (has_partitions && next_producer_epoch.is_some());
     Ok(Transaction {
         state,
         producer: ProducerIdAndEpoch {
@@ -70,7 +73,8 @@ fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
             epoch: ProducerEpoch::new(value.producer_epoch),
         },
         previous_producer_id: ProducerId::from_wire(value.previous_producer_id),
-        next_producer_id: ProducerId::from_wire(value.next_producer_id).filter(|_| state.prepared_result().is_some()),
+        next_producer_id: ProducerId::from_wire(value.next_producer_id).filter(|_| has_next_producer),
+        next_producer_epoch: next_producer_epoch.filter(|_| has_next_producer),
         last_producer: None,
         timeout_ms: value.transaction_timeout_ms,
         partitions: topics

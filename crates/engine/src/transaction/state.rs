@@ -37,6 +37,9 @@ pub(super) struct Transaction {
     pub(super) previous_producer_id: Option<ProducerId>,
     /// The producer id that replaces the current one when the prepared transaction completes.
     pub(super) next_producer_id: Option<ProducerId>,
+    /// The epoch that goes with `next_producer_id`, if it is not 0. Only Apache Kafka sets it, for a producer that has
+    /// restarted and kept its open transaction (KIP-939).
+    pub(super) next_producer_epoch: Option<ProducerEpoch>,
     /// The id and epoch before the last bump, if the producer may still hold them (KIP-360). Not persisted, as in
     /// Kafka.
     pub(super) last_producer: Option<ProducerIdAndEpoch>,
@@ -85,6 +88,7 @@ impl Transaction {
             producer: ProducerIdAndEpoch { id: env.producer_id()?, epoch: ProducerEpoch::new(0) },
             previous_producer_id: None,
             next_producer_id: None,
+            next_producer_epoch: None,
             last_producer: None,
             timeout_ms,
             partitions: Partitions::new(),
@@ -96,7 +100,8 @@ impl Transaction {
 
     /// Returns the id and epoch for the producer's next transaction.
     pub(super) fn next_producer(&self) -> ProducerIdAndEpoch {
-        self.next_producer_id.map_or(self.producer, |id| ProducerIdAndEpoch { id, epoch: ProducerEpoch::new(0) })
+        let epoch = self.next_producer_epoch.unwrap_or(ProducerEpoch::new(0));
+        self.next_producer_id.map_or(self.producer, |id| ProducerIdAndEpoch { id, epoch })
     }
 
     /// Handles InitProducerId. `own` is the current id and epoch of a producer that is recovering from an error
@@ -221,9 +226,10 @@ impl Transaction {
             return Err(ErrorCode::InvalidTxnState);
         }
         // Aborting without an open transaction still bumps the epoch, which fences writes that are in flight.
-        let next_producer_id = (producer.epoch >= MAX_PRODUCER_EPOCH).then(|| env.producer_id()).transpose()?;
+        let next_producer_id = (self.producer.epoch >= MAX_PRODUCER_EPOCH).then(|| env.producer_id()).transpose()?;
         Ok(Transition::Write(Self {
             next_producer_id,
+            next_producer_epoch: None,
             version: EPOCH_BUMP_VERSION,
             ..self.prepare(result, env.now).with_bumped_epoch()
         }))
@@ -247,7 +253,7 @@ impl Transaction {
         // the next InitProducerId allocates it.
         let needs_id = env.cluster_version >= EPOCH_BUMP_VERSION && next.producer.epoch > MAX_PRODUCER_EPOCH;
         let next_producer_id = if needs_id { env.producer_id().ok() } else { None };
-        Self { next_producer_id, version: env.cluster_version, ..next }
+        Self { next_producer_id, next_producer_epoch: None, version: env.cluster_version, ..next }
     }
 
     /// Returns the state after all markers of the prepared transaction are written.
@@ -258,6 +264,7 @@ impl Transaction {
             producer: self.next_producer(),
             previous_producer_id: self.next_producer_id.map(|_| self.producer.id).or(self.previous_producer_id),
             next_producer_id: None,
+            next_producer_epoch: None,
             partitions: Partitions::new(),
             updated_at: now,
             ..*self

@@ -86,3 +86,21 @@ fn records_round_trip_the_fields_that_their_version_supports() {
         }
     }
 }
+
+/// Apache Kafka writes this state when a producer restarts and keeps its open transaction (KIP-939).
+#[test]
+fn next_producer_of_a_two_phase_commit_is_preserved_and_can_end_the_transaction() {
+    let (first, restarted) = (ProducerIdAndEpoch::new(7, 3), ProducerIdAndEpoch::new(9, 4));
+    let open = Transaction {
+        producer: first,
+        next_producer_id: Some(restarted.id),
+        next_producer_epoch: Some(restarted.epoch),
+        ..open_at_last_epoch()
+    };
+    let record = TransactionRecord { id: "id".into(), transaction: Some(open.clone()), is_flexible: true };
+    let (key, value) = record.encode().unwrap();
+    assert_eq!(TransactionRecord::decode(key, value), Ok(Some(record)));
+    assert_eq!(with_env(2, |env| open.end_with_bump(first, Abort, env)), Err(ErrorCode::ProducerFenced));
+    let prepared = next(with_env(2, |env| open.end_with_bump(restarted, Commit, env)));
+    assert_eq!(prepared.producer, ProducerIdAndEpoch::new(7, 4), "the markers name the producer of the records");
+}

@@ -26,4 +26,4 @@ pub use job::{
 pub use producers::{
     AppendedBatch, EndTxn, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerState, ProducerTable, SequenceCheck,
 };
-pub use startup_scan::{ScannedLog, StartupScan};
+pub use startup_scan::{ScannedLog, StartupScan, StoredMetadata};

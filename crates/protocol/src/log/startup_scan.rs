@@ -42,3 +42,12 @@ pub struct ScannedLog {
     /// The `directory.id` of the log directory that contains it.
     pub log_dir: Uuid,
 }
+
+/// The metadata in a node's files, read without opening the metadata log.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct StoredMetadata {
+    /// The latest snapshot: its end offset (exclusive), epoch and batches.
+    pub snapshot: Option<(Offset, i32, Bytes)>,
+    /// The batches of the metadata log that end after the snapshot, in order. The last ones may be uncommitted.
+    pub batches: Vec<Bytes>,
+}

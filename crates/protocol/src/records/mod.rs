@@ -10,6 +10,7 @@ mod conditional;
 mod control;
 mod data;
 mod header;
+mod legacy;
 mod record;
 mod scan;
 mod schema_rules;
@@ -24,6 +25,7 @@ pub use conditional::{REGISTRY_CLIENT_ID, conditional_base_offset, split_conditi
 pub use control::{ControlType, TransactionResult, end_txn_batch, end_txn_coordinator_epoch};
 pub use data::{Payload, Records};
 pub use header::{Attributes, BatchError, BatchHeader, HEADER_BYTES, LENGTH_PREFIX_BYTES, MAGIC, parse_header, patch};
+pub use legacy::{is_legacy_message, legacy_message_bytes};
 pub use record::{Record, RecordError, RecordHeader, RecordIter};
 pub use schema_rules::{SchemaRule, SchemaRules, SubjectNameStrategy};
 pub use summary::{

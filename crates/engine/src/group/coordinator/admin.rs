@@ -119,6 +119,9 @@ fn describe(id: &str, group: Option<&Group>, version: i16) -> DescribedGroup {
 
 impl Groups<'_> {
     fn delete_group(&mut self, request: RequestId, index: usize, id: &str, cx: &Context<'_>) -> Result<(), ErrorCode> {
+        if self.state.unsupported.contains(id) {
+            return Err(ErrorCode::NonEmptyGroup);
+        }
         let group = self.state.groups.get_mut(id).ok_or(ErrorCode::GroupIdNotFound)?;
         if !group.members.is_empty() {
             if group.uncommitted_changes == 0 {

@@ -94,6 +94,11 @@ fn describe(
 
 impl Groups<'_> {
     fn consumer_heartbeat(&mut self, request: &Request, body: &ConsumerGroupHeartbeatRequest, cx: &mut Context<'_>) {
+        if self.state.unsupported.contains(&body.group_id) {
+            let message = "This id belongs to a share group or streams group of Apache Kafka. Use another group id.";
+            let error = ApiError::new(ErrorCode::GroupIdNotFound, message);
+            return cx.respond(request.id, body.error_response(request.version, &error).into());
+        }
         if !self.has_memory_for(&MemberRequest::Heartbeat(body), request, cx) {
             let message = "The coordinator has reached its group memory limit (ottla.group.memory.max.bytes). Retry \
                  later, or raise the limit.";

@@ -1,7 +1,7 @@
 //! Rebuilds the groups of a shard from the entries of its log.
 
 use alloc::boxed::Box;
-use alloc::string::ToString as _;
+use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -61,8 +61,21 @@ impl GroupShard {
                     self.remove_if_unused(&key.group);
                 }
             }
+            LogEntry::Record { record: GroupRecord::ShareGroupMetadata(key, value), .. } => {
+                self.replay_unsupported(key.group_id, value);
+            }
+            LogEntry::Record { record: GroupRecord::StreamsGroupMetadata(key, value), .. } => {
+                self.replay_unsupported(key.group_id, value);
+            }
             LogEntry::Record { record, .. } => self.replay_members(record),
         }
+    }
+
+    fn replay_unsupported<V>(&mut self, id: String, value: Option<V>) {
+        match value {
+            Some(_) => self.unsupported.insert(id),
+            None => self.unsupported.remove(&id),
+        };
     }
 
     fn replay_members(&mut self, record: GroupRecord) {

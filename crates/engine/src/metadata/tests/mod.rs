@@ -12,6 +12,7 @@ mod lifecycle;
 mod lookups;
 mod properties;
 mod security;
+mod takeover;
 mod topics;
 
 pub(crate) use lifecycle::create;

@@ -587,6 +587,15 @@ impl TestNode {
         assert_eq!(response.responses[0].error_code, 0, "{:?}", response.responses[0].error_message);
     }
 
+    /// Appends a record to partition 0 of an internal topic behind the node's back. The node sees it after a restart.
+    pub(super) fn plant_record(&mut self, topic: &str, key: &[u8], value: Option<&[u8]>) {
+        let (log, epoch) = (self.log_id(topic, 0), self.leader_epoch(topic, 0));
+        let log = self.disk.logs.get_mut(&log).unwrap();
+        let mut batch = BatchBuilder::new();
+        batch.push(&NewRecord { timestamp: Timestamp::new(1), key: Some(key), value, headers: &[] });
+        log.batches.push(batch.base_offset(log.end()).leader_epoch(epoch).build());
+    }
+
     pub(super) fn log_id(&self, topic: &str, partition: i32) -> LogId {
         let topic_id = self.node.image().topics.by_name(topic).unwrap().id;
         LogId { topic_id, partition: PartitionId::new(partition) }

@@ -17,6 +17,7 @@ mod model;
 mod producing;
 mod queries;
 mod splitting;
+mod takeover;
 mod transactions;
 
 use alloc::vec;

@@ -3,14 +3,16 @@
 use alloc::vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::DeleteTopicsRequest;
+use ottla_protocol::messages::{DeleteTopicsRequest, TransactionLogValue};
+use ottla_protocol::transaction::{TransactionState, encode_record};
 
 use super::{
-    PROTOCOLS, Producer, Protocol, init_request, is_marker_append, is_state_append, log, outcome, produce_code, state,
-    test_node,
+    ID, PROTOCOLS, Producer, Protocol, init_request, is_marker_append, is_state_append, log, outcome, produce_code,
+    state, test_node,
 };
 use crate::effect::Effect;
 use crate::input::Input;
+use crate::metadata::TRANSACTION_TOPIC;
 
 #[test]
 fn a_new_coordinator_sends_the_markers_of_a_prepared_transaction() {
@@ -42,6 +44,18 @@ fn an_open_transaction_survives_a_restart_and_still_times_out() {
         m.advance(10_001);
         assert_eq!(log(&m, "orders", 0), if commits { "ddC" } else { "ddA" });
     }
+}
+
+#[test]
+fn a_two_phase_commit_that_apache_kafka_began_never_times_out() {
+    let mut m = test_node(&[]);
+    let transaction_status = TransactionState::Ongoing as i8;
+    let value = TransactionLogValue { transaction_status, transaction_timeout_ms: i32::MAX, ..Default::default() };
+    let (key, value) = encode_record(ID, Some(&value), 1).unwrap();
+    m.plant_record(TRANSACTION_TOPIC, &key, value.as_deref());
+    m.restart();
+    m.advance(1_000);
+    assert_eq!(state(&mut m).as_deref(), Ok("Ongoing"));
 }
 
 #[test]
