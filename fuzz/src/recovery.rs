@@ -303,6 +303,7 @@ pub(crate) fn start(disk: &MemDisk, journal: JournalConfig) -> Result<LogManager
         node_id: NodeId::new(1),
         cluster_id: None,
         journal,
+        reserve_bytes: 0,
     };
     let mut last = 1000;
     let mut ids = || {

@@ -9,11 +9,12 @@ use axum::Router;
 use ottla_engine::Input;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::{NodeConfig, RegistryConfig};
+use ottla_engine::metadata::check_takeover;
 use ottla_engine::node::{Node, NodeSetup};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::log::StorageError;
-use ottla_storage::{Disk, JournalConfig, LogManager, LogManagerConfig, StartError};
+use ottla_storage::{Disk, JournalConfig, LogManager, LogManagerConfig, StartError, inspect_takeover};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
@@ -39,6 +40,9 @@ const NO_CONTROLLER_ADVICE: &str = "Start the controllers. If there is no cluste
                                     controller.quorum.bootstrap.servers";
 /// The listen backlog of the HTTP port and the schema registry.
 const HTTP_BACKLOG: u32 = 1024;
+/// The space that each log directory reserves for metadata. It is enough to restart a node with tens of thousands of
+/// partitions.
+const RESERVE_BYTES: u64 = 8 << 20;
 /// How long the core may take to complete its pending requests during shutdown.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The additional time that a node in a cluster gets for controlled shutdown, which transfers leadership of its
@@ -398,8 +402,12 @@ fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>) -> Result<
         node_id: config.node_id,
         cluster_id: Some(config.cluster_id.clone()).filter(|id| !id.is_empty()),
         journal: JournalConfig::default(),
+        reserve_bytes: RESERVE_BYTES,
     };
     let disk: Arc<dyn Disk> = Arc::new(RetryingDisk(Arc::clone(descriptors)));
+    if let Some(metadata) = inspect_takeover(disk.as_ref(), &setup)? {
+        check_takeover(config, &metadata).map_err(StartError)?;
+    }
     LogManager::start_with_open_files(disk, Arc::clone(&descriptors.open_files), setup, &mut random::id)
 }
 
@@ -416,7 +424,7 @@ fn limits(config: &NodeConfig, shares: Shares) -> Limits {
         authentication_timeout_ms: config.security.authentication_timeout_ms,
         max_page_partitions: config.max_request_partition_size_limit,
         max_connections: config.max_connections.min(count(shares.client_connections)),
-        max_total_connections: count(shares.client_connections + shares.controller_connections),
+        max_total_connections: count(shares.client_connections + shares.node_connections),
         max_connections_per_ip: config.max_connections_per_ip,
         send_buffer_bytes: config
             .socket_send_buffer_bytes

@@ -36,8 +36,8 @@ pub(crate) struct Shares {
     pub(crate) files: FileLimits,
     pub(crate) http_connections: usize,
     pub(crate) registry_connections: usize,
-    /// Connections that only controller listeners may accept, in addition to `client_connections`.
-    pub(crate) controller_connections: usize,
+    /// Connections from other nodes, in addition to `client_connections`.
+    pub(crate) node_connections: usize,
     pub(crate) client_connections: usize,
 }
 
@@ -45,12 +45,12 @@ impl Shares {
     fn from_total(total: usize) -> Self {
         let part = |divisor: usize| (total / divisor).max(1);
         let files = FileLimits { cached: part(4).min(MAX_LOG_FILES), retained: part(16).min(MAX_LOG_FILES) };
-        let (http_connections, registry_connections, controller_connections) = (part(32), part(32), part(32));
+        let (http_connections, registry_connections, node_connections) = (part(32), part(32), part(32));
         let reserve = part(4).min(MAX_RESERVE);
         let others =
-            reserve + files.cached + files.retained + http_connections + registry_connections + controller_connections;
+            reserve + files.cached + files.retained + http_connections + registry_connections + node_connections;
         let client_connections = total.saturating_sub(others).max(1);
-        Self { total, files, http_connections, registry_connections, controller_connections, client_connections }
+        Self { total, files, http_connections, registry_connections, node_connections, client_connections }
     }
 }
 
@@ -93,19 +93,13 @@ mod tests {
     #[test]
     fn some_descriptors_stay_in_reserve_for_any_open_file_limit() {
         for total in [64, 256, 1024, 4096, 65_536, 1 << 20, 1 << 30] {
-            let Shares {
-                files,
-                http_connections,
-                registry_connections,
-                controller_connections,
-                client_connections,
-                ..
-            } = Shares::from_total(total);
+            let Shares { files, http_connections, registry_connections, node_connections, client_connections, .. } =
+                Shares::from_total(total);
             let used = files.cached
                 + files.retained
                 + http_connections
                 + registry_connections
-                + controller_connections
+                + node_connections
                 + client_connections;
             assert_eq!(total - used, (total / 4).min(MAX_RESERVE), "limit {total}");
             assert!(client_connections >= total / 3, "limit {total}");

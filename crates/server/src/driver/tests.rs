@@ -56,6 +56,7 @@ fn drive(
         node_id: NodeId::new(1),
         cluster_id: None,
         journal: JournalConfig::default(),
+        reserve_bytes: 0,
     };
     let mut id = 100;
     let mut fresh_id = || {

@@ -9,15 +9,17 @@ use crate::error::into_fatal;
 
 const NAME: &str = ".kafka_cleanshutdown";
 
-/// Reads the marker and removes it durably.
-///
 /// Returns `None` if there is no marker, and `Some(None)` if the marker has no valid broker epoch.
+pub(crate) fn read(disk: &dyn Disk, log_dir: &Path) -> io::Result<Option<Option<i64>>> {
+    Ok(read_file(disk, &log_dir.join(NAME), 4096)?.map(|content| parse_epoch(&String::from_utf8_lossy(&content))))
+}
+
+/// Like [`read`], but also removes the marker durably.
 pub(crate) fn take(disk: &dyn Disk, log_dir: &Path) -> io::Result<Option<Option<i64>>> {
-    let path = log_dir.join(NAME);
-    let Some(content) = read_file(disk, &path, 4096)? else { return Ok(None) };
-    disk.remove_file(&path)?;
+    let Some(epoch) = read(disk, log_dir)? else { return Ok(None) };
+    disk.remove_file(&log_dir.join(NAME))?;
     disk.sync_dir(log_dir).map_err(into_fatal)?;
-    Ok(Some(parse_epoch(&String::from_utf8_lossy(&content))))
+    Ok(Some(epoch))
 }
 
 /// Returns whether the log directory has the marker.

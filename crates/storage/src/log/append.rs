@@ -51,6 +51,15 @@ impl Log {
         }
     }
 
+    /// Rejects appends until [`Log::resume_appends`] is called, as after a disk-full error.
+    pub(crate) fn reject_appends(&self) {
+        self.writer.lock().rejects_appends = true;
+    }
+
+    pub(crate) fn rejects_appends(&self) -> bool {
+        self.writer.lock().rejects_appends
+    }
+
     /// Returns whether the log rolled. Sets `undo_point` before the first write of an append that spans segments.
     fn append_all(&self, write: &LogWrite, undo_point: &mut Option<UndoPoint>) -> Result<bool, StorageError> {
         let config = self.config();

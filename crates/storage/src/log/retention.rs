@@ -99,6 +99,17 @@ impl Log {
         Ok(removal.removed)
     }
 
+    /// Like [`Log::trim`], but also replaces the active segment if all its records are below the log start offset.
+    pub(crate) fn trim_including_active(&self, save_start: SaveStart<'_>) -> Result<Removed, StorageError> {
+        let mut paused_round = self.cleaning.lock();
+        paused_round.abandon();
+        let _writer = self.writer.lock();
+        let mut removal = Removal { save_start, removed: Removed::default() };
+        let LogOffsets { start, end, .. } = self.offsets();
+        self.remove_while(&mut removal, RemovalReason::LogStart, |_, next| Ok(next.unwrap_or(end) <= start))?;
+        Ok(removal.removed)
+    }
+
     fn remove_below_start(&self, removal: &mut Removal<'_>) -> Result<(), StorageError> {
         let start = self.offsets().start;
         self.remove_while(removal, RemovalReason::LogStart, |_, next| Ok(next.is_some_and(|base| base <= start)))

@@ -34,7 +34,8 @@ impl LogManager {
         self.modify_log(log, |log_dir, log| {
             // On error, abandon any paused round. The engine would not resume the round, and a paused round keeps
             // retention from freeing space on a full disk.
-            if log.maybe_advance_checkpoint(now).inspect_err(|_| log.abandon_paused_round())? {
+            let advanced = self.check_space_for_data(log_dir).and_then(|()| log.maybe_advance_checkpoint(now));
+            if advanced.inspect_err(|_| log.abandon_paused_round())? {
                 log_dir.checkpoints.mark_changed(log.id);
             }
             let key = (Arc::clone(&log.topic), log.partition());

@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 
 use super::LogManager;
 use super::log_dir::LogDir;
+use super::reserve::Share;
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::clean_shutdown;
 use crate::files::partition_metadata;
@@ -46,7 +47,10 @@ impl LogManager {
         let mut errors = Vec::new();
         let behind = std::mem::take(&mut *self.checkpoints_behind.lock());
         for (log_dir, log) in behind.into_iter().filter_map(|log| self.find(log).ok()) {
-            if log_dir.is_online() && log.is_checkpoint_behind() {
+            if log_dir.is_online() && log_dir.reserve.is_short() {
+                // The producer snapshots of many logs would use up the reserve.
+                self.track_recovery_checkpoint(&log);
+            } else if log_dir.is_online() && log.is_checkpoint_behind() {
                 match log.maybe_advance_checkpoint(now) {
                     Ok(false) => {}
                     Err(_) if log.is_deleted() => {}
@@ -76,6 +80,9 @@ impl LogManager {
             }
         }
         self.run_due_deletions(now);
+        for log_dir in self.log_dirs.iter().filter(|log_dir| log_dir.is_online()) {
+            errors.extend(self.replenish_reserve(log_dir).err().map(|error| self.handle_error(log_dir, error)));
+        }
         errors
     }
 
@@ -83,18 +90,22 @@ impl LogManager {
         !self.pending_deletions.lock().is_empty()
             || self.log_dirs.iter().any(|log_dir| {
                 // Network threads call this method, so these checks must not block while a checkpoint is being synced.
-                log_dir.is_online() && (log_dir.checkpoints.is_dirty() || log_dir.journal.needs_housekeeping())
+                log_dir.is_online()
+                    && (log_dir.checkpoints.is_dirty()
+                        || log_dir.journal.needs_housekeeping()
+                        || log_dir.reserve.is_short())
             })
             || !self.checkpoints_behind.lock().is_empty()
     }
 
-    /// Deletes the files and directories whose delay has expired. Errors are ignored: the next startup recognizes a
-    /// leftover path by its suffix (`.deleted` or `-delete`) and tries again.
+    /// Deletes the files and directories whose delay has expired, or all of them if a disk is full. Errors are ignored:
+    /// the next startup recognizes a leftover path by its suffix (`.deleted` or `-delete`) and tries again.
     fn run_due_deletions(&self, now: Timestamp) {
+        let is_full = self.log_dirs.iter().any(|log_dir| log_dir.reserve.is_short());
         let mut due = Vec::new();
         self.pending_deletions.lock().retain_mut(|item| {
             let at = *item.due.get_or_insert(Timestamp::new(now.get().saturating_add(item.delay_ms)));
-            let keep = at > now;
+            let keep = at > now && !is_full;
             if !keep {
                 due.push((std::mem::take(&mut item.path), item.is_dir));
             }
@@ -121,8 +132,8 @@ impl LogManager {
     pub(super) fn close_all(&self, broker_epoch: i64) -> Result<(), StorageError> {
         let mut first = Ok(());
         for log_dir in self.log_dirs.iter().filter(|log_dir| log_dir.is_online()) {
-            let closed = self.close_log_dir(log_dir, broker_epoch).map_err(|error| self.handle_error(log_dir, error));
-            first = first.and(closed);
+            let closed = self.with_reserve(log_dir, Share::Half, || self.close_log_dir(log_dir, broker_epoch));
+            first = first.and(closed.map_err(|error| self.handle_error(log_dir, error)));
         }
         first
     }

@@ -11,7 +11,8 @@ use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 use parking_lot::Mutex;
 
 use super::checkpoints::Checkpoints;
-use super::failed_flush;
+use super::reserve::Reserve;
+use super::{LogManagerConfig, failed_flush};
 use crate::disk::create_dir_durably;
 use crate::files::checkpoint::{self, CLEANER_OFFSETS, Offsets};
 use crate::files::properties::{self, MetaProperties};
@@ -19,6 +20,9 @@ use crate::files::{clean_shutdown, names};
 use crate::journal::{Journal, JournalConfig};
 use crate::log::Checkpointed;
 use crate::{Disk, DiskLock};
+
+/// The file that the process which uses a log directory keeps locked.
+pub(super) const LOCK: &str = ".lock";
 
 /// Why a log directory cannot be used.
 pub(super) enum LogDirError {
@@ -31,7 +35,7 @@ pub(super) enum LogDirError {
 /// The lock on a log directory, and its `meta.properties` if it has been formatted.
 pub(super) type LockedDir = (Box<dyn DiskLock>, Option<MetaProperties>);
 
-/// One of the directories in `log.dirs`.
+/// One of the directories in `log.dirs`, or `metadata.log.dir`.
 #[derive(Debug)]
 pub(super) struct LogDir {
     pub(super) path: PathBuf,
@@ -59,6 +63,7 @@ pub(super) struct LogDir {
     /// time.
     pub(super) open_logs: AtomicUsize,
     pub(super) journal: Arc<Journal>,
+    pub(super) reserve: Reserve,
 }
 
 impl LogDir {
@@ -69,7 +74,7 @@ impl LogDir {
         };
         create_dir_durably(disk, path).map_err(|e| offline("create", &e))?;
         let fatal = |reason: String| LogDirError::Fatal(format!("log directory {} {reason}", path.display()));
-        let lock = disk.lock(&path.join(".lock")).map_err(|error| {
+        let lock = disk.lock(&path.join(LOCK)).map_err(|error| {
             if error.kind() == io::ErrorKind::WouldBlock {
                 fatal(
                     "is in use by another process: stop that process, or configure a different directory for this node"
@@ -113,13 +118,14 @@ impl LogDir {
         path: &Path,
         id: Uuid,
         lock: Box<dyn DiskLock>,
-        journal_config: JournalConfig,
+        config: &LogManagerConfig,
         salt: u32,
     ) -> io::Result<Self> {
         // Before any log is read, rewrite the segments that a failed fsync may have affected, and replay the journal.
         failed_flush::rewrite_unflushed_segments(disk.as_ref(), path)?;
-        let journal = Journal::start(disk, path, journal_config, salt)?;
+        let journal = Journal::start(disk, path, config.journal, salt)?;
         let disk = disk.as_ref();
+        let reserve = Reserve::open(disk, path, config.reserve_bytes)?;
         let clean_shutdown = clean_shutdown::take(disk, path)?;
         let entries = disk.list(path)?;
         let unopened: BTreeSet<String> = entries
@@ -147,6 +153,7 @@ impl LogDir {
                 .then(Mutex::default),
             open_logs: AtomicUsize::new(0),
             journal,
+            reserve,
         })
     }
 
@@ -166,6 +173,7 @@ impl LogDir {
             case_insensitive_creation: None,
             open_logs: AtomicUsize::new(0),
             journal: Journal::absent(disk, path, JournalConfig::NONE, 0),
+            reserve: Reserve::default(),
         }
     }
 
@@ -199,6 +207,7 @@ impl LogDir {
                 });
             }
             StorageErrorKind::Full => {
+                self.reserve.mark_short();
                 let free = disk.space(&self.path).map_or_else(
                     |_| "free space unknown".to_owned(),
                     |space| format!("{} bytes are free", space.usable_bytes),

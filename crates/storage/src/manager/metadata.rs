@@ -8,13 +8,14 @@ use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::{LogId, SnapshotBytes, StorageError, StorageErrorKind};
 
 use super::LogManager;
+use super::reserve::Share;
 use crate::disk::{read_file, replace_file};
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::names::{self, METADATA_TOPIC, QUORUM_STATE};
 use crate::{DiskFile, FileMode};
 
 /// Size limit for reading the quorum state or a whole snapshot.
-const MAX_BYTES: u64 = 1 << 30;
+pub(super) const MAX_BYTES: u64 = 1 << 30;
 
 impl LogManager {
     /// Durably replaces the `quorum-state` file.
@@ -24,7 +25,8 @@ impl LogManager {
     pub fn write_quorum_state(&self, content: &[u8]) -> Result<(), StorageError> {
         let log_dir = self.metadata_log_dir();
         log_dir.check_online()?;
-        self.replace_quorum_state(content).map_err(|error| self.handle_error(log_dir, error))
+        self.with_reserve(log_dir, Share::All, || self.replace_quorum_state(content))
+            .map_err(|error| self.handle_error(log_dir, error))
     }
 
     /// Durably writes the metadata snapshot identified by `end_offset` (exclusive) and `epoch`.
@@ -35,7 +37,8 @@ impl LogManager {
         let log_dir = self.metadata_log_dir();
         log_dir.check_online()?;
         let name = names::metadata_snapshot(end_offset, epoch);
-        self.replace_in_metadata(&name, batches).map_err(|error| self.handle_error(log_dir, error))
+        self.with_reserve(log_dir, Share::Half, || self.replace_in_metadata(&name, batches))
+            .map_err(|error| self.handle_error(log_dir, error))
     }
 
     /// Reads up to `max_bytes` at `position` from the metadata snapshot identified by `end_offset` (exclusive) and

@@ -7,10 +7,13 @@ mod housekeeping;
 mod jobs;
 mod log_dir;
 mod metadata;
+mod moved;
 mod opening;
+mod reserve;
 mod scrubbing;
 mod start;
 mod stray;
+mod takeover;
 mod truncation;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,6 +31,7 @@ use parking_lot::{Mutex, RwLock};
 
 use self::housekeeping::PendingDeletion;
 use self::log_dir::LogDir;
+use self::reserve::Share;
 use self::stray::NewName;
 use crate::error::{IoResultExt, into_fatal, missing};
 use crate::files::names;
@@ -37,13 +41,14 @@ use crate::segment::Shared;
 use crate::{Disk, FileLimits, OpenFiles};
 
 pub use start::{LogDirOwner, log_dir_owner};
+pub use takeover::inspect_takeover;
 
 /// The configuration of a [`LogManager`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogManagerConfig {
     /// `log.dirs`. Must not be empty.
     pub log_dirs: Vec<PathBuf>,
-    /// `metadata.log.dir`, which must be one of `log_dirs`. Defaults to the first.
+    /// `metadata.log.dir`. Defaults to the first of `log_dirs`. If it is not one of them, it holds no partitions.
     pub metadata_log_dir: Option<PathBuf>,
     /// `node.id`. Startup fails if a log directory belongs to another node.
     pub node_id: NodeId,
@@ -52,6 +57,20 @@ pub struct LogManagerConfig {
     pub cluster_id: Option<String>,
     /// The journal configuration, which applies to each log directory.
     pub journal: JournalConfig,
+    /// The space that each log directory reserves for metadata, in bytes. Limited to 1/16 of the volume. 0 disables the
+    /// reserve.
+    pub reserve_bytes: u64,
+}
+
+impl LogManagerConfig {
+    fn metadata_dir(&self) -> Option<&PathBuf> {
+        self.metadata_log_dir.as_ref().or(self.log_dirs.first())
+    }
+
+    /// Returns `log_dirs`, followed by the metadata log directory if it is not one of them.
+    fn all_dirs(&self) -> impl Iterator<Item = &PathBuf> {
+        self.log_dirs.iter().chain(self.metadata_dir().filter(|dir| !self.log_dirs.contains(dir)))
+    }
 }
 
 /// An error that prevents the log directories from being used. The message names the directory, the cause and the fix.
@@ -73,7 +92,10 @@ pub struct LogManager {
     disk: Arc<dyn Disk>,
     open_files: Arc<OpenFiles>,
     cluster_id: String,
+    /// The directories in `log.dirs`, followed by the metadata log directory if it is not one of them.
     log_dirs: Vec<Arc<LogDir>>,
+    /// The number of directories in `log.dirs`.
+    data_dir_count: usize,
     /// The index in `log_dirs` of the metadata log directory.
     metadata: usize,
     logs: RwLock<BTreeMap<LogId, LogEntry>>,
@@ -123,6 +145,7 @@ impl LogManager {
         open_files: Arc<OpenFiles>,
         cluster_id: String,
         log_dirs: Vec<LogDir>,
+        data_dir_count: usize,
         metadata: usize,
     ) -> Self {
         Self {
@@ -130,6 +153,7 @@ impl LogManager {
             open_files,
             cluster_id,
             log_dirs: log_dirs.into_iter().map(Arc::new).collect(),
+            data_dir_count,
             metadata,
             logs: RwLock::new(BTreeMap::new()),
             checkpoints_behind: Mutex::default(),
@@ -148,6 +172,11 @@ impl LogManager {
 
     fn metadata_log_dir(&self) -> &Arc<LogDir> {
         self.log_dirs.get(self.metadata).expect("the index was validated at startup")
+    }
+
+    /// Returns the directories that may hold partitions.
+    fn data_dirs(&self) -> impl Iterator<Item = &Arc<LogDir>> + Clone {
+        self.log_dirs.iter().take(self.data_dir_count)
     }
 
     /// Returns the resources shared by the logs of a log directory.
@@ -214,7 +243,16 @@ impl LogManager {
     /// the log. This stops appends that are already in flight from leaving a hole.
     pub fn append(&self, write: &LogWrite) -> Result<AppendReport, StorageError> {
         self.modify_log(write.log, |log_dir, log| {
-            if log.is_first_gap(&write.batches) {
+            if log.id != LogId::METADATA {
+                self.check_space_for_data(log_dir).inspect_err(|_| log.reject_appends())?;
+            } else if !log.rejects_appends() {
+                return self.with_reserve(log_dir, Share::All, || {
+                    log.resume_appends();
+                    log.append(write)
+                });
+            }
+            // The gap before an append that follows a failed one does not come from compaction.
+            if log.is_first_gap(&write.batches) && !log.rejects_appends() {
                 self.record_leader_compaction(log_dir, log)?;
             }
             log.append(write)
@@ -269,7 +307,8 @@ impl LogManager {
         self.with_log(log, |_, log| log.find_offset(query, upper))
     }
 
-    /// Durably advances the log start offset, and returns its new value.
+    /// Durably advances the log start offset, and returns its new value. On a full disk, also deletes the segments
+    /// below that offset instead of leaving them to retention.
     ///
     /// # Errors
     /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
@@ -277,8 +316,16 @@ impl LogManager {
         self.modify_log(log, |log_dir, log| {
             // Flush first: a durable log start offset must not be beyond the durable end of the log.
             log.flush(to.min(log.offsets().end))?;
-            let advanced = log.advance_start_durably(to, &|| self.checkpoint_log(log_dir, log));
+            let save_start = || self.checkpoint_log(log_dir, log);
+            let advanced = self.with_reserve(log_dir, Share::All, || log.advance_start_durably(to, &save_start));
             log_dir.checkpoints.mark_changed(log.id);
+            if advanced.is_ok() && log_dir.reserve.is_short() {
+                match self.with_reserve(log_dir, Share::All, || log.trim_including_active(&save_start)) {
+                    Ok(removed) => self.schedule_file_deletion(removed.files, log.delete_delay_ms()),
+                    Err(error) if error.kind == StorageErrorKind::Full => {}
+                    Err(error) => return Err(error),
+                }
+            }
             advanced
         })
     }
@@ -306,7 +353,8 @@ impl LogManager {
     /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
     pub fn apply_retention(&self, log: LogId, now: Timestamp) -> Result<Vec<RemovedSegments>, StorageError> {
         self.modify_log(log, |log_dir, log| {
-            let removed = log.apply_retention(now, &|| self.checkpoint_log(log_dir, log))?;
+            let apply = || log.apply_retention(now, &|| self.checkpoint_log(log_dir, log));
+            let removed = self.with_reserve(log_dir, Share::All, apply)?;
             if !removed.passes.is_empty() {
                 log_dir.checkpoints.mark_changed(log.id);
             }
@@ -323,12 +371,14 @@ impl LogManager {
     }
 
     /// Deletes a log. Its directory is renamed immediately and durably, and [`LogManager::run_housekeeping`] removes it
-    /// after `file.delete.delay.ms`.
+    /// after `file.delete.delay.ms`. A log that is not open must have been found by [`LogManager::scan`].
     ///
     /// # Errors
-    /// Fails if the log is not open or the rename cannot be persisted.
+    /// Fails if the log does not exist or the rename cannot be persisted.
     pub fn delete(&self, log: LogId) -> Result<(), StorageError> {
-        let (log_dir, open) = self.find(log)?;
+        let Ok((log_dir, open)) = self.find(log) else {
+            return self.rename_scanned(log, names::deleted_dir).map(|path| self.schedule_dir_deletion(path, 0));
+        };
         let renamed = self.close_and_rename(&log_dir, &open, names::deleted_dir)?;
         self.schedule_dir_deletion(renamed, open.delete_delay_ms());
         Ok(())
@@ -366,7 +416,7 @@ impl LogManager {
         self.log_dirs.iter().filter_map(|log_dir| log_dir.check_online().err()).collect()
     }
 
-    /// Returns the state and disk usage of every log directory.
+    /// Returns the state and disk usage of every directory in `log.dirs`.
     #[must_use]
     pub fn describe_log_dirs(&self) -> Vec<LogDirUsage> {
         let describe = |log_dir: &Arc<LogDir>| {
@@ -376,11 +426,11 @@ impl LogManager {
                 path: log_dir.path.display().to_string(),
                 is_online: log_dir.is_online(),
                 total_bytes: space.map(|space| space.total_bytes),
-                usable_bytes: space.map(|space| space.usable_bytes),
+                usable_bytes: space.map(|space| space.usable_bytes.saturating_sub(log_dir.reserve.shortfall_bytes())),
                 logs: self.logs_in(log_dir).iter().map(|log| (log.id, log.size_bytes())).collect(),
             }
         };
-        self.log_dirs.iter().map(describe).collect()
+        self.data_dirs().map(describe).collect()
     }
 
     /// Runs the periodic work: flushes sealed segments, writes dirty checkpoints, and deletes files whose delay has

@@ -9,6 +9,7 @@ use ottla_protocol::log::{LogId, LogOpen, LogState, ScannedLog, StartupScan, Sto
 
 use super::LogManager;
 use super::log_dir::LogDir;
+use super::reserve::Share;
 use crate::error::{IoResultExt, corrupt, missing};
 use crate::files::names::{self, DirName};
 use crate::files::partition_metadata;
@@ -28,7 +29,7 @@ impl LogManager {
             clean_broker_epoch: self.clean_broker_epoch(),
             ..StartupScan::default()
         };
-        for log_dir in &self.log_dirs {
+        for log_dir in self.data_dirs() {
             if let Err(error) = self.scan_log_dir(log_dir, &mut found.logs) {
                 self.handle_error(log_dir, error);
             }
@@ -103,7 +104,7 @@ impl LogManager {
     /// Returns the broker epoch stored in the clean shutdown markers. Returns `None` if a log directory has no marker
     /// or the epochs differ.
     fn clean_broker_epoch(&self) -> Option<i64> {
-        let mut epochs = self.log_dirs.iter().map(|log_dir| log_dir.clean_shutdown.flatten());
+        let mut epochs = self.data_dirs().map(|log_dir| log_dir.clean_shutdown.flatten());
         let first = epochs.next()??;
         epochs.all(|epoch| epoch == Some(first)).then_some(first)
     }
@@ -124,7 +125,13 @@ impl LogManager {
         }
         let name = names::partition_dir(&open.topic, open.log.partition);
         let log_dir = self.select_log_dir(open, &name)?;
-        let opened = log_dir.check_online().and_then(|()| self.open_in(&log_dir, open, &name));
+        let opened = log_dir.check_online().and_then(|()| {
+            let share = if open.log == LogId::METADATA { Share::All } else { Share::Half };
+            if share == Share::All || log_dir.unopened.lock().contains(&name) {
+                return self.with_reserve(&log_dir, share, || self.open_in(&log_dir, open, &name));
+            }
+            self.check_space_for_data(&log_dir).and_then(|()| self.open_in(&log_dir, open, &name))
+        });
         let opened = opened.map_err(|error| self.handle_error(&log_dir, error))?;
         let log = Arc::new(opened.log);
         let state = LogState {
@@ -166,9 +173,8 @@ impl LogManager {
         if open.log == LogId::METADATA {
             return Ok(Arc::clone(self.metadata_log_dir()));
         }
-        let candidates: Vec<_> =
-            self.log_dirs.iter().filter(|log_dir| log_dir.unopened.lock().contains(name)).collect();
-        let requested = open.log_dir.and_then(|id| self.log_dirs.iter().find(|log_dir| log_dir.id == id));
+        let candidates: Vec<_> = self.data_dirs().filter(|log_dir| log_dir.unopened.lock().contains(name)).collect();
+        let requested = open.log_dir.and_then(|id| self.data_dirs().find(|log_dir| log_dir.id == id));
         let found = match (candidates.as_slice(), requested) {
             ([only], None) => Some(*only),
             ([only], Some(requested)) if Arc::ptr_eq(only, requested) => Some(*only),
@@ -192,7 +198,7 @@ impl LogManager {
         if let Some(missing) = open.log_dir {
             self.check_may_recreate(missing, open)?;
         }
-        let online = self.log_dirs.iter().filter(|log_dir| log_dir.is_online());
+        let online = self.data_dirs().filter(|log_dir| log_dir.is_online());
         online
             .min_by_key(|log_dir| log_dir.open_logs.load(Ordering::Relaxed))
             .map(Arc::clone)

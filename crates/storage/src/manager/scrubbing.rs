@@ -83,6 +83,7 @@ impl LogManager {
     /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
     pub fn repair(&self, job: &LogRepair) -> Result<u64, StorageError> {
         self.modify_log(job.log, |log_dir, log| {
+            self.check_space_for_data(log_dir)?;
             // The source may have compacted less, so the next round has to consider the new records.
             self.maybe_truncate_cleaner_checkpoint(log_dir, &(Arc::clone(&log.topic), log.partition()), job.from)?;
             let written = log.repair(job, &|| self.checkpoint_log(log_dir, log));

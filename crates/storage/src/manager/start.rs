@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ottla_protocol::ids::{NodeId, Uuid};
 
 use super::log_dir::{LockedDir, LogDir, LogDirError};
-use super::{LogManager, LogManagerConfig, StartError};
+use super::{LogManager, LogManagerConfig, StartError, moved};
 use crate::files::properties::{self, MetaProperties};
 use crate::{Disk, OpenFiles};
 
@@ -49,7 +49,7 @@ pub(super) fn start(
     new_id: &mut dyn FnMut() -> Uuid,
 ) -> Result<LogManager, StartError> {
     let mut locked = Vec::new();
-    for path in &config.log_dirs {
+    for path in config.all_dirs() {
         match LogDir::lock(disk.as_ref(), path, config.node_id) {
             Ok((lock, found)) => locked.push((path, Ok((lock, found)))),
             Err(LogDirError::Fatal(reason)) => return Err(StartError(reason)),
@@ -57,6 +57,7 @@ pub(super) fn start(
         }
     }
     let cluster_id = cluster_id(&config, &locked, new_id)?;
+    moved::carry_over_checkpoints(disk.as_ref(), &config.log_dirs)?;
     let mut log_dirs = Vec::new();
     for (path, outcome) in locked {
         log_dirs.push(match outcome {
@@ -71,7 +72,7 @@ pub(super) fn start(
                     properties::write(disk.as_ref(), path, &properties)
                 };
                 let salt = u32::try_from(new_id().as_u128() >> 96).expect("the shift leaves 32 bits");
-                match written.and_then(|()| LogDir::load(&disk, path, id, lock, config.journal, salt)) {
+                match written.and_then(|()| LogDir::load(&disk, path, id, lock, &config, salt)) {
                     Ok(log_dir) => log_dir,
                     Err(error) => LogDir::new_offline(
                         &disk,
@@ -84,15 +85,11 @@ pub(super) fn start(
         });
     }
     check_ids(&log_dirs)?;
-    let metadata = match &config.metadata_log_dir {
-        None => 0,
-        Some(configured) => config.log_dirs.iter().position(|path| path == configured).ok_or_else(|| {
-            StartError(format!("metadata.log.dir={} is not in log.dirs: add it to log.dirs", configured.display()))
-        })?,
-    };
-    let online = log_dirs.get(metadata).map(LogDir::check_online);
+    let data_dirs = config.log_dirs.len();
+    let metadata = config.all_dirs().position(|path| Some(path) == config.metadata_dir()).unwrap_or_default();
+    let online = log_dirs.get(metadata).filter(|_| data_dirs > 0).map(LogDir::check_online);
     match online {
-        Some(Ok(())) => Ok(LogManager::assemble(disk, open_files, cluster_id, log_dirs, metadata)),
+        Some(Ok(())) => Ok(LogManager::assemble(disk, open_files, cluster_id, log_dirs, data_dirs, metadata)),
         Some(Err(error)) => Err(StartError(format!("{} (it holds the metadata log)", error.detail))),
         None => Err(StartError("no log directory is configured: set log.dirs".to_owned())),
     }

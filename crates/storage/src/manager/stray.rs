@@ -10,7 +10,8 @@ use ottla_protocol::log::{LogId, StorageError};
 
 use super::LogManager;
 use super::log_dir::LogDir;
-use crate::error::{IoResultExt, missing};
+use super::reserve::Share;
+use crate::error::{IoResultExt, is_disk_full, missing};
 use crate::files::checkpoint::LEADER_EPOCHS;
 use crate::files::names::{self, FileKind};
 use crate::files::partition_metadata;
@@ -32,14 +33,19 @@ impl LogManager {
     /// # Errors
     /// Fails if the log does not exist or the rename cannot be persisted.
     pub fn mark_stray(&self, log: LogId) -> Result<(), StorageError> {
-        if let Ok((log_dir, open)) = self.find(log) {
-            let stray = self.close_and_rename(&log_dir, &open, names::stray_dir)?;
-            self.new_strays.lock().push(stray);
-            return Ok(());
-        }
+        let stray = match self.find(log) {
+            Ok((log_dir, open)) => self.close_and_rename(&log_dir, &open, names::stray_dir)?,
+            Err(_) => self.rename_scanned(log, names::stray_dir)?,
+        };
+        self.new_strays.lock().push(stray);
+        Ok(())
+    }
+
+    /// Renames the directory of a log that the startup scan found and that has not been opened. Returns the new path.
+    pub(super) fn rename_scanned(&self, log: LogId, new_name: NewName) -> Result<PathBuf, StorageError> {
         for log_dir in self.log_dirs.iter().filter(|log_dir| log_dir.is_online()) {
-            if self.mark_unopened_stray(log_dir, log)? {
-                return Ok(());
+            if let Some(path) = self.rename_scanned_in(log_dir, log, new_name)? {
+                return Ok(path);
             }
         }
         Err(missing(log))
@@ -49,28 +55,46 @@ impl LogManager {
     pub(super) fn mark_duplicates_stray(&self, log: LogId) {
         for log_dir in self.log_dirs.iter().filter(|it| it.is_online() && it.scanned.lock().contains_key(&log)) {
             // An error affects only the duplicate's log directory, so the opened log stays usable.
-            let _ = self.mark_unopened_stray(log_dir, log);
+            let stray = self.rename_scanned_in(log_dir, log, names::stray_dir);
+            self.new_strays.lock().extend(stray.ok().flatten());
         }
     }
 
-    /// Returns whether `log_dir` had an unopened copy of the log.
-    fn mark_unopened_stray(&self, log_dir: &LogDir, log: LogId) -> Result<bool, StorageError> {
+    /// Returns `None` if `log_dir` has no unopened copy of the log.
+    fn rename_scanned_in(
+        &self,
+        log_dir: &LogDir,
+        log: LogId,
+        new_name: NewName,
+    ) -> Result<Option<PathBuf>, StorageError> {
         let _renaming = log_dir.renaming.lock();
         let name = log_dir.scanned.lock().get(&log).cloned();
         // Skip the directory if it was already renamed when the log of a re-created topic was opened.
-        let Some(name) = name.filter(|name| log_dir.unopened.lock().contains(name)) else { return Ok(false) };
-        self.rename_to_stray(log_dir, &name, log.topic_id).map_err(|error| self.handle_error(log_dir, error))?;
+        let Some(name) = name.filter(|name| log_dir.unopened.lock().contains(name)) else { return Ok(None) };
+        let renamed = self.rename_unopened(log_dir, &name, log.topic_id, new_name);
+        let path = renamed.map_err(|error| self.handle_error(log_dir, error))?;
         log_dir.scanned.lock().remove(&log);
-        Ok(true)
+        Ok(Some(path))
     }
 
     pub(super) fn rename_to_stray(&self, log_dir: &LogDir, name: &str, id: Uuid) -> Result<(), StorageError> {
-        let stray = self.rename_uniquely(log_dir, name, id, names::stray_dir)?;
+        let stray = self.rename_unopened(log_dir, name, id, names::stray_dir)?;
         self.new_strays.lock().push(stray);
+        Ok(())
+    }
+
+    fn rename_unopened(
+        &self,
+        log_dir: &LogDir,
+        name: &str,
+        id: Uuid,
+        new_name: NewName,
+    ) -> Result<PathBuf, StorageError> {
+        let path = self.rename_uniquely(log_dir, name, id, new_name)?;
         self.sync_log_dir(log_dir)?;
         log_dir.unopened.lock().remove(name);
         log_dir.checkpoints.remove(name);
-        Ok(())
+        Ok(path)
     }
 
     /// Renames a partition directory, incrementing `id` until the new name is unused. Returns the new path.
@@ -92,6 +116,7 @@ impl LogManager {
             let to = log_dir.path.join(new_name(name, id));
             match self.disk.rename(&from, &to) {
                 Err(error) if is_taken(&error) => id = Uuid::from_u128(id.as_u128().wrapping_add(1)),
+                Err(error) if is_disk_full(&error) && log_dir.reserve.release(self.disk.as_ref(), Share::All) => {}
                 result => return result.map(|()| to).context("rename", &from),
             }
         }

@@ -7,6 +7,7 @@ use ottla_protocol::log::{LogId, LogState, StorageError};
 
 use super::LogManager;
 use super::opening::state_of;
+use super::reserve::Share;
 use crate::log::{Log, SaveEnd};
 
 impl LogManager {
@@ -41,14 +42,15 @@ impl LogManager {
     fn truncate_with(
         &self,
         log: LogId,
-        truncate: impl FnOnce(&Log, SaveEnd<'_>) -> Result<(), StorageError>,
+        truncate: impl Fn(&Log, SaveEnd<'_>) -> Result<(), StorageError>,
     ) -> Result<LogState, StorageError> {
         self.modify_log(log, |log_dir, log| {
             let key = (Arc::clone(&log.topic), log.partition());
-            let truncated = truncate(log, &|end| {
+            let save_end = |end| {
                 self.maybe_truncate_cleaner_checkpoint(log_dir, &key, end)?;
                 self.checkpoint_log(log_dir, log)
-            });
+            };
+            let truncated = self.with_reserve(log_dir, Share::All, || truncate(log, &save_end));
             log_dir.checkpoints.mark_changed(log.id);
             self.track_suspicion(log);
             truncated.map(|()| state_of(log_dir, log))

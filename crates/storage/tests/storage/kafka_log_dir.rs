@@ -20,7 +20,7 @@ fn testdata() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/kafka-log")
 }
 
-fn content(disk: &dyn Disk, path: &Path) -> Vec<u8> {
+pub(crate) fn content(disk: &dyn Disk, path: &Path) -> Vec<u8> {
     let file = disk.open(path, FileMode::Read).unwrap();
     let mut content = vec![0; usize::try_from(file.len().unwrap()).unwrap()];
     file.read_at(0, &mut content).unwrap();
@@ -28,7 +28,7 @@ fn content(disk: &dyn Disk, path: &Path) -> Vec<u8> {
 }
 
 /// Copies Kafka's log directory to an in-memory disk, omitting files with the given suffixes.
-fn kafka_log_dir(without: &[&str]) -> Harness {
+pub(crate) fn kafka_log_dir(without: &[&str]) -> Harness {
     let disk = MemDisk::new(1);
     for (from, to) in [(testdata(), "/data/d0"), (testdata().join("log-0"), "/data/d0/log-0")] {
         disk.create_dir_all(Path::new(to)).unwrap();
@@ -42,7 +42,7 @@ fn kafka_log_dir(without: &[&str]) -> Harness {
     Harness::on(&disk)
 }
 
-fn open(harness: &Harness) -> (LogManager, LogState) {
+pub(crate) fn open(harness: &Harness) -> (LogManager, LogState) {
     let node = harness.start();
     let scan = node.scan().unwrap();
     assert_eq!((scan.logs.len(), scan.logs[0].log, scan.logs[0].topic.as_ref()), (1, log(), "log"));

@@ -183,3 +183,43 @@ fn directory_with_a_metadata_log_is_not_formatted_again() {
     assert!(error.0.contains("no meta.properties"), "{error}");
     assert!(harness.disk.file_len(&dir.join("meta.properties")).is_err());
 }
+
+#[test]
+fn separate_metadata_log_dir_holds_no_partitions() {
+    let harness = Harness::memory();
+    let config =
+        LogManagerConfig { metadata_log_dir: Some(harness.root.join("meta")), ..harness.manager_config(&["a"]) };
+    let start = || LogManager::start(Arc::clone(&harness.disk), config.clone(), &mut ids()).unwrap();
+    let node = start();
+    node.open(&open_request(LogId::METADATA, "__cluster_metadata", small_config())).unwrap();
+    for (id, topic) in [(2, "x"), (3, "y"), (4, "z")] {
+        node.open(&open_request(log_id(id), topic, small_config())).unwrap();
+    }
+    assert_eq!(node.describe_log_dirs().iter().map(|it| it.logs.len()).collect::<Vec<_>>(), [3]);
+    node.stop(7).unwrap();
+    drop(node);
+    // Apache Kafka writes no marker in that directory.
+    harness.disk.remove_file(&harness.root.join("meta/.kafka_cleanshutdown")).unwrap();
+    let scan = start().scan().unwrap();
+    assert_eq!((scan.log_dirs.len(), scan.logs.len(), scan.clean_broker_epoch), (1, 3, Some(7)));
+    assert!(harness.names("meta").contains(&"__cluster_metadata-0".to_owned()));
+}
+
+#[test]
+fn log_moved_by_hand_keeps_its_checkpointed_offsets() {
+    let (harness, manager, _) = two_log_dirs();
+    let [a, b] = [0, 1].map(|index| manager.describe_log_dirs()[index].id);
+    let end = fill(&manager, 1, 20);
+    manager.update_high_watermark(LOG, at(end - 2));
+    manager.advance_log_start(LOG, at(3)).unwrap();
+    manager.stop(1).unwrap();
+    drop(manager);
+    harness.disk.rename(&harness.root.join("a/t-0"), &harness.root.join("b/t-0")).unwrap();
+    // The second start follows a crash.
+    for _ in 0..2 {
+        let manager = harness.start_on(&["a", "b"]);
+        let state = manager.open(&LogOpen { log_dir: Some(a), ..open_request(LOG, "t", small_config()) }).unwrap();
+        let found = (state.log_dir, state.log_start_offset, state.high_watermark, state.log_end_offset);
+        assert_eq!(found, (b, at(3), at(end - 2), at(end)));
+    }
+}

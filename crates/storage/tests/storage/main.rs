@@ -26,7 +26,9 @@ mod open_files;
 #[cfg(target_os = "linux")]
 mod page_cache;
 mod real_full_disk;
+mod reserve;
 mod support;
+mod takeover;
 mod time_index;
 mod transactions;
 mod truncation;

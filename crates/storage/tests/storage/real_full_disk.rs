@@ -1,4 +1,4 @@
-//! Tests on a real full file system: a 256 KiB tmpfs, mounted in a user namespace so that root is not required.
+//! Tests on a real full file system: a small tmpfs, mounted in a user namespace so that root is not required.
 
 use std::io::IoSlice;
 use std::path::PathBuf;
@@ -12,7 +12,6 @@ use crate::support::*;
 
 /// The environment variable that passes the mount point to the child process.
 const MOUNTED_AT: &str = "OTTLA_TEST_SMALL_FILE_SYSTEM";
-const NAME: &str = "real_full_disk::full_file_system_rejects_only_writes";
 
 fn in_namespace(script: &str, root: &std::path::Path) -> Command {
     let mut command = Command::new("unshare");
@@ -22,19 +21,30 @@ fn in_namespace(script: &str, root: &std::path::Path) -> Command {
 
 #[test]
 fn full_file_system_rejects_only_writes() {
+    on_tmpfs("full_file_system_rejects_only_writes", "256k", fill_and_free);
+}
+
+#[test]
+fn reserve_works_on_a_real_file_system() {
+    on_tmpfs("reserve_works_on_a_real_file_system", "2m", crate::reserve::restart_and_delete_on_a_full_disk);
+}
+
+/// Runs the test called `name` again in a child process, which calls `test` on a tmpfs.
+fn on_tmpfs(name: &str, size: &str, test: fn(&Harness)) {
     if let Some(root) = std::env::var_os(MOUNTED_AT) {
-        return fill_and_free(&Harness::real_at(PathBuf::from(root)));
+        return test(&Harness::real_at(PathBuf::from(root)));
     }
     let harness = Harness::real("small");
-    let mount = "mount -t tmpfs -o size=256k none \"$1\"";
-    let tried = in_namespace(mount, &harness.root).output();
+    let mount = format!("mount -t tmpfs -o size={size} none \"$1\"");
+    let tried = in_namespace(&mount, &harness.root).output();
     if !tried.as_ref().is_ok_and(|tried| tried.status.success()) {
         // Skipping is acceptable, because the tests on the in-memory disk also cover full disks.
         eprintln!("SKIPPED: this system does not allow mounting a tmpfs in a user namespace ({tried:?})");
         return;
     }
     let again = std::env::current_exe().unwrap();
-    let mut inner = in_namespace(&format!("{mount}; exec \"$2\" --exact {NAME} --nocapture"), &harness.root);
+    let script = format!("{mount}; exec \"$2\" --exact real_full_disk::{name} --nocapture");
+    let mut inner = in_namespace(&script, &harness.root);
     let done = inner.arg(again).env(MOUNTED_AT, &harness.root).output().unwrap();
     let (out, err) = (String::from_utf8_lossy(&done.stdout), String::from_utf8_lossy(&done.stderr));
     assert!(done.status.success() && out.contains("1 passed"), "{out}\n{err}");

@@ -80,6 +80,7 @@ impl Harness {
             node_id: NodeId::new(1),
             cluster_id: None,
             journal: self.journal,
+            reserve_bytes: 0,
         }
     }
 

@@ -87,6 +87,8 @@ impl Machine {
             node_id: self.node_id(),
             cluster_id: self.plan.is_cluster().then(named),
             journal: self.plan.journal,
+            // Small enough that some runs use it up.
+            reserve_bytes: if self.plan.fills_up { 4096 } else { 0 },
         }
     }
 
