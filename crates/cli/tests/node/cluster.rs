@@ -111,6 +111,22 @@ fn broker_with_empty_disk_replicates_all_records_again() {
 }
 
 #[test]
+fn follower_connects_to_a_leader_that_is_at_its_connection_limit() {
+    let dir = TempDir::new("connection-limit");
+    let first =
+        Node::start_on(&dir.join("1"), &["--controller-port", "0", "--set=max.connections=16", "--no-registry"]);
+    let _second = join(&first, &dir, "2");
+    let mut client = Client::connect(first.kafka);
+    client.metadata().unwrap();
+    let _idle: Vec<Client> = (0..16).map(|_| Client::connect(first.kafka)).collect();
+    assert!(Client::connect(first.kafka).metadata().is_err(), "a new client is disconnected");
+    // The follower opens its first connection for this topic. Without it, the write would be rejected or time out.
+    create_topic(&mut client, "orders", &[1, 2]);
+    assert_eq!(client.produce("orders", batch(&["a"])).unwrap(), Ok(0));
+    wait_for_isr(&mut client, "orders", 2);
+}
+
+#[test]
 fn unregistered_broker_logs_the_reason_and_exits() {
     let dir = TempDir::new("unregistered");
     let first = start_first_node(&dir);

@@ -25,7 +25,7 @@ fn node_survives_more_partitions_and_connections_than_file_descriptors() {
     let node = start(&data);
     let mut client = Client::connect(node.kafka);
     client.metadata().unwrap();
-    // Connections beyond the limit wait in the listen backlog.
+    // Only a few connections beyond the limit stay open, in case they come from other nodes.
     let accepted = node.metrics()["ottla_connections_max"];
     let idle: Vec<Client> = (0..LIMIT / 2).map(|_| Client::connect(node.kafka)).collect();
     assert!(node.lines.find("the connection limit is reached").is_some());
@@ -35,7 +35,7 @@ fn node_survives_more_partitions_and_connections_than_file_descriptors() {
         assert_eq!(client.produce(topic, batch(&[topic])).unwrap(), Ok(0));
     }
     let metrics = node.metrics();
-    assert_eq!(metrics["ottla_connections"], accepted);
+    assert!((accepted..accepted + 8.0).contains(&metrics["ottla_connections"]), "{metrics:?}");
     assert!(metrics["ottla_log_files_cached"] <= metrics["ottla_log_files_cached_max"]);
     drop((idle, client));
     node.kill();

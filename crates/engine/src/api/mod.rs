@@ -29,7 +29,7 @@ pub(crate) use descriptors::{
     sync_error_response, to_batched_group, too_many_configs, txn_offset_commit_error,
 };
 pub(crate) use error::{ApiError, truncate_message};
-pub use inter_node::{is_inter_broker_request, is_inter_node_denial};
+pub use inter_node::{is_inter_broker_request, is_inter_node_denial, is_node_request};
 pub use listener::ListenerType;
 pub(crate) use lists::push_unique;
 pub(crate) use permissions::{Amendment, Check};

@@ -11,7 +11,7 @@ pub(super) enum CloseReason {
     #[error("closed by the peer or by a network error")]
     Disconnected,
     /// The node closed the connection after sending its last response.
-    #[error("closed for shutdown, or because its user was deleted")]
+    #[error("closed for shutdown, at the connection limit, or because its user was deleted")]
     Finished,
     /// SASL authentication failed or expired. Failures are already in the audit log.
     #[error("{0}")]

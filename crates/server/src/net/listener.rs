@@ -66,16 +66,16 @@ pub(super) async fn accept(net: Arc<Net>, listener_type: ListenerType, listener:
     let mut warned_at: Option<Instant> = None;
     loop {
         let closed = net.registry.closed.notified();
-        if net.registry.is_full(listener_type) {
-            if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-                warned_at = Some(Instant::now());
-                tracing::warn!(
-                    listener = &*listener,
-                    connections = net.registry.open(),
-                    "the connection limit is reached, so new connections must wait; raise max.connections or the open \
-                     file limit (ulimit -n), and restart the node"
-                );
-            }
+        if net.registry.is_full_for_clients() && warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            warned_at = Some(Instant::now());
+            tracing::warn!(
+                listener = &*listener,
+                connections = net.registry.open(),
+                "the connection limit is reached, so new clients are not served; raise max.connections or the open \
+                 file limit (ulimit -n), and restart the node"
+            );
+        }
+        if net.registry.is_full(listener_type, &listener) {
             closed.await;
             continue;
         }
@@ -126,7 +126,7 @@ fn spawn_connection(
         address: address.ip(),
         principal: Principal::anonymous(),
     };
-    let registration = match net.registry.admit(address.ip(), listener_type, origin) {
+    let registration = match net.registry.admit(address.ip(), listener_type, listener, origin) {
         Ok(registration) => registration,
         Err(error) => {
             if error == AdmitError::PerIpLimitReached {
@@ -159,8 +159,11 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
     let deadline = net.clock.mono().plus_ms(net.limits.authentication_timeout_ms.into());
     let security = net.security.listener(&peer.origin.listener);
     let (transport, principal) = if let Some(tls) = security.tls() {
-        let Ok(accepted) = tokio::time::timeout_at(net.clock.instant(deadline), tls.accept(socket, address)).await
-        else {
+        let handshake = tokio::select! {
+            handshake = tokio::time::timeout_at(net.clock.instant(deadline), tls.accept(socket, address)) => handshake,
+            () = peer.finished() => return None,
+        };
+        let Ok(accepted) = handshake else {
             net.security.audit().authentication_failed(&security.name, address, None, "the TLS handshake timed out");
             return None;
         };

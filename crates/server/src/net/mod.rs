@@ -58,7 +58,7 @@ pub struct Limits {
     /// `max.connections`, or less if the open file limit does not allow that many.
     pub max_connections: u32,
     /// The number of open connections, counted across all listeners, at which controller listeners stop accepting.
-    /// Controller listeners are exempt from `max_connections`.
+    /// The connections beyond `max_connections` are reserved for other nodes.
     pub max_total_connections: u32,
     /// `max.connections.per.ip`.
     pub max_connections_per_ip: u32,
@@ -113,7 +113,7 @@ impl Default for Semaphores {
 pub struct NetStats {
     /// Open connections.
     pub connections: usize,
-    /// The number of open connections at which broker listeners stop accepting.
+    /// The number of open connections at which new clients are no longer served.
     pub connections_max: u32,
     /// Connections accepted since startup.
     pub connections_accepted: u64,
@@ -155,6 +155,7 @@ impl Net {
                 limits.max_connections,
                 limits.max_total_connections,
                 limits.max_connections_per_ip,
+                &config.replication.listener,
             ),
             closed_connections: ClosedConnections::default(),
             requests: CachePadded::default(),

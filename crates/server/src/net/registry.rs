@@ -1,19 +1,28 @@
 //! The registry of open connections. It enforces connection limits, finds stalled connections and signals connections
 //! to close.
+//!
+//! Beyond the clients' limit, some connections are reserved for other nodes. Clients may share the inter-broker
+//! listener with them, and only a connection's requests show who opened it. So that listener keeps accepting. A
+//! connection *over the limit* is closed at its first client request, or when it has sent no request and newer ones
+//! need its place.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use ottla_access::Principal;
-use ottla_engine::api::ListenerType;
-use ottla_engine::input::{ConnectionId, Origin};
+use ottla_engine::api::{ListenerType, is_node_request};
+use ottla_engine::input::{ConnectionId, Origin, Request};
+use ottla_protocol::messages::ApiKey;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::outbox::Outbox;
 use super::quotas::Throttle;
+
+/// The maximum number of connections over the limit that have not sent a node's request yet.
+const MAX_UNIDENTIFIED: usize = 256;
 
 /// The connection state that is shared with other tasks.
 #[derive(Debug)]
@@ -30,6 +39,8 @@ pub(super) struct Peer {
     stalled_since: AtomicU64,
     /// Whether any request has had trailing bytes after its body.
     has_sent_extra_bytes: AtomicBool,
+    /// Whether the connection was accepted on the inter-broker listener beyond the clients' limit.
+    is_over_limit: AtomicBool,
     signals: CloseSignals,
 }
 
@@ -52,6 +63,17 @@ impl Peer {
     /// Records that a request had trailing bytes. Returns true the first time on this connection.
     pub(super) fn record_extra_bytes(&self) -> bool {
         !self.has_sent_extra_bytes.swap(true, Ordering::Relaxed)
+    }
+
+    pub(super) fn is_over_limit(&self) -> bool {
+        self.is_over_limit.load(Ordering::Relaxed)
+    }
+
+    /// Waits until the connection must close. Only for a connection that is not being served yet.
+    pub(super) async fn finished(&self) {
+        while !self.must_finish() {
+            self.outbox.due(false).await;
+        }
     }
 
     /// Signals the connection to drain and close.
@@ -83,10 +105,12 @@ pub(super) enum AdmitError {
 /// All open connections.
 #[derive(Debug)]
 pub(super) struct Registry {
-    max: u32,
-    /// The limit for controller listeners.
-    max_total: u32,
+    max: usize,
+    /// The number of connections beyond `max` that are reserved for other nodes. The inter-broker listener may use
+    /// three quarters of them, and controller listeners all.
+    reserved: usize,
     max_per_ip: u32,
+    inter_broker_listener: String,
     state: Mutex<State>,
     /// Notified when a connection has closed.
     pub(super) closed: Notify,
@@ -97,15 +121,18 @@ pub(super) struct Registry {
 struct State {
     peers: HashMap<ConnectionId, Arc<Peer>>,
     per_ip: HashMap<IpAddr, u32>,
+    /// The connections over the limit that have not sent a node's request yet, oldest first.
+    unidentified: BTreeSet<ConnectionId>,
     is_finishing: bool,
 }
 
 impl Registry {
-    pub(super) fn new(max: u32, max_total: u32, max_per_ip: u32) -> Arc<Self> {
+    pub(super) fn new(max: u32, max_total: u32, max_per_ip: u32, inter_broker_listener: &str) -> Arc<Self> {
         Arc::new(Self {
-            max,
-            max_total,
+            max: max as usize,
+            reserved: max_total.saturating_sub(max) as usize,
             max_per_ip,
+            inter_broker_listener: inter_broker_listener.to_owned(),
             state: Mutex::default(),
             closed: Notify::new(),
             opened: AtomicU64::new(0),
@@ -118,6 +145,7 @@ impl Registry {
         self: &Arc<Self>,
         ip: IpAddr,
         listener_type: ListenerType,
+        listener: &str,
         origin: impl FnOnce(ConnectionId) -> Origin,
     ) -> Result<Registration, AdmitError> {
         let mut state = self.state.lock();
@@ -125,7 +153,8 @@ impl Registry {
             return Err(AdmitError::Stopping);
         }
         let is_limited = listener_type == ListenerType::Broker;
-        if state.peers.len() >= self.max_for(listener_type) {
+        let is_over_limit = is_limited && state.peers.len() >= self.max;
+        if state.peers.len() >= self.max_for(listener_type, listener) {
             return Err(AdmitError::Full);
         }
         let ip_count = state.per_ip.entry(ip).or_default();
@@ -142,19 +171,50 @@ impl Registry {
             password_login: OnceLock::new(),
             stalled_since: AtomicU64::new(0),
             has_sent_extra_bytes: AtomicBool::new(false),
+            is_over_limit: AtomicBool::new(is_over_limit),
             signals: CloseSignals::default(),
         });
         state.peers.insert(id, Arc::clone(&peer));
+        if is_over_limit {
+            state.unidentified.insert(id);
+            if state.unidentified.len() > (self.reserved / 2).clamp(1, MAX_UNIDENTIFIED)
+                && let Some(oldest) = state.unidentified.pop_first().and_then(|id| state.peers.get(&id))
+            {
+                oldest.finish();
+            }
+        }
         Ok(Registration { registry: Arc::clone(self), peer, ip })
     }
 
-    /// Whether listeners of this type have reached their connection limit.
-    pub(super) fn is_full(&self, listener_type: ListenerType) -> bool {
-        self.state.lock().peers.len() >= self.max_for(listener_type)
+    /// Returns whether a connection over the limit may send `request`. Once other connections have closed, it may send
+    /// any request from then on.
+    pub(super) fn allows(&self, peer: &Peer, request: &Request) -> bool {
+        let mut state = self.state.lock();
+        let is_within_limit = state.peers.len() <= self.max;
+        peer.is_over_limit.store(!is_within_limit, Ordering::Relaxed);
+        if is_within_limit || is_node_request(request) {
+            state.unidentified.remove(&peer.origin.connection);
+            return true;
+        }
+        request.body.api_key() == ApiKey::ApiVersions
     }
 
-    fn max_for(&self, listener_type: ListenerType) -> usize {
-        (if listener_type == ListenerType::Broker { self.max } else { self.max_total }) as usize
+    /// Whether a listener must stop accepting.
+    pub(super) fn is_full(&self, listener_type: ListenerType, listener: &str) -> bool {
+        self.open() >= self.max_for(listener_type, listener)
+    }
+
+    /// Whether new clients are not served.
+    pub(super) fn is_full_for_clients(&self) -> bool {
+        self.open() >= self.max
+    }
+
+    fn max_for(&self, listener_type: ListenerType, listener: &str) -> usize {
+        match listener_type {
+            ListenerType::Controller => self.max + self.reserved,
+            ListenerType::Broker if listener == self.inter_broker_listener => self.max + self.reserved / 4 * 3,
+            ListenerType::Broker => self.max,
+        }
     }
 
     /// The number of open connections.
@@ -213,6 +273,7 @@ impl Drop for Registration {
     fn drop(&mut self) {
         let mut state = self.registry.state.lock();
         state.peers.remove(&self.peer.origin.connection);
+        state.unidentified.remove(&self.peer.origin.connection);
         if let Some(count) = state.per_ip.get_mut(&self.ip) {
             *count -= 1;
             if *count == 0 {
@@ -241,19 +302,25 @@ mod tests {
 
     #[test]
     fn connections_are_limited_per_ip_and_in_total() {
-        let registry = Registry::new(3, 4, 2);
+        let registry = Registry::new(3, 4, 2, "INTERNAL");
         let (a, b) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
-        let admit = |ip| registry.admit(ip, ListenerType::Broker, origin("peer"));
+        let admit = |ip| registry.admit(ip, ListenerType::Broker, "CLIENTS", origin("peer"));
         let first = admit(a).unwrap();
         let second = admit(a).unwrap();
         assert_eq!(admit(a).unwrap_err(), AdmitError::PerIpLimitReached);
         let third = admit(b).unwrap();
         assert_eq!(admit(b).unwrap_err(), AdmitError::Full);
-        assert!(registry.is_full(ListenerType::Broker) && !registry.is_full(ListenerType::Controller));
+        assert!(
+            registry.is_full(ListenerType::Broker, "CLIENTS")
+                && !registry.is_full(ListenerType::Controller, "CONTROLLER")
+        );
         let node = registry
-            .admit(a, ListenerType::Controller, origin("another node"))
+            .admit(a, ListenerType::Controller, "CONTROLLER", origin("another node"))
             .expect("controller listeners have spare capacity");
-        assert_eq!(registry.admit(a, ListenerType::Controller, origin("a third node")).unwrap_err(), AdmitError::Full);
+        assert_eq!(
+            registry.admit(a, ListenerType::Controller, "CONTROLLER", origin("a third node")).unwrap_err(),
+            AdmitError::Full
+        );
         drop(node);
         drop(first);
         let fourth = admit(a).unwrap();
@@ -264,11 +331,22 @@ mod tests {
     }
 
     #[test]
+    fn silent_connections_over_the_limit_make_room_for_newer_ones() {
+        let registry = Registry::new(1, 5, 9, "INTERNAL");
+        let admit = |listener| registry.admit([10, 0, 0, 1].into(), ListenerType::Broker, listener, origin("peer"));
+        let admitted = ["INTERNAL"; 4].map(|listener| admit(listener).unwrap());
+        assert_eq!(admitted.each_ref().map(|it| it.peer.must_finish()), [false, true, false, false]);
+        assert_eq!(["INTERNAL", "CLIENTS"].map(|listener| admit(listener).err()), [Some(AdmitError::Full); 2]);
+        assert!(!registry.is_full(ListenerType::Controller, "CONTROLLER"));
+    }
+
+    #[test]
     fn only_connections_stalled_past_the_cutoff_are_aborted() {
-        let registry = Registry::new(9, 9, 9);
+        let registry = Registry::new(9, 9, 9, "INTERNAL");
         let ip = IpAddr::from([10, 0, 0, 1]);
-        let registrations: Vec<Registration> =
-            ["busy", "new", "old"].map(|name| registry.admit(ip, ListenerType::Broker, origin(name)).unwrap()).into();
+        let registrations: Vec<Registration> = ["busy", "new", "old"]
+            .map(|name| registry.admit(ip, ListenerType::Broker, "CLIENTS", origin(name)).unwrap())
+            .into();
         registrations[1].peer.set_stalled_since(Some(90));
         registrations[2].peer.set_stalled_since(Some(10));
         assert_eq!(registry.abort_stalled(50), [Arc::from("old")]);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use ottla_engine::api::{ListenerType, Split, exceeds_step, split_request};
+use ottla_engine::api::{ListenerType, Split, exceeds_step, is_inter_node_denial, split_request};
 use ottla_engine::effect::{DeferredResponse, Response};
 use ottla_engine::input::{ConnectionId, Origin, Request, RequestId};
 use ottla_protocol::frame::{DecodedRequest, RequestError, decode_supported_request, unsupported_api_versions};
@@ -86,7 +86,8 @@ fn read(listener_type: ListenerType, frame: &Frame, has_permit: bool) -> Option<
 /// Decodes a frame and adds it to the connection's in-flight requests. `origin` has the client's principal.
 ///
 /// # Errors
-/// Fails if the request is malformed or unsupported. The caller must then close the connection.
+/// Fails if the request is malformed or unsupported, or comes from a client beyond the connection limit. The caller
+/// must then close the connection.
 pub(super) fn decode(
     net: &Net,
     peer: &Arc<Peer>,
@@ -125,6 +126,9 @@ pub(super) fn decode(
     }
     let (correlation_id, version) = (header.correlation_id, header.version);
     let mut request = Box::new(Request { id, origin: Arc::clone(origin), client_id: header.client_id, version, body });
+    if peer.is_over_limit() && !net.registry.allows(peer, &request) {
+        return Err("the connection limit is reached, and the remaining connections are reserved for nodes".to_owned());
+    }
     let timer = net.request_stats.begin(&request, peer.listener_type);
     let meter = net.quotas.begin(peer, &mut request, size_bytes);
     // Nothing may be pipelined behind a split request, because its parts reach the core one at a time.
@@ -171,6 +175,10 @@ impl Responder for OutboxResponder {
     fn respond(self: Box<Self>, mut response: Response, more_follow: bool) {
         if let Some(meter) = self.meter {
             meter.finish(&self.peer.throttle, &mut response);
+        }
+        // A client that only claims to be a node must not keep a reserved connection.
+        if self.peer.is_over_limit() && matches!(&response, Response::Body(body) if is_inter_node_denial(body)) {
+            self.peer.finish();
         }
         self.timer.finish(&response);
         self.peer.outbox.complete_batched(self.number, Outcome::Response(response), more_follow);

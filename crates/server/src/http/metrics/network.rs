@@ -56,7 +56,7 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=socket-server-metrics,listener=*,networkProcessor=* (connection-count)"),
     gauge(
         "ottla_connections_max",
-        "Connection count at which broker listeners stop accepting: max.connections, or less if the open file limit \
+        "Connection count at which new clients are not served: max.connections, or less if the open file limit \
          requires it",
         |s, out| out.value(s.net.connections_max),
     ),
