@@ -1,5 +1,6 @@
 //! `--join`: completes the node's configuration with values discovered from a running cluster.
 
+pub(crate) mod defaults;
 pub(crate) mod hint;
 pub(crate) mod saved_controllers;
 
@@ -55,12 +56,17 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
                 if !is_id_configured {
                     sources.put("node.id", owner.node_id.to_string(), FLAG);
                 }
-                return Ok(resolve(&sources).map_err(|errors| anyhow!(errors.join("; ")))?.node);
+                return Ok(NodeConfig { has_unchecked_defaults: true, ..defaults::apply(sources, node)? });
             }
         },
     };
     apply_cluster_settings(&cluster, owner.as_ref(), node, &mut sources)?;
-    let mut node = resolve(&sources).map_err(|errors| anyhow!(errors.join("; ")))?.node;
+    let node = resolve(&sources).map_err(|errors| anyhow!(errors.join("; ")))?.node;
+    // A node that was rejected at its first attempt may have fetched the metadata log, but has never registered.
+    let is_new = !has_joined_before || !cluster.brokers.contains_key(&node.node_id.get());
+    let is_compared = defaults::adopt(&connectors, &cluster, &node, is_new).await?;
+    let mut node = defaults::apply(sources, &node)?;
+    node.has_unchecked_defaults = !is_compared;
     node.is_id_provisional = !has_joined_before && !is_id_configured;
     tracing::info!(cluster_id = cluster.id, node_id = node.node_id.get(), "Joining cluster");
     Ok(node)
@@ -200,6 +206,7 @@ mod tests {
             id: "ours".to_owned(),
             controllers: node.quorum.bootstrap.clone(),
             controller_ids: [4].into(),
+            brokers: [].into(),
             node_ids: Some([1, 2, 4].into()),
             is_remote: false,
         };

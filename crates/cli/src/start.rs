@@ -342,7 +342,7 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
 async fn start_node(args: &StartArgs, plan: &Plan, console: &Console) -> anyhow::Result<RunningNode> {
     let config = &plan.settings.node;
     if args.join.is_empty() {
-        return Ok(RunningNode::start(config.clone(), console.routes()).await?);
+        return Ok(RunningNode::start(join::defaults::apply(plan.sources.clone(), config)?, console.routes()).await?);
     }
     let completed = join::complete_config(plan.sources.clone(), config).await?;
     let config = NodeConfig { requires_cluster_listeners: true, ..completed };

@@ -1,6 +1,8 @@
 //! Cluster discovery: queries an existing node for the information that a new node needs in order to join.
 
-use std::collections::BTreeSet;
+mod defaults;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +21,8 @@ use tokio::time::timeout;
 use crate::peers::{Connection, Connectors, PeerError};
 use crate::retry::Retry;
 
+pub use defaults::{describe_defaults, try_describe_defaults};
+
 /// The total timeout for all requests to one node.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The DescribeCluster endpoint type for brokers (KIP-919).
@@ -35,6 +39,8 @@ pub struct Cluster {
     pub controllers: Vec<Endpoint>,
     /// The ids of the controllers.
     pub controller_ids: BTreeSet<i32>,
+    /// The brokers' endpoints by id, including fenced brokers. Empty if the queried node is a controller.
+    pub brokers: BTreeMap<i32, Endpoint>,
     /// The ids of all nodes, including fenced brokers. `None` if the queried node cannot list them all.
     pub node_ids: Option<BTreeSet<i32>>,
     /// Whether the queried node is on another machine.
@@ -63,6 +69,11 @@ enum QueryError {
          others join it; for any other cluster, specify a controller's address"
     )]
     ControllersUnknown,
+    #[error(
+        "this node's principal may not read the broker's defaults, such as log.retention.ms. Add it to super.users, or \
+         allow it DescribeConfigs on the cluster"
+    )]
+    DefaultsDenied,
     #[error("with the inter-broker listener's settings: {0}; with the controller listener's settings: {1}")]
     Both(Box<Self>, Box<Self>),
 }
@@ -74,7 +85,7 @@ impl QueryError {
             Self::Both(first, second) => first.is_retriable() || second.is_retriable(),
             Self::Peer(PeerError::Unreachable(error)) => !error.is_rejection(),
             Self::ErrorResponse(_) | Self::Peer(PeerError::Broken(_) | PeerError::TimedOut) => true,
-            Self::ControllersUnknown | Self::Peer(_) => false,
+            Self::ControllersUnknown | Self::DefaultsDenied | Self::Peer(_) => false,
         }
     }
 }
@@ -131,7 +142,7 @@ pub fn new_cluster_id() -> String {
 /// # Errors
 /// A directory's `meta.properties` is invalid.
 pub fn log_dir_owner(config: &NodeConfig) -> Result<Option<LogDirOwner>, StartError> {
-    let log_dirs: Vec<PathBuf> = config.log_dirs.iter().map(PathBuf::from).collect();
+    let log_dirs: Vec<PathBuf> = config.log_dirs.iter().chain([&config.metadata_log_dir]).map(PathBuf::from).collect();
     ottla_storage::log_dir_owner(&RealDisk, &log_dirs)
 }
 
@@ -187,7 +198,14 @@ async fn query_controller(connection: &mut Connection, node: &Endpoint) -> Resul
         }
     }
     let controller_ids = response.brokers.iter().map(|controller| controller.broker_id).collect();
-    Ok(Cluster { id: response.cluster_id, controllers, controller_ids, node_ids: None, is_remote: false })
+    Ok(Cluster {
+        id: response.cluster_id,
+        controllers,
+        controller_ids,
+        brokers: BTreeMap::new(),
+        node_ids: None,
+        is_remote: false,
+    })
 }
 
 async fn query_broker(connection: &mut Connection) -> Result<Cluster, QueryError> {
@@ -214,9 +232,13 @@ async fn query_broker(connection: &mut Connection) -> Result<Cluster, QueryError
     let controller_ids: BTreeSet<i32> = quorum.nodes.iter().map(|node| node.node_id).collect();
     // Controllers that are not voters appear as observers.
     let observers = partition.iter().flat_map(|partition| &partition.observers).map(|observer| observer.replica_id);
-    let brokers = response.brokers.iter().map(|broker| broker.broker_id);
-    let node_ids = is_complete.then(|| brokers.chain(observers).chain(controller_ids.iter().copied()).collect());
-    Ok(Cluster { id: response.cluster_id, controllers, controller_ids, node_ids, is_remote: false })
+    let brokers: BTreeMap<i32, Endpoint> = response
+        .brokers
+        .iter()
+        .map(|it| (it.broker_id, endpoint(&it.host, u16::try_from(it.port).unwrap_or(0))))
+        .collect();
+    let node_ids = is_complete.then(|| brokers.keys().chain(&controller_ids).copied().chain(observers).collect());
+    Ok(Cluster { id: response.cluster_id, controllers, controller_ids, brokers, node_ids, is_remote: false })
 }
 
 async fn describe_cluster(

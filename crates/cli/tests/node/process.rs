@@ -107,6 +107,15 @@ pub(crate) fn spawn(args: &[&str]) -> (Child, Arc<LogLines>) {
     spawn_with_stdin(Stdio::null(), args)
 }
 
+/// Asserts that a node with these arguments fails to start, and logs `message`.
+#[track_caller]
+pub(crate) fn assert_start_fails(args: &[&str], message: &str) {
+    let (child, lines) = spawn(&[&["--port", "0", "--http-port", "0"], args].concat());
+    let mut child = KillOnDrop(child);
+    assert!(lines.find(message).is_some(), "{:#?}", lines.all());
+    assert_eq!(child.0.wait().unwrap().code(), Some(1));
+}
+
 /// Like `spawn`, with a custom standard input.
 pub(crate) fn spawn_with_stdin(stdin: Stdio, args: &[&str]) -> (Child, Arc<LogLines>) {
     let mut child = command(args).stdin(stdin).spawn().unwrap();

@@ -107,11 +107,12 @@ fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
 #[test]
 fn second_node_joins_with_the_bundle_and_restarts_without_it() {
     let home = Home::new();
-    let first = home.start("1", &["--secure", "--controller-port", "0"]);
+    let first = home.start("1", &["--secure", "--controller-port", "0", "--set=log.retention.hours=-1"]);
     let (address, bundle) = (address_to_join(&first), home.0.join("1/security/join.bundle"));
     home.assert_rejected("2", &["--secure", "--join", &address], "--join-bundle");
     let second = home.start("2", &["--secure", "--join", &address, "--join-bundle", &bundle]);
     assert!(!home.0.0.join("2/security/admin.password").exists());
+    assert!(second.lines.find("Using the cluster's default log.retention.ms=-1").is_some());
     assert_eq!(second.stop().code(), Some(0));
     let _second = home.start("2", &["--secure", "--join", &address]);
     home.assert_replicates(2);

@@ -8,6 +8,7 @@ pub mod broker;
 pub(crate) mod classic_group;
 mod client_metrics;
 mod cluster;
+pub mod cluster_defaults;
 pub(crate) mod consumer_group;
 mod dynamic;
 mod error;

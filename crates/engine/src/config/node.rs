@@ -101,6 +101,9 @@ pub struct NodeConfig {
     /// Whether a new broker must have every listener that all other brokers have. The driver sets this for `--join`,
     /// because an operator who uses that flag may not know the cluster's listeners.
     pub requires_cluster_listeners: bool,
+    /// Whether `--join` found no broker with which to [compare defaults](super::cluster_defaults). A new broker may
+    /// then start only as the cluster's first broker.
+    pub has_unchecked_defaults: bool,
     /// Whether `process.roles` includes `broker`.
     pub is_broker: bool,
     /// Whether `process.roles` includes `controller`.
@@ -249,6 +252,7 @@ impl NodeConfig {
             node_id,
             is_id_provisional: false,
             requires_cluster_listeners: false,
+            has_unchecked_defaults: false,
             is_broker,
             is_controller,
             quorum,

@@ -38,6 +38,22 @@ impl Node {
         Ok(())
     }
 
+    /// Fails if the broker has never registered and the cluster has other brokers, but `--join` could not compare
+    /// defaults with them. Only the metadata log tells a node that has joined through a controller about those brokers.
+    pub(super) fn check_cluster_defaults(&self) -> Result<(), Fatal> {
+        let brokers = &self.metadata.image().brokers;
+        if !self.properties.has_unchecked_defaults || brokers.is_empty() || brokers.contains_key(&self.config.node_id) {
+            return Ok(());
+        }
+        let active = brokers.values().filter(|broker| broker.is_active());
+        let mut endpoints = active.filter_map(|it| it.endpoint_for_brokers(&self.config.replication.listener));
+        let example = endpoints.next().map(|endpoint| format!(", such as {endpoint}")).unwrap_or_default();
+        Err(Fatal(format!(
+            "--join found no broker from which to read the cluster's defaults, such as log.retention.ms. With other \
+             values, this broker could delete records. Point --join at a running broker{example}"
+        )))
+    }
+
     fn missing_listeners(&self) -> Vec<&str> {
         let others = self.metadata.image().brokers.iter().filter(|(id, _)| **id != self.config.node_id);
         let Some((_, first)) = others.clone().next() else { return Vec::new() };

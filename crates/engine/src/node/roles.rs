@@ -195,6 +195,7 @@ impl Node {
                 self.read_config();
                 self.publish(io);
                 self.check_cluster_listeners(io)?;
+                self.check_cluster_defaults()?;
                 self.check_configured_voters(io);
                 self.broker.on_caught_up();
                 if !self.properties.is_broker {

@@ -5,6 +5,8 @@ mod settings;
 mod sources;
 
 pub use environment::EnvironmentReport;
-pub use ottla_engine::config::{Listener, NodeConfig, STANDARD_AUTHORIZER, host_with_port};
+pub use ottla_engine::config::{
+    Listener, NodeConfig, Properties, STANDARD_AUTHORIZER, cluster_defaults, host_with_port,
+};
 pub use settings::{Settings, resolve};
 pub use sources::{Origin, SourceError, SourcedValue, Sources, nearest};

@@ -108,6 +108,7 @@ async fn broker_lists_all_nodes_but_controller_lists_only_controllers() {
         id: "abc".to_owned(),
         controllers: vec![endpoint("c8", 9093)],
         controller_ids: [8].into(),
+        brokers: [(1, endpoint("b1", 9092)), (3, endpoint("b3", 9092))].into(),
         node_ids: Some([1, 3, 8].into()),
         is_remote: false,
     };
@@ -115,7 +116,7 @@ async fn broker_lists_all_nodes_but_controller_lists_only_controllers() {
 
     let at = start(FakeNode::Controller);
     let controllers = vec![at.clone(), endpoint("c8", 9093), endpoint("c9", 9093)];
-    let cluster = Cluster { controllers, controller_ids: [8, 9].into(), node_ids: None, ..cluster };
+    let cluster = Cluster { controllers, controller_ids: [8, 9].into(), brokers: [].into(), node_ids: None, ..cluster };
     assert_eq!(find_cluster(&Connectors::default(), &[at], "").await.unwrap(), cluster);
 }
 
