@@ -200,8 +200,10 @@ impl Broker {
     /// the replica from the ELR before it unfences the broker.
     pub(super) fn retract_clean_shutdown(&mut self, log: LogId, cx: &Context<'_>) {
         let partition = cx.image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
-        let is_eligible =
-            partition.is_some_and(|it| it.replicas.len() > 1 && it.eligible_leader_replicas.contains(&self.node));
+        // Without ELR, the last member of an ISR stays in it instead.
+        let is_eligible = partition.is_some_and(|it| {
+            it.replicas.len() > 1 && (it.eligible_leader_replicas.contains(&self.node) || it.isr.contains(&self.node))
+        });
         if self.state == BrokerState::Recovering && is_eligible && self.previous_broker_epoch.take().is_some() {
             self.is_reregistering = true;
             self.register();

@@ -28,7 +28,8 @@ impl Controller {
     /// Removes a broker from every ISR and elects new leaders for its partitions. Without ELR, the last member of an
     /// ISR stays in it.
     ///
-    /// With `is_unclean`, the broker may have lost acknowledged records, so it also leaves every ELR.
+    /// With `is_unclean`, the broker may have lost acknowledged records. It then also leaves every ELR, and stays in an
+    /// ISR only if it has the only replica.
     pub(super) fn remove_from_isrs(&mut self, node: NodeId, is_unclean: bool) {
         self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean }, |partition| {
             let is_affected = partition.isr.contains(&node) || (is_unclean && is_eligible(node, partition));
@@ -36,17 +37,28 @@ impl Controller {
         });
     }
 
+    /// Removes a broker that has returned with an outdated disk from every last known ELR. Its logs may contain records
+    /// that it later truncated, so they must not take precedence in an unclean recovery.
+    pub(super) fn remove_from_last_known_elrs(&mut self, node: NodeId) {
+        self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean: true }, |partition| {
+            (partition.replicas.len() > 1 && partition.last_known_elr.contains(&node)).then(|| {
+                let last_known_elr = partition.last_known_elr.iter().copied().filter(|it| *it != node).collect();
+                Partition { last_known_elr, ..partition.clone() }
+            })
+        });
+    }
+
     /// Empties each ISR that consists of `node` and one unconfirmed broker. A broker is unconfirmed until it sends this
-    /// controller a heartbeat. Does nothing unless ELR is enabled.
+    /// controller a heartbeat.
     ///
     /// After a crash of the whole cluster, the ISR still lists brokers that are down. If only `node` left the ISR, the
     /// unconfirmed broker would count as the only complete replica, and the partition would depend on its return. The
     /// unconfirmed broker therefore leaves the ISR together with `node`. If it turns out to be alive, it is elected
-    /// from the ELR at its first heartbeat.
+    /// from the ELR at its first heartbeat. Without ELR it stays in the ISR, but is not elected before that heartbeat.
     pub(super) fn remove_from_isrs_with_unconfirmed(&mut self, node: NodeId, is_unclean: bool) {
         let may_be_down = |other: &NodeId| *other != node && !self.is_running(*other);
         let unconfirmed: Vec<NodeId> = self.image.brokers.keys().copied().filter(may_be_down).collect();
-        if unconfirmed.is_empty() || !self.has_eligible_leader_replicas() {
+        if unconfirmed.is_empty() {
             return;
         }
         self.change_partitions(Some(node), Excluded { node: Some(node), is_unclean }, |partition| {
@@ -143,10 +155,11 @@ impl Controller {
     ) -> Option<PartitionChangeRecord> {
         let before = topic.partition(id)?;
         // A leader elected from outside the ISR becomes the only ISR member, and the other candidates may leave the
-        // ELR. So such an election must pick a broker that is known to be running.
-        let has_isr = !next.isr.is_empty();
+        // ELR. Ending a leaderless period can likewise clear the last known ELR. So such an election must pick a broker
+        // that is known to be running.
+        let is_handover = !next.isr.is_empty() && before.leader.is_some();
         let can_lead = |node| {
-            excluded.node != Some(node) && can_lead(&self.image, node, before) && (has_isr || self.is_running(node))
+            excluded.node != Some(node) && can_lead(&self.image, node, before) && (is_handover || self.is_running(node))
         };
         let rules = Rules {
             min_insync_replicas: config.min_insync_replicas as usize,
@@ -154,6 +167,7 @@ impl Controller {
             has_eligible_replicas: self.has_eligible_leader_replicas(),
             preference,
             can_lead: &can_lead,
+            leaving: excluded.node,
             unclean: excluded.node.filter(|_| excluded.is_unclean),
         };
         let change = change(before, next, &rules)?;

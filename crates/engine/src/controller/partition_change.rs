@@ -16,6 +16,10 @@
 //! can be committed from then on, so the replica still has every committed record. An unclean shutdown moves a replica
 //! to the last known ELR. Such a replica had every committed record, but may have lost the records that it had not
 //! flushed.
+//!
+//! If ELR is disabled, the brokers may disagree on `min.insync.replicas`, so no replica outside the ISR is known to be
+//! complete. The last member then stays in the ISR, until it returns from an unclean shutdown. Replicas that would have
+//! joined the ELR join the last known ELR, from which they are elected only after their logs have been compared.
 
 use alloc::vec::Vec;
 
@@ -49,6 +53,8 @@ pub(super) struct Rules<'a> {
     pub(super) preference: Preference,
     /// Returns whether a broker is active and its replica is online.
     pub(super) can_lead: &'a dyn Fn(NodeId) -> bool,
+    /// A replica whose broker is leaving the ISR.
+    pub(super) leaving: Option<NodeId>,
     /// A replica that may have lost records that it had acknowledged.
     pub(super) unclean: Option<NodeId>,
 }
@@ -58,18 +64,19 @@ pub(super) struct Rules<'a> {
 /// `next` holds the target ISR and replicas. The leader, ELR and last known ELR are derived from them.
 pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>) -> Option<PartitionChangeRecord> {
     complete_reassignment(&mut next);
-    if next.isr.is_empty() && !rules.has_eligible_replicas {
-        next.isr = before.isr.iter().copied().filter(|node| next.replicas.contains(node)).collect();
-    }
     next.eligible_leader_replicas = eligible(before, &next, rules);
     next.last_known_elr = next_last_known_elr(before, &next, rules);
+    if next.isr.is_empty() && !rules.has_eligible_replicas {
+        next.isr = last_isr_members(before, &next, rules);
+    }
     elect(&mut next, rules);
-    if next.isr.len() >= min_isr(&next, rules) {
+    if next.leader.is_some() && next.isr.len() >= min_isr(&next, rules) {
         next.eligible_leader_replicas.clear();
         next.last_known_elr.clear();
     }
     next.last_known_elr.retain(|node| !next.isr.contains(node));
-    if let Some(last) = before.leader.filter(|last| next.isr.is_empty() && next.replicas.contains(last)) {
+    let last_leader = before.leader.or_else(|| rules.leaving.filter(|node| before.isr == [*node]));
+    if let Some(last) = last_leader.filter(|last| next.isr.is_empty() && next.replicas.contains(last)) {
         // Put the last leader at the front of the last known ELR, even if that replica is still in the ELR. Apache
         // Kafka's controller expects it there.
         next.last_known_elr.retain(|node| *node != last);
@@ -78,16 +85,31 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
     build_change_record(before, &next)
 }
 
+/// Returns the replicas that stay in an ISR that would otherwise be empty, if ELR is disabled.
+fn last_isr_members(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<NodeId> {
+    let mut members: Vec<NodeId> = before.isr.iter().copied().filter(|node| next.replicas.contains(node)).collect();
+    // A replica that may have lost records must not be elected before its log has been compared with the others.
+    if members.len() > 1 || (rules.unclean.is_some() && next.replicas.len() > 1) {
+        members.retain(|node| Some(*node) != rules.leaving);
+    }
+    members
+}
+
 /// Returns the last known ELR: the replicas that left the ISR or the ELR because they may have lost records, provided
 /// that nothing has been committed since.
 fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<NodeId> {
     // If the partition was able to commit records, its previous last known ELR is stale, so discard it. A stale list
     // can come from Apache Kafka's controller, which does not clear the list when the ISR grows.
     let could_commit = before.leader.is_some() && before.isr.len() >= min_isr(before, rules);
-    let mut known = if could_commit { Vec::new() } else { before.last_known_elr.clone() };
+    let mut known = if could_commit { Vec::new() } else { next.last_known_elr.clone() };
     let was_complete = |node: &NodeId| before.isr.contains(node) || before.eligible_leader_replicas.contains(node);
-    let crashed = rules.unclean.filter(|node| rules.has_eligible_replicas && was_complete(node));
-    known.extend(crashed.filter(|node| !known.contains(node)));
+    let replaces_elr = !rules.has_eligible_replicas && next.isr.len() < min_isr(next, rules);
+    let removed = before.isr.iter().copied().filter(|node| replaces_elr && !next.isr.contains(node));
+    for node in rules.unclean.filter(was_complete).into_iter().chain(removed) {
+        if !known.contains(&node) {
+            known.push(node);
+        }
+    }
     known.retain(|node| next.replicas.contains(node));
     known
 }

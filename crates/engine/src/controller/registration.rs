@@ -8,6 +8,8 @@
 //!   has detected lost records, so it leaves every ELR.
 //! - New incarnation after a clean shutdown: the broker leaves every ISR, but stays in the ELR.
 //! - New incarnation after an unclean shutdown: the broker leaves every ISR and ELR (KIP-966).
+//! - New incarnation whose clean shutdown predates its last registration: the disk is outdated, so the broker also
+//!   leaves every last known ELR.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -27,6 +29,7 @@ use super::leadership::RESERVED_DIRECTORY_IDS;
 use super::{Controller, Operation};
 use crate::config::{Listener, NodeConfig};
 use crate::metadata::{Broker, FEATURES, Feature, KRAFT_VERSION};
+use crate::raft::Raft;
 
 impl Controller {
     /// Handles BrokerRegistration. A new incarnation is fenced until a heartbeat unfences it.
@@ -49,6 +52,9 @@ impl Controller {
             self.sessions.end(node);
             self.remove_from_isrs_with_unconfirmed(node, !has_stopped_cleanly);
             self.remove_from_isrs(node, !has_stopped_cleanly);
+            if !has_stopped_cleanly && request.previous_broker_epoch >= 0 {
+                self.remove_from_last_known_elrs(node);
+            }
         } else if is_fenced && request.previous_broker_epoch < 0 {
             self.remove_from_isrs(node, true);
         }
@@ -201,7 +207,15 @@ impl Controller {
     }
 
     /// Handles UnregisterBroker. The broker's replicas stay assigned to it until an operator reassigns them.
-    pub(super) fn unregister_broker(&mut self, request: &UnregisterBrokerRequest) -> UnregisterBrokerResponse {
+    ///
+    /// Rejects a stopped broker that is also a static voter. Unregistering does not remove it from the quorum, so
+    /// retiring such nodes one by one would leave the quorum without a majority.
+    pub(super) fn unregister_broker(
+        &mut self,
+        request: &UnregisterBrokerRequest,
+        raft: &Raft,
+        operation: Operation,
+    ) -> UnregisterBrokerResponse {
         let node = NodeId::new(request.broker_id);
         let reject = |code: ErrorCode, message: String| UnregisterBrokerResponse {
             error_code: code.code(),
@@ -216,6 +230,16 @@ impl Controller {
                 ErrorCode::InvalidRequest,
                 format!(
                     "Broker {node} cannot be unregistered: it is running in the same process as the active controller."
+                ),
+            );
+        }
+        if operation.kraft_version == 0 && raft.is_absent_voter(node, operation.now) {
+            return reject(
+                ErrorCode::InvalidRequest,
+                format!(
+                    "Broker {node} cannot be unregistered: it is also a voter of the static metadata quorum, and is \
+                     not running. Start it with process.roles=controller, or remove it from controller.quorum.voters \
+                     on all nodes, and try again."
                 ),
             );
         }

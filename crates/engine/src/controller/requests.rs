@@ -271,7 +271,7 @@ impl Controller {
             ControllerBody::ElectLeaders(r) => self.elect_leaders(r, version).into(),
             ControllerBody::AlterPartitionReassignments(r) => self.alter_reassignments(r).into(),
             ControllerBody::ListPartitionReassignments(r) => self.list_reassignments(r).into(),
-            ControllerBody::UnregisterBroker(r) => self.unregister_broker(r).into(),
+            ControllerBody::UnregisterBroker(r) => self.unregister_broker(r, raft, operation).into(),
             ControllerBody::UpdateFeatures(r) => {
                 self.update_features(r, version, operation, raft.voters_for_upgrade()).into()
             }

@@ -156,7 +156,7 @@ impl Raft {
                 // Reject an auto-join (`ack_when_committed` is false) while a voter is unresponsive. The joining node
                 // may be the unresponsive voter, restarted under a new id. With both ids in the voter set, one more
                 // failure could leave the quorum without a majority.
-                let unresponsive = self.unresponsive_voter(now).filter(|_| !ack_when_committed);
+                let unresponsive = self.unresponsive_voters(now.mono).next().filter(|_| !ack_when_committed);
                 if let Some(unresponsive) = unresponsive {
                     let message = format!(
                         "Voter {unresponsive} is not fetching: start it, or remove it from the voter set first."
@@ -338,13 +338,18 @@ impl Raft {
         }
     }
 
-    /// Returns a voter that has not contacted the leader within the fetch timeout, if any.
-    fn unresponsive_voter(&self, now: Now) -> Option<ReplicaKey> {
-        let Role::Leader(leader) = &self.role else { return None };
+    /// Returns whether `node` is a voter that has not contacted this leader within the fetch timeout.
+    #[must_use]
+    pub fn is_absent_voter(&self, node: NodeId, now: Mono) -> bool {
+        self.unresponsive_voters(now).any(|voter| voter.id == node)
+    }
+
+    fn unresponsive_voters(&self, now: Mono) -> impl Iterator<Item = ReplicaKey> {
+        let replicas = if let Role::Leader(leader) = &self.role { Some(&leader.replicas) } else { None };
         let timeout_ms = self.setup.timeouts.fetch_ms;
         let is_unresponsive =
-            |progress: &Progress| progress.is_voter() && progress.last_contact.plus_ms(timeout_ms) <= now.mono;
-        leader.replicas.iter().find(|(_, progress)| is_unresponsive(progress)).map(|(key, _)| *key)
+            move |progress: &Progress| progress.is_voter() && progress.last_contact.plus_ms(timeout_ms) <= now;
+        replicas.into_iter().flatten().filter(move |(_, progress)| is_unresponsive(progress)).map(|(key, _)| *key)
     }
 
     /// Returns this member's up-to-date entry for the voter set.

@@ -9,7 +9,7 @@ use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId};
 
 use super::choice::{Candidate, Choice, ReplicaLog, choose};
 use crate::controller::leadership::can_lead;
-use crate::metadata::{Image, Partition};
+use crate::metadata::{ELR_VERSION, Image, Partition};
 use crate::time::Mono;
 
 /// What a recovery does next.
@@ -79,7 +79,12 @@ impl PartitionRecovery {
         // Require a report from a replica that had every committed record. Without one, the missing replicas may hold
         // the only copies of some committed records.
         let has_complete = candidates.iter().any(|it| it.was_complete && it.log != ReplicaLog::Lost);
-        let is_sufficient = timeout_ms.is_some() && has_complete && candidates.len() * 2 >= partition.replicas.len();
+        // Without ELR, the last leader may have committed records alone, whatever this controller's
+        // `min.insync.replicas` is.
+        let awaited = partition.last_known_elr.first().filter(|_| image.feature_level(ELR_VERSION) == 0);
+        let has_awaited = awaited.is_none_or(|node| self.reports.contains_key(node));
+        let has_half = candidates.len() * 2 >= partition.replicas.len();
+        let is_sufficient = timeout_ms.is_some() && has_complete && has_awaited && has_half;
         self.sufficient_since = is_sufficient.then(|| self.sufficient_since.unwrap_or(now));
         match (choose(&candidates), self.sufficient_since.zip(timeout_ms).map(|(since, ms)| since.plus_ms(ms))) {
             (Some(Choice::NeedsPrefix(node, epoch)), _) => Next::Query(node, epoch),

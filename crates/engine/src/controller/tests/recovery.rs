@@ -11,13 +11,14 @@ use ottla_protocol::messages::assign_replicas_to_dirs_request::{
     AssignReplicasToDirsRequest, DirectoryData, PartitionData, TopicData,
 };
 use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
+use ottla_protocol::messages::update_features_request::FeatureUpdateKey;
 use ottla_protocol::messages::{
-    BrokerRegistrationRequest, ElectLeadersRequest, OffsetForLeaderEpochResponse, RequestBody,
+    BrokerRegistrationRequest, ElectLeadersRequest, OffsetForLeaderEpochResponse, RequestBody, UpdateFeaturesRequest,
 };
 
 use super::cluster::{Cluster, listener, log_dir};
 use crate::input::Input;
-use crate::metadata::{LOST_DIRECTORY, MetadataEventKind};
+use crate::metadata::{ELR_VERSION, LOST_DIRECTORY, MetadataEventKind};
 use crate::peer::Link;
 
 const ORDERS: [[i32; 3]; 6] = [[2, 3, 4], [2, 4, 3], [3, 2, 4], [3, 4, 2], [4, 2, 3], [4, 3, 2]];
@@ -36,13 +37,48 @@ struct Outage {
 
 impl Outage {
     fn new(min_insync_replicas: &str) -> Self {
+        let mut outage = Self::before_crash(min_insync_replicas, true);
+        outage.crash();
+        outage
+    }
+
+    fn before_crash(min_insync_replicas: &str, has_elr: bool) -> Self {
         let mut cluster = Cluster::with(&[], &[("min.insync.replicas", min_insync_replicas)]);
+        if !has_elr {
+            let update = FeatureUpdateKey { feature: ELR_VERSION.into(), upgrade_type: 2, ..Default::default() };
+            cluster.request(UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() });
+            assert_eq!(cluster.node.image().feature_level(ELR_VERSION), 0);
+        }
         cluster.has_listeners = true;
         ORDERS[0].into_iter().for_each(|broker| cluster.start(broker));
         cluster.create("orders", &[&[2, 3, 4]]);
-        cluster.node.crash(false);
-        cluster.node.advance_with_ticks(3000);
         Self { cluster, running: BTreeMap::new(), last_incarnation: 1000 }
+    }
+
+    fn crash(&mut self) {
+        self.cluster.node.crash(false);
+        self.cluster.node.advance_with_ticks(3000);
+    }
+
+    /// Shuts the brokers down one after another. Broker 2, the leader, is the last.
+    fn shut_down(&mut self) {
+        for id in [4, 3, 2] {
+            assert!(self.cluster.heartbeat(id, |request| request.want_fence = true).is_fenced);
+            assert!(self.cluster.heartbeat(id, |request| request.want_shut_down = true).should_shut_down);
+        }
+    }
+
+    /// Starts a broker on a disk that was shut down cleanly, either in the broker's last epoch or in an earlier one.
+    fn restart_cleanly(&mut self, id: i32, is_outdated: bool, log: Log) {
+        self.last_incarnation += 1;
+        let request = BrokerRegistrationRequest {
+            previous_broker_epoch: self.cluster.brokers[&id].epoch - i64::from(is_outdated),
+            listeners: vec![listener(id)],
+            ..Cluster::registration(id, self.last_incarnation)
+        };
+        assert_eq!(self.cluster.register(request).error_code, 0);
+        self.running.insert(id, log);
+        self.advance(500);
     }
 
     /// Returns one outage for each of four combinations: `min.insync.replicas` is 1 or 2, and the brokers return either
@@ -270,4 +306,63 @@ fn a_log_that_was_replaced_does_not_count_as_complete() {
     assert_eq!(outage.leader(), None);
     outage.restart(3, Ok(100));
     assert_eq!(outage.leader(), Some(3));
+}
+
+#[test]
+fn a_last_leader_that_returns_with_an_outdated_disk_loses_to_an_intact_replica() {
+    for (has_elr, min_insync_replicas) in [(false, "1"), (false, "2"), (true, "1"), (true, "2")] {
+        for order in ORDERS {
+            let mut outage = Outage::before_crash(min_insync_replicas, has_elr);
+            outage.shut_down();
+            for id in order {
+                outage.restart_cleanly(id, id == 2, Ok(if id == 2 { 10 } else { 100 }));
+                assert_ne!(outage.leader(), Some(2), "{order:?}, ELR {has_elr}");
+                if id == 2 {
+                    // The outdated log must not take precedence if it diverges from the others.
+                    assert!(!outage.cluster.partition("orders", 0).last_known_elr.contains(&NodeId::new(2)));
+                }
+            }
+            assert!(outage.leader().is_some(), "{order:?}, ELR {has_elr}");
+        }
+    }
+}
+
+#[test]
+fn without_elr_a_last_leader_that_shut_down_cleanly_is_elected_alone() {
+    let mut outage = Outage::before_crash("2", false);
+    outage.shut_down();
+    assert_eq!(outage.cluster.state("orders", 0), (None, vec![2], vec![]));
+    outage.restart_cleanly(2, false, Ok(100));
+    assert_eq!((outage.leader(), outage.cluster.partition("orders", 0).leader_recovery_state), (Some(2), 0));
+}
+
+#[test]
+fn without_elr_an_intact_log_is_elected_in_every_restart_order() {
+    for (order, damaged) in ORDERS.into_iter().flat_map(|order| [2, 3, 4].map(|damaged| (order, damaged))) {
+        for damage in [Ok(99), Err(ErrorCode::LogDirNotFound)] {
+            for (min_insync_replicas, delay_ms) in [("1", 0), ("1", 10_000), ("2", 0), ("2", 10_000)] {
+                let mut outage = Outage::before_crash(min_insync_replicas, false);
+                outage.crash();
+                outage.advance(delay_ms);
+                for id in order {
+                    outage.restart(id, if id == damaged { damage } else { Ok(100) });
+                }
+                let is_intact = outage.leader().is_some_and(|leader| leader != damaged);
+                assert!(is_intact, "{order:?}, broker {damaged} has {damage:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn without_elr_recovery_does_not_time_out_on_the_last_leader() {
+    let mut outage = Outage::before_crash("2", false);
+    outage.shut_down();
+    outage.register(2, Ok(100));
+    outage.restart(3, Ok(90));
+    outage.restart(4, Ok(90));
+    outage.advance(3 * TIMEOUT_MS);
+    assert_eq!(outage.leader(), None);
+    outage.restart(2, Ok(100));
+    assert_eq!(outage.leader(), Some(2));
 }
