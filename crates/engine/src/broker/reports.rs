@@ -77,7 +77,11 @@ impl Broker {
                 self.groups.on_records_loaded(log, &result, &self.replicas, cx);
                 self.transactions.on_records_loaded(log, &result, &self.replicas, cx);
             }
-            DiskReport::QuorumStateWritten(_) | DiskReport::SnapshotWritten(..) | DiskReport::SnapshotRead(_) => {
+            DiskReport::QuorumStateWritten(_)
+            | DiskReport::SnapshotWritten(..)
+            | DiskReport::SnapshotRead(_)
+            | DiskReport::MetadataVerified(_)
+            | DiskReport::MetadataLogRebuilt(_) => {
                 unreachable!("the node routes these reports to the Raft layer")
             }
         }

@@ -88,6 +88,8 @@ pub struct MetadataLogConfig {
     pub segment_bytes: u32,
     /// `metadata.log.segment.ms`.
     pub segment_ms: i64,
+    /// `ottla.metadata.log.verify.interval.ms`. `None` disables the verification.
+    pub verify_interval_ms: Option<i64>,
 }
 
 /// The configuration of a node. `Debug` omits the values of `properties`, which include secrets.
@@ -379,6 +381,7 @@ impl Reader<'_> {
                 internal => internal,
             },
             segment_ms: self.integer("metadata.log.segment.ms"),
+            verify_interval_ms: Some(self.integer("ottla.metadata.log.verify.interval.ms")).filter(|ms| *ms > 0),
         }
     }
 

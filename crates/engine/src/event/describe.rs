@@ -16,8 +16,14 @@ const NO_REPLICA_MOVES: &str = "moving a replica between log directories is not 
     log_dirs, or specify the directory that holds the replica";
 const ACLS_NOT_ENFORCED: &str = "the cluster has ACLs, but this node has no authorizer and allows every operation. Set \
      authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and restart the node";
-const VOTER_RECOVERING: &str = "this controller has lost its metadata log. It fetches the log from the other voters \
-     and does not vote until it has caught up, so the other voters must form a majority by themselves";
+const VOTER_RECOVERING: &str = "this controller is new, or has lost part of its metadata log or its quorum-state. It \
+     fetches the log from the other voters and does not vote until it has caught up. If the other voters cannot form a \
+     majority by themselves, start all of them";
+const VOTER_UNREGISTERED: &str = "this broker is also a controller of a static quorum, and unregistering does not \
+     remove a voter. Keep it running with process.roles=controller, or replace it in place; if the other voters are \
+     retired too, the quorum loses its majority. See docs/migrating.md";
+const METADATA_DAMAGED: &str = "the node replaces the file and keeps the old one with the suffix .damaged-N. Check the \
+     disk, and delete that file when it is no longer needed";
 const VOTERS_DIFFER: &str = "controller.quorum.voters differs from the voters in the metadata log, which take \
      precedence. Listed controllers are added once they have caught up; remove others with kafka-metadata-quorum \
      remove-controller";
@@ -91,6 +97,9 @@ impl EventKind {
                 MetadataEventKind::ListenersMissing { .. } => "listeners.missing",
                 MetadataEventKind::VoterRecovering { .. } => "voter.recovering",
                 MetadataEventKind::VoterRecovered { .. } => "voter.recovered",
+                MetadataEventKind::VoterUnregistered { .. } => "voter.unregistered",
+                MetadataEventKind::MetadataDamaged { .. } => "meta.damaged",
+                MetadataEventKind::MetadataRepaired { .. } => "meta.repaired",
                 MetadataEventKind::VotersDiffer { .. } => "voters.differ",
                 MetadataEventKind::ConfigChanged { .. } => "config.changed",
                 MetadataEventKind::AclCreated(_) => "acl.created",
@@ -162,6 +171,8 @@ impl EventKind {
                 | MetadataEventKind::ListenersMissing { .. }
                 | MetadataEventKind::ControllerMissing { .. }
                 | MetadataEventKind::VoterRecovering { .. }
+                | MetadataEventKind::VoterUnregistered { .. }
+                | MetadataEventKind::MetadataDamaged { .. }
                 | MetadataEventKind::VotersDiffer { .. }
                 | MetadataEventKind::UncleanRecovery { .. }
                 | MetadataEventKind::RecoveryWaiting { .. }
@@ -194,6 +205,7 @@ impl EventKind {
                 | MetadataEventKind::ControllerElected { .. }
                 | MetadataEventKind::ControllerFound { .. }
                 | MetadataEventKind::VoterRecovered { .. }
+                | MetadataEventKind::MetadataRepaired { .. }
                 | MetadataEventKind::BrokerFenced { .. }
                 | MetadataEventKind::BrokerUnfenced { .. },
             )
@@ -438,6 +450,9 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         | MetadataEventKind::ControllerMissing { node, .. }
         | MetadataEventKind::VoterRecovering { node }
         | MetadataEventKind::VoterRecovered { node }
+        | MetadataEventKind::VoterUnregistered { node }
+        | MetadataEventKind::MetadataDamaged { node, .. }
+        | MetadataEventKind::MetadataRepaired { node }
         | MetadataEventKind::VotersDiffer { node, .. }
         | MetadataEventKind::ControllerFound { node } => format!("ctrl:{node}"),
         MetadataEventKind::UncleanRecovery { topic, partition, .. }
@@ -489,7 +504,14 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
             visit("voters", Text(voters));
             visit("reason", Text(NO_ACTIVE_CONTROLLER));
         }
-        MetadataEventKind::ControllerFound { .. } | MetadataEventKind::VoterRecovered { .. } => {}
+        MetadataEventKind::ControllerFound { .. }
+        | MetadataEventKind::VoterRecovered { .. }
+        | MetadataEventKind::MetadataRepaired { .. } => {}
+        MetadataEventKind::VoterUnregistered { .. } => visit("reason", Text(VOTER_UNREGISTERED)),
+        MetadataEventKind::MetadataDamaged { detail, .. } => {
+            visit("detail", Text(detail));
+            visit("reason", Text(METADATA_DAMAGED));
+        }
         MetadataEventKind::VoterRecovering { .. } => visit("reason", Text(VOTER_RECOVERING)),
         MetadataEventKind::VotersDiffer { configured, voters, .. } => {
             visit("configured", Text(configured));

@@ -144,13 +144,31 @@ pub enum MetadataEventKind {
         /// The listener names, separated by commas.
         listeners: String,
     },
-    /// This controller has lost its metadata log, and does not vote until it has recovered (`voter.recovering`).
+    /// This controller may lack votes or records that it once had, and does not vote until it has recovered
+    /// (`voter.recovering`).
     VoterRecovering {
         /// This node.
         node: NodeId,
     },
     /// This controller has re-fetched the metadata log that it lost, and may vote again (`voter.recovered`).
     VoterRecovered {
+        /// This node.
+        node: NodeId,
+    },
+    /// A broker that is also a controller of a static quorum was unregistered (`voter.unregistered`).
+    VoterUnregistered {
+        /// The unregistered broker.
+        node: NodeId,
+    },
+    /// A file of this node's metadata log is damaged (`meta.damaged`).
+    MetadataDamaged {
+        /// This node.
+        node: NodeId,
+        /// The file and the offsets.
+        detail: String,
+    },
+    /// This node has replaced the damaged files of its metadata log (`meta.repaired`).
+    MetadataRepaired {
         /// This node.
         node: NodeId,
     },

@@ -304,7 +304,11 @@ impl Publisher {
                 delta.changed.push(Change::BrokerChanged(node));
             }
             MetadataRecord::UnregisterBrokerRecord(r) => {
-                delta.changed.push(Change::BrokerChanged(NodeId::new(r.broker_id)));
+                let node = NodeId::new(r.broker_id);
+                if self.image.kraft_version == 0 && self.image.controllers.contains_key(&node) {
+                    self.report(cause, MetadataEventKind::VoterUnregistered { node });
+                }
+                delta.changed.push(Change::BrokerChanged(node));
             }
             MetadataRecord::BrokerRegistrationChangeRecord(r) => {
                 self.on_registration_changed(r, cause);

@@ -49,7 +49,7 @@ use crate::event::{self, Events, Observer};
 use crate::group::GroupReport;
 use crate::group::lag::{Fetching, Member};
 use crate::input::{ConnectionId, Input, Origin, RequestId, VerifiedResponse};
-use crate::metadata::{Image, MetadataEventKind, Publisher};
+use crate::metadata::{Image, Publisher};
 use crate::raft::{Fatal, Raft, RaftSetup};
 use crate::time::{Mono, Now};
 
@@ -216,9 +216,6 @@ impl Node {
         match input {
             Input::Start(found) => {
                 self.raft.start(io.now, &found, io.effects)?;
-                if self.raft.is_recovering() {
-                    self.report(MetadataEventKind::VoterRecovering { node: self.config.node_id }, io);
-                }
                 self.broker.start(found);
             }
             Input::Request(request) => self.handle_request(request, io)?,

@@ -233,6 +233,11 @@ impl Node {
                 let job = SnapshotJob { id, image, quorum, last_timestamp, now: io.now.wall };
                 io.effects.push(Effect::EncodeSnapshot(job.into()));
             }
+            RaftEvent::Recovering => self.report(MetadataEventKind::VoterRecovering { node: self.config.node_id }, io),
+            RaftEvent::Damaged(detail) => {
+                self.report(MetadataEventKind::MetadataDamaged { node: self.config.node_id, detail }, io);
+            }
+            RaftEvent::Repaired => self.report(MetadataEventKind::MetadataRepaired { node: self.config.node_id }, io),
             RaftEvent::SnapshotWritten(id) => {
                 self.report(MetadataEventKind::SnapshotWritten { end_offset: id.end_offset }, io);
             }

@@ -54,7 +54,7 @@ impl Raft {
 
     /// Sends the Vote requests that are due.
     pub(super) fn send_vote_requests(&mut self, now: Now) {
-        let (candidate, log_end, epoch) = (self.me(), self.log.end(), self.leader_and_epoch.epoch);
+        let (candidate, log_end, epoch) = (self.me(), self.claimed_log_end(), self.leader_and_epoch.epoch);
         let is_pre_vote = matches!(self.role, Role::Prospective(_));
         let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else { return };
         for (key, request) in ballot.requests.iter_mut().filter(|(_, request)| request.is_due(now.mono)) {

@@ -7,7 +7,12 @@ use crate::time::Now;
 impl Raft {
     /// Bumps the epoch and votes for this member. The Vote requests are held back until `quorum-state` is written.
     pub(super) fn become_candidate(&mut self, now: Now, effects: &mut Effects) {
-        self.enter_epoch(self.leader_and_epoch.epoch.saturating_add(1));
+        let epoch = self.leader_and_epoch.epoch.saturating_add(1);
+        // A recovering voter may have run the pre-vote only to reveal the end of its log.
+        if !self.is_trusted_in(epoch) || self.log.end() < self.required_log_end() {
+            return self.abandon_pre_vote(now, effects);
+        }
+        self.enter_epoch(epoch);
         self.voted = Some(self.me());
         let ballot = self.new_ballot(now);
         self.transition_to(Role::Candidate(ballot), effects);

@@ -117,25 +117,33 @@ impl Raft {
             leader: self.leader_and_epoch.leader,
             voted: self.voted.map(|voted| (voted.id, voted.directory)),
             data_version,
-            is_recovering: self.is_recovering,
+            recovering: self.recovery.as_ref().map(|recovery| recovery.lost_end),
         };
         if previous != Some(&next) {
-            let voters: Vec<NodeId> = self.voters.current().iter().map(|voter| voter.key.id).collect();
-            self.pending_state_writes += 1;
-            effects.push(Effect::Disk(DiskJob::WriteQuorumState(next.to_json(&voters))));
+            self.persisted_file = next.to_json(&self.voter_ids().collect::<Vec<_>>());
             self.persisted_state = Some(next);
+            self.write_quorum_state(effects);
         }
     }
 
-    /// Returns whether this member is in the voter set and is not recovering from the loss of its metadata log.
-    pub(super) fn is_voter(&self) -> bool {
-        let me = self.me();
-        !self.is_recovering && self.voters.current().iter().any(|voter| voter.key.matches(me))
+    pub(super) fn write_quorum_state(&mut self, effects: &mut Effects) {
+        self.pending_state_writes += 1;
+        effects.push(Effect::Disk(DiskJob::WriteQuorumState(self.persisted_file.clone())));
     }
 
-    /// Returns whether this member may start an election.
+    /// Returns whether this member is in the voter set and counts toward a majority in the current epoch.
+    pub(super) fn is_voter(&self) -> bool {
+        self.is_in_voter_set() && self.is_trusted_in(self.epoch())
+    }
+
+    pub(super) fn is_in_voter_set(&self) -> bool {
+        let me = self.me();
+        self.voters.current().iter().any(|voter| voter.key.matches(me))
+    }
+
+    /// Returns whether this member may start a pre-vote.
     pub(super) fn can_be_candidate(&self) -> bool {
-        self.is_voter() && !self.is_shutting_down
+        self.is_in_voter_set() && !self.is_shutting_down
     }
 
     /// Returns whether this member is the only voter.

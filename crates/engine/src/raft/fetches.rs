@@ -8,14 +8,14 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, SnapshotBytes, StorageError};
+use ottla_protocol::log::{DiskJob, MetadataFile, SnapshotBytes, StorageError, StorageErrorKind};
 use ottla_protocol::messages::{FetchRequest, FetchSnapshotRequest};
 use ottla_protocol::records::Records;
 
 use super::log::{LoadPurpose, LogComparison};
 use super::messages::{self, FETCH_BYTES, FetchPosition, FetchResult, SnapshotChunk};
 use super::snapshot_file::SnapshotId;
-use super::{Raft, Role};
+use super::{Fatal, Raft, Role, storage_error};
 use crate::effect::{Effect, Effects};
 use crate::input::RequestId;
 use crate::time::{Mono, Now};
@@ -41,6 +41,9 @@ impl Raft {
         };
         if position.epoch < 0 || position.log_end.0 < 0 || position.log_end.1 < Offset::ZERO {
             return self.send_fetch_response(request, FetchResult::Error(ErrorCode::InvalidRequest));
+        }
+        if self.serve_salvage(request, body, position.log_end, effects) {
+            return;
         }
         if let Err(code) = self.check_leader_epoch(position.epoch) {
             return self.send_fetch_response(request, FetchResult::Error(code));
@@ -95,7 +98,7 @@ impl Raft {
         for ParkedFetch { request, position, .. } in due {
             let from = position.log_end.1;
             if from < written {
-                self.log.load(from, LoadPurpose::Fetch(request, position.epoch), effects);
+                self.log.load(from, LoadPurpose::Fetch(request, Some(position.epoch)), effects);
             } else {
                 self.send_fetch_response(request, FetchResult::Records(Records::EMPTY));
             }
@@ -120,15 +123,35 @@ impl Raft {
         }
     }
 
-    /// Responds to a fetch once its records have been read from disk.
-    pub(super) fn on_fetch_loaded(&mut self, request: RequestId, epoch: i32, bytes: Bytes) {
-        match self.check_leader_epoch(epoch) {
-            Ok(()) => self.send_fetch_response(request, FetchResult::Records(Records::Memory(bytes))),
-            Err(code) => self.send_fetch_response(request, FetchResult::Error(code)),
+    /// Responds to a fetch once its records have been read from disk. Damaged records are never sent.
+    pub(super) fn on_fetch_loaded(
+        &mut self,
+        request: RequestId,
+        epoch: Option<i32>,
+        from: Offset,
+        loaded: Result<Bytes, StorageError>,
+    ) -> Result<(), Fatal> {
+        if let Some(Err(code)) = epoch.map(|epoch| self.check_leader_epoch(epoch)) {
+            self.send_fetch_response(request, FetchResult::Error(code));
+            return Ok(());
         }
+        let checked = match loaded {
+            Ok(bytes) => self.log.check_loaded(from, &bytes).map(|()| bytes),
+            Err(error) if error.kind == StorageErrorKind::Corrupt => Err(error.detail),
+            Err(error) => return Err(storage_error(error)),
+        };
+        let result = match checked {
+            Ok(bytes) => FetchResult::Records(Records::Memory(bytes)),
+            Err(detail) => {
+                self.on_damage(MetadataFile::Segment, detail);
+                FetchResult::Error(ErrorCode::KafkaStorageError)
+            }
+        };
+        self.send_fetch_response(request, result);
+        Ok(())
     }
 
-    fn send_fetch_response(&mut self, request: RequestId, result: FetchResult) {
+    pub(super) fn send_fetch_response(&mut self, request: RequestId, result: FetchResult) {
         let high_watermark = self.announced_high_watermark().filter(|_| !matches!(result, FetchResult::Error(_)));
         let start = self.log.start_offset();
         self.responses.push((
@@ -178,7 +201,13 @@ impl Raft {
                 Ok(SnapshotChunk { size: read.size, position, bytes: Records::Memory(read.bytes) })
             }
             Ok(_) => Err(ErrorCode::PositionOutOfRange),
-            Err(_) => Err(ErrorCode::SnapshotNotFound),
+            Err(error) => {
+                let is_damage = matches!(error.kind, StorageErrorKind::Corrupt | StorageErrorKind::Missing);
+                if is_damage && self.snapshots.newest() == Some(id) {
+                    self.on_damage(MetadataFile::Snapshot, error.detail);
+                }
+                Err(ErrorCode::SnapshotNotFound)
+            }
         };
         self.responses
             .push((request, messages::build_fetch_snapshot_response(part, id, &self.leader_and_epoch).into()));

@@ -109,6 +109,9 @@ impl Raft {
         let known = self.leader_and_epoch.endpoint.take().filter(|_| self.leader_and_epoch.leader == Some(leader));
         self.leader_and_epoch.leader = Some(leader);
         self.leader_and_epoch.endpoint = endpoint.or(known).or_else(|| self.endpoint_of(leader));
+        if !self.has_founded_with(leader) {
+            self.recover_if_empty(effects);
+        }
         let deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
         let role = match self.leader_and_epoch.endpoint.clone() {
             Some(endpoint) => {
@@ -175,7 +178,7 @@ impl Raft {
         let shortest_ms = self.setup.timeouts.fetch_ms.min(self.setup.timeouts.request_ms);
         let max_wait_ms = i32::try_from(shortest_ms / 2).unwrap_or(i32::MAX);
         FetchPosition {
-            replica: Some(self.me()).filter(|_| !self.is_recovering),
+            replica: Some(self.me()).filter(|_| self.is_trusted_in(self.epoch())),
             epoch: self.leader_and_epoch.epoch,
             log_end: self.log.end(),
             high_watermark: Some(self.high_watermark).filter(|offset| *offset > Offset::ZERO),
@@ -258,7 +261,7 @@ impl Raft {
         self.log.end_offset() > Offset::ZERO && voters.count() + self.setup.bootstrap.len() > 1
     }
 
-    fn append_fetched(&mut self, now: Now, records: &Records, effects: &mut Effects) -> Result<(), Fatal> {
+    pub(super) fn append_fetched(&mut self, now: Now, records: &Records, effects: &mut Effects) -> Result<(), Fatal> {
         let bytes = &records.in_memory().map(batches::complete_batches).unwrap_or_default();
         if bytes.is_empty() {
             return Ok(());

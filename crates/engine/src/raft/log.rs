@@ -1,17 +1,19 @@
 //! This member's replica of the metadata log: its assigned, written and flushed offsets, and its leader epochs.
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
-    CleanupPolicy, DerivedState, DiskJob, LogConfig, LogId, LogOpen, LogState, LogWrite, PendingBatch,
+    CleanupPolicy, DerivedState, DiskJob, LogConfig, LogId, LogOpen, LogState, LogWrite, MetadataRebuild, PendingBatch,
 };
-use ottla_protocol::records::{BatchBuilder, batches};
+use ottla_protocol::records::{BatchBuilder, BatchHeader, batches};
 
 use super::snapshot_file::SnapshotId;
 use super::{AppendError, Fatal, TOPIC};
@@ -29,8 +31,9 @@ pub(super) enum LoadPurpose {
     Start,
     /// Delivering committed batches.
     Committed,
-    /// Serving a Fetch request. Holds the request's id and the epoch in which it was sent.
-    Fetch(RequestId, i32),
+    /// Serving a Fetch request. Holds the request's id, and the epoch in which this member must still be the leader, if
+    /// any.
+    Fetch(RequestId, Option<i32>),
 }
 
 /// How a fetching replica's log compares to the leader's.
@@ -64,12 +67,16 @@ pub(super) struct MetadataLog {
     written_offset: Offset,
     /// All offsets below this one are durable.
     flushed_offset: Offset,
-    flush_requested: Offset,
+    /// Present while a flush is in flight. A flush report can overtake or trail the reports of a truncation and of the
+    /// appends after it, so it counts only up to this offset, which a truncation lowers.
+    flush_limit: Option<Offset>,
+    /// The batches that have not been delivered as committed, with their offsets. A damaged log is rebuilt from them.
+    in_memory: VecDeque<(Range<Offset>, Bytes)>,
     /// The expected log end offset after each truncation or rollback that storage has not completed yet.
     pending_truncations: VecDeque<Offset>,
     is_offline: bool,
-    /// The reads in flight, oldest first.
-    loads: VecDeque<LoadPurpose>,
+    /// The reads in flight and their first offsets, oldest first.
+    loads: VecDeque<(LoadPurpose, Offset)>,
 }
 
 impl MetadataLog {
@@ -86,7 +93,8 @@ impl MetadataLog {
             end_offset: Offset::ZERO,
             written_offset: Offset::ZERO,
             flushed_offset: Offset::ZERO,
-            flush_requested: Offset::ZERO,
+            flush_limit: None,
+            in_memory: VecDeque::new(),
             pending_truncations: VecDeque::new(),
             is_offline: false,
             loads: VecDeque::new(),
@@ -94,6 +102,10 @@ impl MetadataLog {
     }
 
     pub(super) fn open_effect(&self) -> Effect {
+        Effect::Disk(DiskJob::Open(self.open_request()))
+    }
+
+    pub(super) fn open_request(&self) -> LogOpen {
         let config = LogConfig {
             // Disable retention and compaction. Segments are deleted only when a snapshot covers them.
             cleanup_policy: CleanupPolicy { delete: false, compact: false },
@@ -105,7 +117,7 @@ impl MetadataLog {
             ..LogConfig::default()
         };
         let (log, topic, config) = (LogId::METADATA, TOPIC.into(), Arc::new(config));
-        Effect::Disk(DiskJob::Open(LogOpen { log, topic, config, log_dir: self.log_dir, has_remote_leader: false }))
+        LogOpen { log, topic, config, log_dir: self.log_dir, has_remote_leader: false }
     }
 
     /// Checks that the log continues from the end of the newest snapshot.
@@ -144,7 +156,6 @@ impl MetadataLog {
         self.end_offset = state.log_end_offset;
         self.written_offset = state.log_end_offset;
         self.flushed_offset = state.recovery_point.min(state.log_end_offset);
-        self.flush_requested = self.flushed_offset;
     }
 
     pub(super) fn directory(&self) -> Option<Uuid> {
@@ -203,14 +214,73 @@ impl MetadataLog {
 
     /// Requests a read starting at `from`.
     pub(super) fn load(&mut self, from: Offset, purpose: LoadPurpose, effects: &mut Effects) {
-        self.loads.push_back(purpose);
+        self.loads.push_back((purpose, from));
         let (log, max_bytes) = (LogId::METADATA, LOAD_BYTES);
         effects.push(Effect::Disk(DiskJob::LoadRecords { log, from, max_bytes }));
     }
 
-    /// Completes the oldest read in flight and returns its purpose.
-    pub(super) fn take_load_purpose(&mut self) -> LoadPurpose {
+    /// Completes the oldest read in flight and returns its purpose and first offset.
+    pub(super) fn take_load(&mut self) -> (LoadPurpose, Offset) {
         self.loads.pop_front().expect("every completed read was requested")
+    }
+
+    /// Checks the CRCs, offsets and leader epochs of the batches that a read from `from` has returned.
+    ///
+    /// # Errors
+    ///
+    /// Returns a description of the first damaged batch.
+    pub(super) fn check_loaded(&self, from: Offset, bytes: &[u8]) -> Result<(), String> {
+        let mut next = from;
+        for view in batches(bytes) {
+            let epoch = self.derived.with_epochs(|epochs| epochs.epoch_at(next));
+            let header = view.ok().filter(|view| view.check_crc().is_ok()).map(|view| *view.header());
+            let is_next =
+                |it: &BatchHeader| it.base_offset == next || (it.base_offset..it.next_offset()).contains(&from);
+            let header = header.filter(|it| is_next(it) && (epoch.is_none() || it.leader_epoch == epoch));
+            next = header.ok_or_else(|| format!("the batch at offset {next} of {TOPIC}-0 is corrupt"))?.next_offset();
+        }
+        Ok(())
+    }
+
+    /// Returns whether this log has written records that continue a log with this last epoch and end offset.
+    pub(super) fn continues(&self, (epoch, end_offset): (i32, Offset)) -> bool {
+        let last = self.derived.with_epochs(|epochs| epochs.epoch_at(Offset::new(end_offset.get() - 1)));
+        let is_same_epoch =
+            |offset| self.derived.with_epochs(|it| it.epoch_at(offset)) == Some(LeaderEpoch::new(epoch));
+        let matches = end_offset == Offset::ZERO || last == Some(LeaderEpoch::new(epoch)) || is_same_epoch(end_offset);
+        matches && self.is_stable() && (self.start_offset..self.written_offset).contains(&end_offset)
+    }
+
+    /// Keeps batches that were read at startup or appended in memory, until [`Self::release`].
+    pub(super) fn retain(&mut self, bytes: &Bytes) {
+        for view in batches(bytes).map_while(Result::ok) {
+            let offsets = view.header().base_offset..view.header().next_offset();
+            self.in_memory.push_back((offsets, bytes.slice_ref(view.bytes())));
+        }
+    }
+
+    /// Drops the batches below `offset` from memory.
+    pub(super) fn release(&mut self, offset: Offset) {
+        self.in_memory.drain(..self.in_memory.partition_point(|(offsets, _)| offsets.end <= offset));
+    }
+
+    /// Returns the offset from which all batches are in memory.
+    pub(super) fn first_in_memory(&self) -> Offset {
+        self.in_memory.front().map_or(self.end_offset, |(offsets, _)| offsets.start)
+    }
+
+    /// Requests that the log be replaced with the batches after `snapshot`, all of which must be in memory.
+    pub(super) fn rebuild_from_memory(&mut self, snapshot: Option<SnapshotId>, effects: &mut Effects) {
+        self.release(snapshot.map_or(Offset::ZERO, |id| id.end_offset));
+        (self.start_offset, self.epoch_before) = (self.first_in_memory(), snapshot.map_or(0, |id| id.epoch));
+        let batches = self.in_memory.iter().map(|(_, bytes)| &bytes[..]).collect::<Vec<_>>().concat().into();
+        let rebuild =
+            MetadataRebuild { open: self.open_request(), start: self.start_offset, batches, salvaged: Bytes::new() };
+        effects.push(Effect::Disk(DiskJob::RebuildMetadataLog(Box::new(rebuild))));
+    }
+
+    pub(super) fn on_rebuilt(&mut self, state: &LogState) {
+        self.derived = state.derived.clone();
     }
 
     /// Requests an append at the log end offset. Returns the batch size in bytes.
@@ -249,14 +319,15 @@ impl MetadataLog {
             self.last_epoch = last.leader_epoch.get();
         }
         self.end_offset = next;
+        self.retain(bytes);
         effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: LogId::METADATA, batches: pending, now })));
         Ok(size_bytes)
     }
 
-    /// Requests a flush of everything appended since the last call, unless a truncation is pending.
+    /// Requests a flush of everything appended so far, unless a flush or a truncation is pending.
     pub(super) fn flush(&mut self, effects: &mut Effects) {
-        if self.flush_requested < self.end_offset && self.is_stable() {
-            self.flush_requested = self.end_offset;
+        if self.flushed_offset < self.end_offset && self.flush_limit.is_none() && self.is_stable() {
+            self.flush_limit = Some(Offset::new(i64::MAX));
             effects.push(Effect::Disk(DiskJob::Flush(LogId::METADATA, self.end_offset)));
         }
     }
@@ -266,7 +337,8 @@ impl MetadataLog {
     }
 
     pub(super) fn on_flushed(&mut self, up_to: Offset) {
-        self.flushed_offset = self.flushed_offset.max(up_to.min(self.end_offset));
+        let limit = self.flush_limit.take().unwrap_or_default();
+        self.flushed_offset = self.flushed_offset.max(up_to.min(limit).min(self.end_offset));
     }
 
     /// Compares a replica's last epoch and log end offset with this log. `own` is this leader's epoch and its start
@@ -323,7 +395,8 @@ impl MetadataLog {
         let at = id.end_offset;
         (self.epoch_before, self.last_epoch) = (id.epoch, id.epoch);
         (self.start_offset, self.end_offset, self.written_offset) = (at, at, at);
-        (self.flushed_offset, self.flush_requested) = (at, at);
+        (self.flushed_offset, self.flush_limit) = (at, self.flush_limit.map(|_| at));
+        self.in_memory.clear();
         self.pending_truncations.push_back(at);
         effects.push(Effect::Disk(DiskJob::TruncateFully(LogId::METADATA, at)));
     }
@@ -343,7 +416,8 @@ impl MetadataLog {
         self.end_offset = end_offset;
         self.written_offset = self.written_offset.min(end_offset);
         self.flushed_offset = self.flushed_offset.min(end_offset);
-        self.flush_requested = self.flush_requested.min(end_offset);
+        self.flush_limit = self.flush_limit.map(|limit| limit.min(end_offset));
+        self.in_memory.truncate(self.in_memory.partition_point(|(offsets, _)| offsets.end <= end_offset));
     }
 
     /// Rolls back all unwritten appends. Call this when the oldest of them has failed on a full disk. Also reopens the

@@ -39,13 +39,16 @@ mod observer;
 pub mod peers;
 mod prospective;
 mod recovery;
+mod repair;
 mod requests;
 mod resigned;
+mod salvage;
 mod setup;
 mod snapshot_download;
 pub mod snapshot_file;
 mod snapshots;
 mod startup;
+mod startup_damage;
 pub mod state_file;
 mod status;
 #[cfg(test)]
@@ -55,14 +58,15 @@ pub mod voter_changes;
 mod voter_requests;
 pub mod voters;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
-use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
+use ottla_protocol::log::{DiskReport, LogId, MetadataFile, MetadataRebuild, StorageError, StorageErrorKind};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use crate::effect::Effects;
@@ -82,7 +86,10 @@ use leader::Leader;
 use log::{LoadPurpose, MetadataLog};
 use messages::LeaderAndEpoch;
 use peers::{Calls, ReplicaKey};
+use recovery::Recovery;
+use repair::Repair;
 use resigned::Resigned;
+use salvage::Salvage;
 use snapshot_file::SnapshotId;
 use snapshots::Snapshots;
 use state_file::QuorumState;
@@ -129,6 +136,12 @@ pub enum RaftEvent {
     SnapshotDue,
     /// A snapshot requested with `write_snapshot` is durable.
     SnapshotWritten(SnapshotId),
+    /// This member may have lost votes or records. The node should call [`Raft::finish_recovery`] when it can.
+    Recovering,
+    /// A file is damaged. Holds a description for the operator.
+    Damaged(String),
+    /// All damaged files have been replaced.
+    Repaired,
 }
 
 /// The reason that an append was rejected.
@@ -169,6 +182,8 @@ pub struct Raft {
     voted: Option<ReplicaKey>,
     /// The contents of `quorum-state`, including writes in flight.
     persisted_state: Option<QuorumState>,
+    /// `persisted_state` as it is in the file.
+    persisted_file: Bytes,
     /// The number of `quorum-state` writes in flight. Outgoing messages wait until it is zero.
     pending_state_writes: u32,
     voters: VoterHistory,
@@ -193,8 +208,14 @@ pub struct Raft {
     /// Whether this member has been a voter at any time since the process started. Such a member does not auto-join
     /// again after it is removed from the voter set.
     was_voter: bool,
-    /// Whether this member has lost its log and must not vote or count toward commits yet ([`recovery`]).
-    is_recovering: bool,
+    /// Present while this member may lack votes or records that it once had ([`recovery`]).
+    recovery: Option<Recovery>,
+    /// The voters that have asked this incarnation to found the quorum with them.
+    founders: BTreeSet<NodeId>,
+    salvage: Salvage,
+    repair: Repair,
+    /// The rebuild of a log that was damaged at startup, until `quorum-state` records the loss.
+    startup_rebuild: Option<MetadataRebuild>,
     is_shutting_down: bool,
     calls: Calls,
     responses: Vec<(RequestId, ResponseBody)>,
@@ -221,6 +242,7 @@ impl Raft {
             leader_and_epoch: LeaderAndEpoch::default(),
             voted: None,
             persisted_state: None,
+            persisted_file: Bytes::new(),
             pending_state_writes: 0,
             committed: Committed::default(),
             high_watermark: Offset::ZERO,
@@ -231,7 +253,11 @@ impl Raft {
             dead_leader: None,
             no_election_before: Mono::default(),
             was_voter: false,
-            is_recovering: false,
+            recovery: None,
+            founders: BTreeSet::new(),
+            salvage: Salvage::default(),
+            repair: Repair::default(),
+            startup_rebuild: None,
             is_shutting_down: false,
             responses: Vec::new(),
             deferred_requests: Vec::new(),
@@ -248,7 +274,11 @@ impl Raft {
             DiskReport::Appended(log, _) => *log == LogId::METADATA,
             DiskReport::Flushed(log, _) => *log == LogId::METADATA,
             DiskReport::RecordsLoaded(log, _) => *log == LogId::METADATA,
-            DiskReport::QuorumStateWritten(_) | DiskReport::SnapshotWritten(..) | DiskReport::SnapshotRead(_) => true,
+            DiskReport::QuorumStateWritten(_)
+            | DiskReport::SnapshotWritten(..)
+            | DiskReport::SnapshotRead(_)
+            | DiskReport::MetadataVerified(_)
+            | DiskReport::MetadataLogRebuilt(_) => true,
             DiskReport::Read(..)
             | DiskReport::OffsetFound(..)
             | DiskReport::LogStartAdvanced(..)
@@ -271,10 +301,12 @@ impl Raft {
     pub fn step(&mut self, now: Now, report: DiskReport, effects: &mut Effects) -> Result<(), Fatal> {
         match report {
             DiskReport::Opened(_, report) => self.on_opened(now, report.map_err(storage_error)?, effects)?,
-            DiskReport::RecordsLoaded(_, report) => self.on_loaded(now, &report.map_err(storage_error)?, effects)?,
+            DiskReport::RecordsLoaded(_, report) => self.on_loaded(now, report, effects)?,
             DiskReport::QuorumStateWritten(report) => {
                 report.map_err(storage_error)?;
                 self.pending_state_writes -= 1;
+                self.on_repaired(MetadataFile::QuorumState);
+                self.open_log(effects);
                 self.advance_high_watermark(effects);
             }
             DiskReport::Appended(_, Err(full))
@@ -301,7 +333,11 @@ impl Raft {
                 self.on_log_written(now, effects);
             }
             DiskReport::Flushed(_, report) => {
-                self.log.on_flushed(report.map_err(storage_error)?.up_to);
+                self.log.on_flushed(match report {
+                    // The flush overlapped with a rebuild, which closes the log for a moment. It is requested again.
+                    Err(error) if error.kind == StorageErrorKind::Missing => Offset::ZERO,
+                    report => report.map_err(storage_error)?.up_to,
+                });
                 self.on_log_written(now, effects);
                 self.advance_high_watermark(effects);
             }
@@ -319,8 +355,15 @@ impl Raft {
                 self.on_snapshot_persisted(now, end_offset, effects);
             }
             DiskReport::SnapshotRead(report) => self.on_snapshot_read(report),
+            DiskReport::MetadataVerified(report) => self.on_verified(now, report.map_err(storage_error)?, effects),
+            DiskReport::MetadataLogRebuilt(report) if matches!(self.role, Role::Starting) => {
+                self.on_opened(now, report.map_err(storage_error)?, effects)?;
+                self.on_repaired(MetadataFile::Segment);
+            }
+            DiskReport::MetadataLogRebuilt(report) => self.on_rebuilt(now, report)?,
             report => unreachable!("unexpected disk report for the quorum: {report:?}"),
         }
+        self.advance_repair(now, effects);
         self.maybe_request_snapshot(now);
         Ok(())
     }
@@ -335,6 +378,8 @@ impl Raft {
             Role::Leader(_) => self.tick_leader(now, effects),
             Role::Resigned(_) => self.tick_resigned(now, effects),
         }
+        self.tick_salvage(now, effects);
+        self.advance_repair(now, effects);
         self.maybe_request_snapshot(now);
     }
 
@@ -350,9 +395,7 @@ impl Raft {
             Role::Leader(it) => it.next_deadline(self.other_voters_needed()),
             Role::Resigned(it) => it.next_deadline(),
         };
-        let snapshot =
-            self.snapshots.next_deadline().filter(|_| !self.log.is_offline() && self.has_commits_since_snapshot());
-        [role, snapshot].into_iter().flatten().min()
+        [role, self.snapshot_deadline(), self.salvage_deadline(), self.repair_deadline()].into_iter().flatten().min()
     }
 
     /// Takes the next queued event.
@@ -472,6 +515,9 @@ impl Raft {
     fn deliver_committed(&mut self, effects: &mut Effects) {
         if let Some(from) = self.committed.deliver(self.high_watermark, &mut self.events) {
             self.log.load(from, LoadPurpose::Committed, effects);
+        }
+        if !self.is_log_damaged() {
+            self.log.release(self.committed.next());
         }
         if let Role::Leader(leader) = &mut self.role
             && !leader.is_announced

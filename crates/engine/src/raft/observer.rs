@@ -16,6 +16,6 @@ impl Raft {
     /// counts its fetch offset toward the high watermark. A recovering member must also flush, because its fetch offset
     /// counts as soon as the recovery ends.
     pub(super) fn must_flush(&self) -> bool {
-        self.is_voter() || self.is_recovering
+        self.is_voter() || self.is_recovering()
     }
 }

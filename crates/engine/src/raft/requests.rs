@@ -80,6 +80,8 @@ impl Raft {
             self.maybe_transition(now, reported, effects);
         }
         self.on_discovery_response(now, id);
+        let fetched = if let Some(ResponseBody::Fetch(body)) = &response { Some(body) } else { None };
+        self.on_salvage_response(now, id, fetched, effects)?;
         match response {
             Some(ResponseBody::Vote(body)) => self.on_vote_response(now, id, Some(&body), effects),
             Some(ResponseBody::BeginQuorumEpoch(_)) => self.on_begin_epoch_response(now, id, true),
@@ -128,6 +130,7 @@ impl Raft {
             }
             Some((it, _)) => {
                 self.maybe_transition(now, LeaderAndEpoch { epoch: it.epoch, leader: None, endpoint: None }, effects);
+                self.observe_candidacy(it, effects);
                 let is_granted = self.can_grant_vote(it);
                 if is_granted && !it.is_pre_vote && self.voted.is_none() {
                     self.voted = Some(it.candidate);
@@ -156,11 +159,11 @@ impl Raft {
     ///
     /// The candidate's log must be at least as up to date as this member's, or committed records could be lost. A
     /// member votes for one candidate per epoch, and casts no new vote once the epoch has a leader. A follower that is
-    /// fetching successfully rejects pre-votes. A leader or a recovering member grants neither votes nor pre-votes.
+    /// fetching successfully rejects pre-votes. A leader grants neither votes nor pre-votes.
     fn can_grant_vote(&self, it: Candidacy) -> bool {
-        let is_up_to_date = it.log_end >= self.log.end();
+        let is_up_to_date = it.log_end >= self.required_log_end();
         match &self.role {
-            _ if self.is_recovering => false,
+            _ if !self.is_trusted_in(it.epoch.saturating_add(it.is_pre_vote.into())) => false,
             Role::Starting | Role::Leader(_) => false,
             Role::Candidate(_) | Role::Resigned(_) if it.is_pre_vote => is_up_to_date,
             Role::Follower(follower) if it.is_pre_vote => is_up_to_date && !follower.has_fetched,

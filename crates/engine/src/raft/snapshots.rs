@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::DiskJob;
+use ottla_protocol::log::{DiskJob, MetadataFile};
 use ottla_protocol::wire::EncodeError;
 
 use super::batches::Control;
@@ -81,15 +81,18 @@ impl Snapshots {
         self.due = self.config.max_snapshot_interval_ms.map(|ms| now.mono.plus_ms(ms));
     }
 
-    pub(super) fn next_deadline(&self) -> Option<Mono> {
+    fn next_deadline(&self) -> Option<Mono> {
         self.due.filter(|_| self.appended_bytes > 0 && self.being_written.is_none())
     }
 
     fn is_due(&self, now: Now) -> bool {
         let is_enough = self.appended_bytes >= self.config.max_record_bytes_between_snapshots;
         let is_time = self.due.is_some_and(|due| due <= now.mono);
-        let is_postponed = self.postponed_until.is_some_and(|until| now.mono < until);
-        self.being_written.is_none() && self.appended_bytes > 0 && !is_postponed && (is_enough || is_time)
+        self.appended_bytes > 0 && (is_enough || is_time)
+    }
+
+    fn can_begin(&self, now: Now) -> bool {
+        self.being_written.is_none() && self.postponed_until.is_none_or(|until| until <= now.mono)
     }
 
     /// Schedules a retry, for example after a disk-full error. The previous snapshot and the log are retained.
@@ -102,13 +105,29 @@ impl Snapshots {
 }
 
 impl Raft {
+    /// Returns the end offset of the newest snapshot, or 0 if there is none.
+    pub(super) fn snapshot_end(&self) -> Offset {
+        self.snapshots.newest.map_or(Offset::ZERO, |newest| newest.end_offset)
+    }
+
     /// Returns whether any records have been delivered since the newest snapshot.
-    pub(super) fn has_commits_since_snapshot(&self) -> bool {
-        self.committed.next() > self.snapshots.newest.map_or(Offset::ZERO, |newest| newest.end_offset)
+    fn has_commits_since_snapshot(&self) -> bool {
+        self.committed.next() > self.snapshot_end()
+    }
+
+    /// Returns when [`Self::maybe_request_snapshot`] is next due.
+    pub(super) fn snapshot_deadline(&self) -> Option<Mono> {
+        let deadline = if self.needs_snapshot_for_repair() {
+            self.snapshots.postponed_until.filter(|_| !self.snapshots.is_writing())
+        } else {
+            self.snapshots.next_deadline().filter(|_| self.has_commits_since_snapshot())
+        };
+        deadline.filter(|_| !self.log.is_offline())
     }
 
     pub(super) fn maybe_request_snapshot(&mut self, now: Now) {
-        if self.has_commits_since_snapshot() && !self.log.is_offline() && self.snapshots.is_due(now) {
+        let is_due = self.has_commits_since_snapshot() && self.snapshots.is_due(now);
+        if (is_due || self.needs_snapshot_for_repair()) && self.snapshots.can_begin(now) && !self.log.is_offline() {
             self.events.push_back(RaftEvent::SnapshotDue);
         }
     }
@@ -152,10 +171,11 @@ impl Raft {
                 self.snapshots.newest = Some(id);
             }
             self.snapshots.postponed_until = None;
+            self.on_repaired(MetadataFile::Snapshot);
             self.snapshots.schedule_next(now);
             // Retain the records after the previous snapshot, so that slightly lagging replicas do not need to fetch a
-            // snapshot.
-            if let Some(before) = before {
+            // snapshot. A damaged segment is set aside instead of being deleted.
+            if let Some(before) = before.filter(|_| !self.is_log_damaged()) {
                 self.log.trim(before.end_offset, effects);
             }
             self.events.push_back(RaftEvent::SnapshotWritten(id));

@@ -5,16 +5,15 @@ use alloc::string::String;
 
 use bytes::Bytes;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogState, StartupScan};
+use ottla_protocol::log::{DiskJob, LogState, MetadataRebuild, StartupScan, StorageError};
 
 use super::log::LoadPurpose;
 use super::messages::LeaderAndEpoch;
 use super::peers::ReplicaKey;
 use super::snapshot_file::{self, SnapshotId};
-use super::state_file::QuorumState;
 use super::voters::{self, Voters};
-use super::{Fatal, Raft, RaftEvent, TOPIC, batches};
-use crate::effect::Effects;
+use super::{Fatal, Raft, RaftEvent, Role, TOPIC, batches, storage_error};
+use crate::effect::{Effect, Effects};
 use crate::time::Now;
 
 impl Raft {
@@ -22,16 +21,8 @@ impl Raft {
     ///
     /// # Errors
     ///
-    /// Fails if `quorum-state` or the snapshot cannot be read, or if the log is lost and no other controller is
-    /// configured.
+    /// Fails if the snapshot cannot be decoded, or if records are lost and no other controller is known.
     pub fn start(&mut self, now: Now, found: &StartupScan, effects: &mut Effects) -> Result<(), Fatal> {
-        let saved = found.quorum_state.as_ref().map(|bytes| QuorumState::from_json(bytes)).transpose();
-        self.persisted_state = saved.map_err(|reason| {
-            Fatal(format!(
-                "__cluster_metadata-0/quorum-state is corrupt: {reason}. See \"The \
-                 quorum-state file is corrupt\" in docs/operating.md"
-            ))
-        })?;
         if let Some((end_offset, epoch, bytes)) = &found.snapshot {
             let id = SnapshotId { end_offset: *end_offset, epoch: *epoch };
             let entries = snapshot_file::read(bytes).map_err(|reason| {
@@ -43,10 +34,33 @@ impl Raft {
             self.snapshots.set_newest(id);
             self.events.push_back(RaftEvent::Snapshot(id, entries));
         }
-        self.start_recovery(found, effects)?;
+        self.assess_damage(found, effects)?;
+        self.startup_rebuild = found.metadata_damage.as_ref().map(|damage| MetadataRebuild {
+            open: self.log.open_request(),
+            start: damage.start,
+            batches: damage.intact.clone(),
+            salvaged: found.salvaged_batches.clone(),
+        });
+        if let Some(saved) = self.persisted_state {
+            self.leader_and_epoch = LeaderAndEpoch { epoch: saved.leader_epoch, leader: saved.leader, endpoint: None };
+            self.voted = saved.voted.map(|(id, directory)| ReplicaKey { id, directory });
+        }
+        if self.is_recovering() {
+            self.persist_quorum_state(effects);
+        }
         self.snapshots.schedule_next(now);
-        effects.push(self.log.open_effect());
+        self.open_log(effects);
         Ok(())
+    }
+
+    /// At startup, opens or rebuilds the log once `quorum-state` is written. Both erase the evidence of a loss.
+    pub(super) fn open_log(&mut self, effects: &mut Effects) {
+        if matches!(self.role, Role::Starting) && self.pending_state_writes == 0 {
+            effects.push(match self.startup_rebuild.take() {
+                Some(rebuild) => Effect::Disk(DiskJob::RebuildMetadataLog(rebuild.into())),
+                None => self.log.open_effect(),
+            });
+        }
     }
 
     /// Handles an `Opened` report, which storage sends at startup and after a truncation or rollback.
@@ -58,6 +72,9 @@ impl Raft {
         }
         let newest = self.snapshots.newest();
         self.log.on_opened(&state, newest);
+        if let Some(flushed) = state.lost_below.filter(|flushed| *flushed > self.snapshot_end()) {
+            self.begin_recovery((self.log.end().0, flushed));
+        }
         match newest.filter(|id| state.log_end_offset < id.end_offset || !self.log.matches_snapshot(*id)) {
             // The log is behind the snapshot or diverges from it: the node crashed before flushing the log, or before
             // resetting it to a fetched snapshot. Discard the log, and fetch the records after the snapshot from the
@@ -88,12 +105,18 @@ impl Raft {
     }
 
     /// Handles the completion of the oldest log read.
-    pub(super) fn on_loaded(&mut self, now: Now, bytes: &Bytes, effects: &mut Effects) -> Result<(), Fatal> {
-        let purpose = self.log.take_load_purpose();
+    pub(super) fn on_loaded(
+        &mut self,
+        now: Now,
+        loaded: Result<Bytes, StorageError>,
+        effects: &mut Effects,
+    ) -> Result<(), Fatal> {
+        let (purpose, from) = self.log.take_load();
         if let LoadPurpose::Fetch(request, epoch) = purpose {
-            self.on_fetch_loaded(request, epoch, bytes.clone());
-            return Ok(());
+            return self.on_fetch_loaded(request, epoch, from, loaded);
         }
+        // The startup scan has just verified these batches. If they are damaged now, the next startup repairs them.
+        let bytes = &loaded.map_err(storage_error)?;
         let corrupt = |reason: String| Fatal(format!("{TOPIC}-0 cannot be read: {reason}"));
         let batches = batches::decode(bytes).map_err(corrupt)?;
         let end = batches.last().map(|batch| batch.end_offset);
@@ -104,6 +127,7 @@ impl Raft {
             return Ok(());
         }
         self.snapshots.on_appended(bytes.len() as u64);
+        self.log.retain(bytes);
         for batch in batches {
             self.voters.on_appended(&batch);
             self.committed.on_read(batch);
@@ -111,7 +135,7 @@ impl Raft {
         self.continue_loading(now, end, effects)
     }
 
-    /// Restores the persisted epoch and vote, and enters the initial role.
+    /// Enters the initial role.
     fn restore_role(&mut self, now: Now, effects: &mut Effects) -> Result<(), Fatal> {
         let me = self.me();
         if self.voters.current().is_empty() && self.setup.bootstrap.is_empty() {
@@ -121,19 +145,9 @@ impl Raft {
                 self.voters.set_standalone(me);
             }
         }
-        let saved = self.persisted_state.map_or(LeaderAndEpoch::default(), |saved| LeaderAndEpoch {
-            epoch: saved.leader_epoch,
-            leader: saved.leader,
-            endpoint: None,
-        });
-        let epoch_of_log = self.log.end().0;
-        if saved.epoch >= epoch_of_log {
-            self.voted =
-                self.persisted_state.and_then(|saved| saved.voted).map(|(id, directory)| ReplicaKey { id, directory });
-            self.leader_and_epoch = saved;
-        } else {
-            self.leader_and_epoch = LeaderAndEpoch { epoch: epoch_of_log, leader: None, endpoint: None };
-        }
+        self.enter_epoch(self.log.end().0);
+        self.confirm_recovery()?;
+        self.schedule_verification(now);
         self.check_epoch()?;
         let current = self.voters.current();
         let is_reachable = |voter: &voters::Voter| voter.key.id != me.id && voter.endpoint.is_some();

@@ -1,13 +1,15 @@
 //! The `quorum-state` file: a member's persistent election state, in Kafka's JSON format.
 //!
-//! Version 0 is written under `kraft.version` 0 (static voters), version 1 under `kraft.version` 1 (KIP-853).
+//! Version 0 is written under `kraft.version` 0 (static voters), version 1 under `kraft.version` 1 (KIP-853). Ottla
+//! appends fields that Apache Kafka ignores: a checksum, and the state of a recovery.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{NodeId, Uuid};
+use ottla_protocol::ids::{NodeId, Offset, Uuid};
+use ottla_protocol::records::crc32c;
 use serde_json::{Map, Value};
 
 /// The contents of `quorum-state`.
@@ -21,10 +23,12 @@ pub struct QuorumState {
     pub voted: Option<(NodeId, Uuid)>,
     /// The version of the file: 0 or 1.
     pub data_version: i16,
-    /// Whether the member has lost its log and must not vote yet. This field is an Ottla extension and is written only
-    /// when true.
-    pub is_recovering: bool,
+    /// Present while the member is recovering. Holds a last epoch and an end offset that its log had reached.
+    pub recovering: Option<(i32, Offset)>,
 }
+
+/// Starts the last field, which holds the CRC-32C of everything before it.
+const CHECKSUM: &str = r#","crc":"#;
 
 impl QuorumState {
     /// Serializes the state. Only version 0 includes `voters`.
@@ -33,20 +37,22 @@ impl QuorumState {
         let leader = self.leader.map_or(-1, NodeId::get);
         let (voted, directory) = self.voted.map_or((-1, Uuid::ZERO), |(node, directory)| (node.get(), directory));
         let epoch = self.leader_epoch;
-        let recovering = if self.is_recovering { r#","recovering":true"# } else { "" };
+        let recovering = self.recovering.map_or_else(String::new, |(epoch, offset)| {
+            format!(r#","recovering":true,"lostEpoch":{epoch},"lostEndOffset":{offset}"#)
+        });
         let text = if self.data_version == 0 {
             let voters: Vec<String> = voters.iter().map(|id| format!(r#"{{"voterId":{id}}}"#)).collect();
             let voters = voters.join(",");
             // Leave `clusterId` and `appliedOffset` unset, as Kafka does.
             format!(
-                r#"{{"clusterId":"","leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"appliedOffset":0,"currentVoters":[{voters}],"data_version":0{recovering}}}"#
+                r#"{{"clusterId":"","leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"appliedOffset":0,"currentVoters":[{voters}],"data_version":0{recovering}"#
             )
         } else {
             format!(
-                r#"{{"leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"votedDirectoryId":"{directory}","data_version":1{recovering}}}"#
+                r#"{{"leaderId":{leader},"leaderEpoch":{epoch},"votedId":{voted},"votedDirectoryId":"{directory}","data_version":1{recovering}"#
             )
         };
-        text.into()
+        format!("{text}{CHECKSUM}{}}}", crc32c(text.as_bytes())).into()
     }
 
     /// Parses the file.
@@ -57,6 +63,12 @@ impl QuorumState {
     pub fn from_json(bytes: &[u8]) -> Result<Self, String> {
         let file: Map<String, Value> =
             serde_json::from_slice(bytes).map_err(|error| format!("it is not a JSON object: {error}"))?;
+        let checked = str::from_utf8(bytes).ok().and_then(|text| text.rsplit_once(CHECKSUM));
+        if checked.is_some_and(|(text, _)| file.get("crc") != Some(&crc32c(text.as_bytes()).into())) {
+            return Err("its checksum does not match".into());
+        }
+        let optional = |name: &str| file.get(name).and_then(Value::as_i64).unwrap_or(0);
+        let lost_end = (i32::try_from(optional("lostEpoch")).unwrap_or(0), Offset::new(optional("lostEndOffset")));
         let number = |name: &str| {
             let value = file.get(name).ok_or_else(|| format!("{name} is missing"))?;
             value
@@ -80,7 +92,7 @@ impl QuorumState {
             leader: NodeId::from_wire(number("leaderId")?),
             voted: NodeId::from_wire(number("votedId")?).map(|node| (node, directory)),
             data_version,
-            is_recovering: file.get("recovering") == Some(&Value::Bool(true)),
+            recovering: (file.get("recovering") == Some(&Value::Bool(true))).then_some(lost_end),
         })
     }
 }
@@ -101,14 +113,27 @@ mod tests {
             leader: Some(NodeId::new(1)),
             voted: None,
             data_version: 0,
-            is_recovering: false,
+            recovering: None,
         };
         assert_eq!(v0, expected);
-        assert_eq!(v0.to_json(&[NodeId::new(1)]), KAFKA_V0);
+        assert!(v0.to_json(&[NodeId::new(1)]).starts_with(KAFKA_V0.trim_end_matches('}').as_bytes()));
         let v1 = QuorumState::from_json(KAFKA_V1.as_bytes()).unwrap();
         let directory = Uuid::parse("6hRlFgF6X_3t5UHy4Q_YmA").unwrap();
         assert_eq!((v1.leader, v1.voted), (None, Some((NodeId::new(2), directory))));
-        assert_eq!(v1.to_json(&[]), KAFKA_V1);
+        assert!(v1.to_json(&[]).starts_with(KAFKA_V1.trim_end_matches('}').as_bytes()));
+    }
+
+    #[test]
+    fn a_flipped_bit_never_changes_the_state() {
+        let recovering = Some((3, Offset::new(70)));
+        let state = QuorumState { recovering, ..QuorumState::from_json(KAFKA_V1.as_bytes()).unwrap() };
+        let file = state.to_json(&[]);
+        assert_eq!(QuorumState::from_json(&file), Ok(state));
+        for bit in 0..file.len() * 8 {
+            let mut damaged = file.to_vec();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            assert!(QuorumState::from_json(&damaged).ok().is_none_or(|read| read == state), "bit {bit}");
+        }
     }
 
     #[test]

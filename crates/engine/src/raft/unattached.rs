@@ -1,7 +1,6 @@
 //! The unattached role: a member without a leader runs leader discovery. A voter also starts an election after a
 //! timeout.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::peers::RequestState;
@@ -86,12 +85,10 @@ impl Raft {
     /// then cost a full request timeout. That delay matters, because a broker must find the new controller before the
     /// broker's session expires.
     fn next_discovery_endpoint(&mut self) -> Option<Endpoint> {
+        let peers = self.peer_endpoints();
         let Role::Unattached(it) = &mut self.role else { return None };
         if it.untried.is_empty() {
-            let voters = self.voters.current().iter().filter(|voter| voter.key.id != self.setup.node);
-            let known: BTreeSet<&Endpoint> =
-                voters.filter_map(|voter| voter.endpoint.as_ref()).chain(&self.setup.bootstrap).collect();
-            it.untried = known.into_iter().cloned().collect();
+            it.untried = peers;
             let last_leader = self.leader_and_epoch.endpoint.as_ref();
             it.untried.sort_by_cached_key(|endpoint| (Some(endpoint) != last_leader, self.random.next_u64()));
         }

@@ -29,7 +29,7 @@ impl Raft {
         if !it.voter_request.is_due(now.mono) {
             return;
         }
-        let next = if it.has_fetched && self.has_caught_up && self.is_registered && !self.is_recovering {
+        let next = if it.has_fetched && self.has_caught_up && self.is_registered && !self.is_recovering() {
             self.send_voter_request()
         } else {
             RequestState::Due(now.mono.plus_ms(RETRY_MS))

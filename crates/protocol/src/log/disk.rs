@@ -6,8 +6,8 @@ use bytes::Bytes;
 
 use super::{
     AppendReport, CleanReport, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogOpen, LogRead, LogRepair,
-    LogScrub, LogState, LogWrite, OffsetQuery, ReadSlice, RemovedSegments, ScrubReport, StorageError,
-    TimestampAndOffset,
+    LogScrub, LogState, LogWrite, MetadataFile, MetadataRebuild, OffsetQuery, ReadSlice, RemovedSegments, ScrubReport,
+    StorageError, TimestampAndOffset,
 };
 use crate::ids::{Offset, Timestamp};
 
@@ -108,7 +108,8 @@ pub enum DiskJob {
         batches: Bytes,
     },
     /// Read part of a metadata snapshot into memory. Reported by [`DiskReport::SnapshotRead`], with
-    /// [`StorageErrorKind::Missing`](super::StorageErrorKind::Missing) if the snapshot does not exist.
+    /// [`StorageErrorKind::Missing`](super::StorageErrorKind::Missing) if the snapshot does not exist. A read at
+    /// position 0 verifies the whole snapshot. A damaged one is set aside and reported as `Corrupt`.
     ReadSnapshot {
         /// The snapshot's end offset.
         end_offset: Offset,
@@ -122,6 +123,18 @@ pub enum DiskJob {
     /// Raise the metadata log's start offset to this offset, and delete the segments and snapshots that end below the
     /// new start offset. The latest snapshot is always kept. Reported only on failure.
     TrimMetadata(Offset),
+    /// Verify the metadata log's files. A damaged snapshot or `quorum-state` is set aside. Reported by
+    /// [`DiskReport::MetadataVerified`].
+    VerifyMetadata {
+        /// The end offset and epoch of the latest snapshot, if any.
+        snapshot: Option<(Offset, i32)>,
+        /// The content that `quorum-state` must have.
+        quorum_state: Bytes,
+    },
+    /// Replace the metadata log's segments and open the new log. Reported by [`DiskReport::MetadataLogRebuilt`].
+    RebuildMetadataLog(Box<MetadataRebuild>),
+    /// Keep a corrupt `quorum-state` file under another name. Reported only on failure.
+    SetAsideQuorumState,
 }
 
 impl DiskJob {
@@ -145,6 +158,9 @@ impl DiskJob {
             Self::WriteQuorumState(_)
             | Self::WriteSnapshot { .. }
             | Self::ReadSnapshot { .. }
+            | Self::VerifyMetadata { .. }
+            | Self::RebuildMetadataLog(_)
+            | Self::SetAsideQuorumState
             | Self::TrimMetadata(_) => Some(LogId::METADATA),
             Self::Read(..)
             | Self::FindOffset { .. }
@@ -200,6 +216,10 @@ pub enum DiskReport {
     SnapshotWritten(Offset, Result<(), StorageError>),
     /// Completes [`DiskJob::ReadSnapshot`].
     SnapshotRead(Result<SnapshotBytes, StorageError>),
+    /// Completes [`DiskJob::VerifyMetadata`], with a description of each damaged file.
+    MetadataVerified(Result<Vec<(MetadataFile, String)>, StorageError>),
+    /// Completes [`DiskJob::RebuildMetadataLog`]. If the disk is full, the log is unchanged.
+    MetadataLogRebuilt(Result<LogState, StorageError>),
     /// A log directory failed, either in a job that has no report or in background work such as a flush or checkpoint.
     LogDirFailed(StorageError),
 }

@@ -10,6 +10,7 @@ mod derived;
 mod disk;
 mod epochs;
 mod job;
+mod metadata_damage;
 mod producers;
 mod startup_scan;
 
@@ -23,6 +24,7 @@ pub use job::{
     LogRead, LogState, LogWrite, OffsetAndEpoch, OffsetQuery, PendingBatch, ReadSlice, RemovalReason, RemovedSegments,
     StorageError, StorageErrorKind, TimestampAndOffset,
 };
+pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild};
 pub use producers::{
     AppendedBatch, EndTxn, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerState, ProducerTable, SequenceCheck,
 };

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::LogId;
+use super::{LogId, MetadataDamage};
 use crate::ids::{Offset, Uuid};
 
 /// The result of scanning the log directories at startup.
@@ -12,12 +12,21 @@ use crate::ids::{Offset, Uuid};
 pub struct StartupScan {
     /// The `directory.id` of each configured log directory, and whether it is online.
     pub log_dirs: Vec<(Uuid, bool)>,
-    /// The contents of `quorum-state`, if the file exists.
+    /// The contents of `quorum-state`, if the file exists. Empty if it is unreadable.
     pub quorum_state: Option<Bytes>,
-    /// The latest metadata snapshot: its end offset (exclusive), epoch and batches.
+    /// The latest intact metadata snapshot: its end offset (exclusive), epoch and batches.
     pub snapshot: Option<(Offset, i32, Bytes)>,
     /// Whether a checkpoint file shows that the metadata log once held records, even if the log no longer exists.
     pub has_metadata_checkpoint: bool,
+    /// Whether the metadata log or its snapshot holds an intact record.
+    pub has_metadata_records: bool,
+    /// The damage to the metadata log and its snapshots, if any.
+    pub metadata_damage: Option<MetadataDamage>,
+    /// The intact batches that followed the lost records when the metadata log was last damaged. They are in order, but
+    /// may have gaps.
+    pub salvaged_batches: Bytes,
+    /// The first batches of a damaged snapshot that is later than `snapshot`. They may hold a voter set.
+    pub salvaged_snapshot: Bytes,
     /// Every partition directory.
     pub logs: Vec<ScannedLog>,
     /// The broker epoch at the last shutdown, if that shutdown was clean in every log directory (KIP-966).

@@ -22,6 +22,7 @@ pub use check::{MAX_DECOMPRESSED_BYTES, MAX_RECORD_ERRORS, RecordErrors, check};
 pub use compression::{Compressor, DecompressError, Decompressor, compress, decompress};
 pub use conditional::{REGISTRY_CLIENT_ID, conditional_base_offset, split_condition};
 pub use control::{ControlType, TransactionResult, end_txn_batch, end_txn_coordinator_epoch};
+pub use crc32c::crc32c;
 pub use data::{Payload, Records};
 pub use header::{Attributes, BatchError, BatchHeader, HEADER_BYTES, LENGTH_PREFIX_BYTES, MAGIC, parse_header, patch};
 pub use record::{Record, RecordError, RecordHeader, RecordIter};

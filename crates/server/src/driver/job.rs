@@ -94,6 +94,9 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
         | DiskJob::DescribeLogDirs(_)
         | DiskJob::WriteQuorumState(_)
         | DiskJob::WriteSnapshot { .. }
+        | DiskJob::VerifyMetadata { .. }
+        | DiskJob::RebuildMetadataLog(_)
+        | DiskJob::SetAsideQuorumState
         | DiskJob::TrimMetadata(_) => None,
     }
 }

@@ -40,6 +40,11 @@ impl LogManager {
             DiskJob::ReadSnapshot { end_offset, epoch, position, max_bytes } => {
                 DiskReport::SnapshotRead(self.read_snapshot(end_offset, epoch, position, max_bytes))
             }
+            DiskJob::VerifyMetadata { snapshot, quorum_state } => {
+                DiskReport::MetadataVerified(self.verify_metadata(snapshot, &quorum_state))
+            }
+            DiskJob::RebuildMetadataLog(rebuild) => DiskReport::MetadataLogRebuilt(self.rebuild_metadata_log(&rebuild)),
+            DiskJob::SetAsideQuorumState => return report_failure(self.set_aside_quorum_state()),
             DiskJob::UpdateHighWatermark(log, high_watermark) => {
                 self.update_high_watermark(log, high_watermark);
                 return None;

@@ -8,13 +8,10 @@ use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::{LogId, SnapshotBytes, StorageError, StorageErrorKind};
 
 use super::LogManager;
-use crate::disk::{read_file, replace_file};
-use crate::error::{IoResultExt, into_fatal};
+use crate::disk::replace_file;
+use crate::error::{IoResultExt, corrupt, into_fatal};
 use crate::files::names::{self, METADATA_TOPIC, QUORUM_STATE};
 use crate::{DiskFile, FileMode};
-
-/// Size limit for reading the quorum state or a whole snapshot.
-const MAX_BYTES: u64 = 1 << 30;
 
 impl LogManager {
     /// Durably replaces the `quorum-state` file.
@@ -42,7 +39,8 @@ impl LogManager {
     /// `epoch`. Returns no bytes if `position` is out of range.
     ///
     /// # Errors
-    /// [`StorageErrorKind::Missing`] if the snapshot does not exist or has been deleted. Also fails on an I/O error.
+    /// [`StorageErrorKind::Missing`] if the snapshot does not exist or has been deleted.
+    /// [`StorageErrorKind::Corrupt`] if it is unreadable, or if `position` is 0 and any part of it is damaged.
     pub fn read_snapshot(
         &self,
         end_offset: Offset,
@@ -61,7 +59,11 @@ impl LogManager {
             other => other,
         };
         let part = file.and_then(|file| read_part(&*file, position, max_bytes));
-        part.context("read", &path).map_err(|error| self.handle_error(log_dir, error))
+        let verified =
+            if position == 0 || part.is_err() { self.verify_snapshot(end_offset, epoch) } else { Ok(Ok(())) };
+        let damaged = |detail| StorageError { kind: StorageErrorKind::Corrupt, log_dir: None, detail };
+        let part = verified.and_then(|verified| verified.map_err(damaged)).and_then(|()| part.context("read", &path));
+        part.map_err(|error| self.handle_error(log_dir, error))
     }
 
     /// Deletes the metadata segments and snapshots below an offset. The latest snapshot is always kept.
@@ -74,34 +76,38 @@ impl LogManager {
         self.trim_metadata_below(below).map_err(|error| self.handle_error(log_dir, error))
     }
 
-    fn metadata_path(&self) -> PathBuf {
+    /// Reads batches of the metadata log. A read error counts as damage, which the quorum repairs, and does not take the
+    /// log directory offline. If the disk has failed, so does the repair.
+    pub(super) fn load_metadata(&self, from: Offset, max_bytes: u32) -> Result<Bytes, StorageError> {
+        self.with_log(LogId::METADATA, |_, log| {
+            log.load(from, max_bytes).map_err(|error| match error.kind {
+                StorageErrorKind::Io => {
+                    corrupt("read", self.metadata_path().display(), &format!("offset {from} is unreadable"))
+                }
+                StorageErrorKind::Full
+                | StorageErrorKind::Corrupt
+                | StorageErrorKind::Offline
+                | StorageErrorKind::Missing => error,
+            })
+        })
+    }
+
+    pub(super) fn metadata_path(&self) -> PathBuf {
         self.metadata_log_dir().path.join(names::partition_dir(METADATA_TOPIC, PartitionId::new(0)))
     }
 
-    pub(super) fn read_quorum_state(&self) -> Result<Option<Bytes>, StorageError> {
-        let path = self.metadata_path().join(QUORUM_STATE);
-        let content = read_file(self.disk.as_ref(), &path, MAX_BYTES).context("read", &path)?;
-        Ok(content.map(Bytes::from))
-    }
-
-    /// Returns the latest snapshot's end offset (exclusive), epoch and batches.
-    pub(super) fn newest_snapshot(&self) -> Result<Option<(Offset, i32, Bytes)>, StorageError> {
-        let Some((end_offset, epoch)) = self.snapshots()?.pop() else { return Ok(None) };
-        let path = self.metadata_path().join(names::metadata_snapshot(end_offset, epoch));
-        let content = read_file(self.disk.as_ref(), &path, MAX_BYTES).context("read", &path)?;
-        Ok(content.map(|content| (end_offset, epoch, Bytes::from(content))))
+    /// Returns the sorted names of the files in the metadata log's directory.
+    pub(super) fn metadata_names(&self) -> Result<Vec<String>, StorageError> {
+        let dir = self.metadata_path();
+        match self.disk.list(&dir) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+            other => Ok(other.context("list", &dir)?.into_iter().map(|entry| entry.name).collect()),
+        }
     }
 
     /// Returns the end offset and epoch of every snapshot, oldest first.
-    fn snapshots(&self) -> Result<Vec<(Offset, i32)>, StorageError> {
-        let dir = self.metadata_path();
-        let entries = match self.disk.list(&dir) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
-            other => other.context("list", &dir)?,
-        };
-        let mut found: Vec<_> = entries.iter().filter_map(|e| names::parse_metadata_snapshot(&e.name)).collect();
-        found.sort_unstable();
-        Ok(found)
+    pub(super) fn snapshots(&self) -> Result<Vec<(Offset, i32)>, StorageError> {
+        Ok(self.metadata_names()?.iter().filter_map(|name| names::parse_metadata_snapshot(name)).collect())
     }
 
     pub(super) fn replace_in_metadata(&self, name: &str, content: &[u8]) -> Result<(), StorageError> {

@@ -7,6 +7,8 @@ mod housekeeping;
 mod jobs;
 mod log_dir;
 mod metadata;
+mod metadata_batches;
+mod metadata_damage;
 mod opening;
 mod scrubbing;
 mod start;
@@ -253,6 +255,9 @@ impl LogManager {
     /// # Errors
     /// See [`LogManager::read`].
     pub fn load_records(&self, log: LogId, from: Offset, max_bytes: u32) -> Result<Bytes, StorageError> {
+        if log == LogId::METADATA {
+            return self.load_metadata(from, max_bytes);
+        }
         self.with_log(log, |_, log| log.load(from, max_bytes))
     }
 

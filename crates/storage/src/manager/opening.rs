@@ -21,13 +21,8 @@ impl LogManager {
     /// Fails if the metadata log directory cannot be read, or if the metadata log is in a different directory.
     pub fn scan(&self) -> Result<StartupScan, StorageError> {
         self.check_metadata_log_dir()?;
-        let mut found = StartupScan {
-            quorum_state: self.read_quorum_state()?,
-            snapshot: self.newest_snapshot()?,
-            has_metadata_checkpoint: self.has_metadata_checkpoint(),
-            clean_broker_epoch: self.clean_broker_epoch(),
-            ..StartupScan::default()
-        };
+        let mut found = StartupScan { clean_broker_epoch: self.clean_broker_epoch(), ..StartupScan::default() };
+        self.scan_metadata(&mut found)?;
         for log_dir in &self.log_dirs {
             if let Err(error) = self.scan_log_dir(log_dir, &mut found.logs) {
                 self.handle_error(log_dir, error);
@@ -36,12 +31,6 @@ impl LogManager {
         }
         self.metadata_log_dir().check_online()?;
         Ok(found)
-    }
-
-    fn has_metadata_checkpoint(&self) -> bool {
-        let checkpointed =
-            self.metadata_log_dir().checkpointed(&(Arc::from(names::METADATA_TOPIC), PartitionId::new(0)));
-        checkpointed.recovery_point.is_some_and(|flushed| flushed > Offset::ZERO)
     }
 
     /// Fails if a log directory other than the configured one has the metadata log. Otherwise the node would create a

@@ -76,7 +76,7 @@ fn work(node: &LogManager, acked: &mut Acked) -> Result<(), StorageError> {
             acked.other_deleted = true;
         }
         acked.snapshots_tried.insert(round * 10);
-        node.write_snapshot(at(round * 10), 1, &[9; 300])?;
+        node.write_snapshot(at(round * 10), 1, &snapshot(&[9; 300]))?;
         acked.snapshots.insert(round * 10);
     }
     node.trim_metadata(at(30))?;
@@ -99,7 +99,7 @@ fn check(harness: &Harness, acked: &Acked, kind: CrashKind, point: u64) {
         assert!(acked.quorum_states_tried.contains(&found[0]), "{context}");
     }
     let snapshot = scan.snapshot.map(|(end, _, content)| {
-        assert_eq!(content.as_ref(), [9; 300], "{context}");
+        assert_eq!(content, snapshot(&[9; 300]), "{context}");
         end.get()
     });
     assert!(snapshot >= acked.snapshots.last().copied(), "{context}");

@@ -57,7 +57,7 @@ fn script(manager: &LogManager, acked: &mut Acked) -> Result<(), StorageError> {
     append(acked, 8)?;
     manager.delete(log_id(600))?;
     housekeep(manager)?;
-    manager.write_snapshot(Offset::new(3), 1, b"snapshot")?;
+    manager.write_snapshot(Offset::new(3), 1, &snapshot(b"image"))?;
     acked.flushed = manager.flush(LOG, acked.appended)?.up_to;
     append(acked, 3)?;
     manager.stop(7)?;
@@ -93,7 +93,7 @@ fn check(after_crash: MemDisk, acked: Acked, kind: CrashKind, context: &str) {
     let manager = harness.start();
     let scan = manager.scan().unwrap();
     assert!(scan.quorum_state.is_none_or(|state| state == "one"), "{context}");
-    assert!(scan.snapshot.is_none_or(|(_, _, batches)| batches == "snapshot"), "{context}");
+    assert!(scan.snapshot.is_none_or(|(_, _, batches)| batches == snapshot(b"image")), "{context}");
     let state = open(&manager, small_config());
     assert!(state.log_end_offset >= acked.flushed, "{context}: {acked:?} {state:?}");
     assert!(state.log_start_offset >= acked.start, "{context}: {acked:?} {state:?}");

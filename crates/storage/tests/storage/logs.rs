@@ -567,7 +567,7 @@ fn quorum_state_and_latest_snapshot_survive_restart(harness: &Harness) {
     }
     node.update_high_watermark(LogId::METADATA, at(60));
     for end in [10, 20, 30] {
-        node.write_snapshot(at(end), 3, format!("snapshot to {end}").as_bytes()).unwrap();
+        node.write_snapshot(at(end), 3, &snapshot(format!("to {end}").as_bytes())).unwrap();
     }
     node.trim_metadata(at(30)).unwrap();
     drop(node);
@@ -575,7 +575,7 @@ fn quorum_state_and_latest_snapshot_survive_restart(harness: &Harness) {
     let scan = node.scan().unwrap();
     assert_eq!(scan.quorum_state.as_deref(), Some(b"{\"second\":2}".as_slice()));
     let (end, epoch, content) = scan.snapshot.unwrap();
-    assert_eq!((end, epoch, content.as_ref()), (at(30), 3, b"snapshot to 30".as_slice()));
+    assert_eq!((end, epoch, content), (at(30), 3, snapshot(b"to 30")));
     assert!(scan.logs.is_empty(), "the metadata log is not listed as a partition log");
     let snapshots =
         harness.names("d0/__cluster_metadata-0").into_iter().filter(|name| name.ends_with(".checkpoint")).count();

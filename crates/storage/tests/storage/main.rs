@@ -19,6 +19,7 @@ mod journal;
 mod kafka_log_dir;
 mod log_dirs;
 mod logs;
+mod metadata_damage;
 mod model;
 mod model_records;
 #[cfg(target_os = "linux")]

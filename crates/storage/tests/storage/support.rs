@@ -334,3 +334,11 @@ pub(crate) fn read_all(node: &LogManager, from: Offset) -> Bytes {
         next = last.next_offset();
     }
 }
+
+/// Builds a metadata snapshot that consists of a footer record with the given value.
+pub(crate) fn snapshot(value: &[u8]) -> Bytes {
+    let key = ottla_protocol::records::ControlType::SnapshotFooter.to_key();
+    let mut batch = BatchBuilder::new().control();
+    batch.push(&NewRecord { timestamp: Timestamp::new(1), key: Some(&key), value: Some(value), headers: &[] });
+    batch.build()
+}

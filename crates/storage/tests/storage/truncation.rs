@@ -271,8 +271,8 @@ fn full_truncation_of_the_metadata_log_keeps_snapshots(harness: &Harness) {
     let node = harness.start();
     open_metadata(&node, 30);
     node.write_quorum_state(b"{}").unwrap();
-    node.write_snapshot(at(20), 1, b"own").unwrap();
-    node.write_snapshot(at(90), 4, b"fetched").unwrap();
+    node.write_snapshot(at(20), 1, &snapshot(b"own")).unwrap();
+    node.write_snapshot(at(90), 4, &snapshot(b"fetched")).unwrap();
     assert!(is_empty_at(&node.truncate_fully(LogId::METADATA, at(90)).unwrap(), 90));
     assert_eq!(snapshots(harness), ["020-0000000001.checkpoint", "090-0000000004.checkpoint"]);
     drop(node);
@@ -285,18 +285,20 @@ fn full_truncation_of_the_metadata_log_keeps_snapshots(harness: &Harness) {
 fn snapshot_is_read_in_chunks(harness: &Harness) {
     let node = harness.start();
     open_metadata(&node, 1);
-    node.write_snapshot(at(20), 1, b"0123456789").unwrap();
+    let content = snapshot(b"image");
+    let (len, size) = (content.len(), i64::try_from(content.len()).unwrap());
+    node.write_snapshot(at(20), 1, &content).unwrap();
     let part = |end, epoch, position, max_bytes| {
         let job = DiskJob::ReadSnapshot { end_offset: at(end), epoch, position, max_bytes };
         let Some(DiskReport::SnapshotRead(report)) = node.execute(job) else { panic!("unexpected report") };
         report.map(|part| (part.size, part.bytes))
     };
-    let parts = [(0, 4, "0123"), (4, 4, "4567"), (8, 4, "89"), (0, u32::MAX, "0123456789"), (3, 0, "")];
+    let parts = [(0, 4, 0..4), (4, 4, 4..8), (size - 2, 4, len - 2..len), (0, u32::MAX, 0..len), (3, 0, 0..0)];
     for (position, max_bytes, expected) in parts {
-        assert_eq!(part(20, 1, position, max_bytes).unwrap(), (10, expected.into()));
+        assert_eq!(part(20, 1, position, max_bytes).unwrap(), (size, content.slice(expected)));
     }
-    for out_of_range in [10, 11, i64::MAX, -1] {
-        assert_eq!(part(20, 1, out_of_range, 4).unwrap(), (10, "".into()));
+    for out_of_range in [size, size + 1, i64::MAX, -1] {
+        assert_eq!(part(20, 1, out_of_range, 4).unwrap(), (size, "".into()));
     }
     for (end, epoch) in [(20, 2), (21, 1)] {
         assert_eq!(part(end, epoch, 0, 4).unwrap_err().kind, StorageErrorKind::Missing);
@@ -312,7 +314,7 @@ fn log_between_the_last_two_snapshots_is_retained(harness: &Harness) {
     open_metadata(&node, 100);
     let mut before = None;
     for end in [50, 90, 130, 170] {
-        node.write_snapshot(at(end), 1, b"snapshot").unwrap();
+        node.write_snapshot(at(end), 1, &snapshot(b"image")).unwrap();
         if let Some(before) = before.replace(end) {
             assert!(node.execute(DiskJob::TrimMetadata(at(before))).is_none());
             let kept = [before, end].map(|end| format!("{end:03}-0000000001.checkpoint"));

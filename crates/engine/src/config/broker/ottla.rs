@@ -110,6 +110,16 @@ pub(super) const KEYS: &[Row] = &[
         "Pause between the end of one background pass over all logs and the start of the next.",
     ),
     key(
+        "ottla.metadata.log.verify.interval.ms",
+        Long,
+        Some("600000"),
+        AtLeast(0),
+        ReadOnly,
+        Supported,
+        "How often a node verifies its metadata log, latest snapshot and quorum-state. It repairs damaged files from \
+         memory. 0 disables the verification.",
+    ),
+    key(
         "ottla.metrics.max.series",
         Int,
         Some("2000"),

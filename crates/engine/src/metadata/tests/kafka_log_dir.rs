@@ -74,7 +74,10 @@ fn kafka_metadata_log_is_replayed() {
         let created = node.request(7, create("ours", 1));
         assert!(matches!(created, ResponseBody::CreateTopics(response) if response.topics[0].error_code == 0));
         let state = node.disk.quorum_state.clone().unwrap();
-        assert!(state.ends_with(b"\"data_version\":0}"), "the quorum-state data version is preserved");
+        assert!(
+            str::from_utf8(&state).unwrap().contains("\"data_version\":0,"),
+            "the quorum-state data version is preserved"
+        );
         node.crash(true);
         assert_eq!((node.fatal.clone(), node.image().topics.len()), (None, 6));
     }

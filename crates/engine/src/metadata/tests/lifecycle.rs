@@ -66,10 +66,9 @@ fn first_start_writes_the_same_records_as_kafka() {
     ));
     assert_eq!(first.epoch, 1);
     let state = String::from_utf8(node.disk.quorum_state.clone().unwrap().to_vec()).unwrap();
-    assert_eq!(
-        state,
-        r#"{"leaderId":1,"leaderEpoch":1,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}"#
-    );
+    assert!(state.starts_with(
+        r#"{"leaderId":1,"leaderEpoch":1,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1,"#
+    ));
     let elected = MetadataEventKind::ControllerElected { node: NodeId::new(1), epoch: 1 };
     assert_eq!(node.events[0].kind, elected);
 }
@@ -252,7 +251,6 @@ fn corrupt_metadata_is_fatal_and_named_in_the_error() {
         let fatal = node.fatal.expect("a fatal error");
         assert!(fatal.contains(word), "{fatal}");
     };
-    corrupt(|disk| disk.quorum_state = Some(Bytes::from_static(b"{}")), "quorum-state");
     corrupt(|disk| disk.snapshot = Some((Offset::new(900), 1, Bytes::new())), "snapshot");
     corrupt(
         |disk| {
@@ -272,6 +270,17 @@ fn corrupt_metadata_is_fatal_and_named_in_the_error() {
         },
         "cannot be replayed",
     );
+}
+
+#[test]
+fn a_sole_voter_replaces_a_corrupt_or_missing_quorum_state() {
+    for quorum_state in [Some(Bytes::from_static(b"{}")), None] {
+        let mut node = Node::new();
+        node.request(7, create("orders", 1));
+        node.disk.quorum_state = quorum_state;
+        node.crash(false);
+        assert!(node.is_ready && node.image().topics.by_name("orders").is_some(), "{:?}", node.fatal);
+    }
 }
 
 #[test]

@@ -208,14 +208,14 @@ impl TestNode {
     fn start(&mut self) {
         let logs = self.disk.logs.iter().filter(|(log, _)| **log != LogId::METADATA);
         let found = StartupScan {
-            has_metadata_checkpoint: false,
+            has_metadata_records: self.disk.logs.contains_key(&LogId::METADATA),
             log_dirs: vec![(LOG_DIR, true)],
             quorum_state: self.disk.quorum_state.clone(),
             snapshot: self.disk.snapshot.clone(),
             logs: logs
                 .map(|(log, on_disk)| ScannedLog { log: *log, topic: on_disk.topic.as_str().into(), log_dir: LOG_DIR })
                 .collect(),
-            clean_broker_epoch: None,
+            ..StartupScan::default()
         };
         self.step(Input::Start(found));
         self.run();
@@ -465,7 +465,8 @@ impl TestNode {
                 self.disk.snapshot = Some((end_offset, epoch, batches));
                 Input::Disk(DiskReport::SnapshotWritten(end_offset, Ok(())))
             }
-            Effect::Disk(DiskJob::TrimMetadata(_))
+            Effect::Disk(DiskJob::VerifyMetadata { .. }) => Input::Disk(DiskReport::MetadataVerified(Ok(Vec::new()))),
+            Effect::Disk(DiskJob::TrimMetadata(_) | DiskJob::RebuildMetadataLog(_) | DiskJob::SetAsideQuorumState)
             | Effect::Respond(..)
             | Effect::RespondLater(..)
             | Effect::Disk(DiskJob::UpdateHighWatermark(..))

@@ -42,6 +42,8 @@ pub(super) struct Member {
     pub(super) end: Offset,
     epoch: i32,
     jobs_at: u64,
+    /// The highest log end offset of any member when this one started.
+    started_at: Offset,
     is_observer: bool,
     /// Whether the node's other files show that it once had a metadata log.
     has_lost_log: bool,
@@ -101,7 +103,7 @@ impl Cluster {
         Self::with_voters(seed, 0, 1 + others, NodeConfig::default().metadata_log)
     }
 
-    fn with_voters(seed: u64, voters: i32, observers: i32, log: MetadataLogConfig) -> Self {
+    pub(super) fn with_voters(seed: u64, voters: i32, observers: i32, log: MetadataLogConfig) -> Self {
         let mut cluster = Self {
             members: BTreeMap::new(),
             queue: BTreeMap::new(),
@@ -131,6 +133,7 @@ impl Cluster {
                 end: Offset::ZERO,
                 epoch: 0,
                 jobs_at: 0,
+                started_at: Offset::ZERO,
                 is_observer: id > voters,
                 has_lost_log: false,
             };
@@ -147,7 +150,9 @@ impl Cluster {
             endpoint: Some(endpoint(id)),
         };
         let now = self.now();
+        let started_at = self.members.values().map(|member| member.disk.end()).max().unwrap();
         let member = self.members.get_mut(&id).unwrap();
+        member.started_at = started_at;
         assert!(member.raft.is_none());
         let mut raft = Raft::new(RaftSetup {
             node: NodeId::new(id),
@@ -329,6 +334,10 @@ impl Cluster {
         let member = self.members.get_mut(&id).unwrap();
         let incarnation = member.incarnation;
         let raft = member.raft.as_mut().unwrap();
+        // A voter that has missed the founding election recovers too. Any new record stands in for its registration.
+        if !member.has_lost_log && member.end > member.started_at {
+            raft.finish_recovery(member.end, &mut effects);
+        }
         raft.flush(&mut effects);
         let (calls, responses, deadline) = (raft.take_calls(), raft.take_responses(), raft.next_deadline());
         for effect in effects {
@@ -417,7 +426,8 @@ impl Cluster {
                     self.changes.insert(number, error_code);
                 }
             }
-            RaftEvent::SnapshotWritten(_) | RaftEvent::CaughtUp => {}
+            RaftEvent::SnapshotWritten(_) | RaftEvent::CaughtUp | RaftEvent::Recovering => {}
+            RaftEvent::Damaged(_) | RaftEvent::Repaired => panic!("the simulated disks are never damaged"),
             RaftEvent::AppendFailed { .. } => panic!("the simulated disks are never full"),
         }
     }

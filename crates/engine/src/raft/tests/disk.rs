@@ -65,12 +65,11 @@ impl Disk {
     /// Returns the state that a member finds at startup.
     pub(crate) fn found(&self, log_dirs: &[(Uuid, bool)]) -> StartupScan {
         StartupScan {
-            has_metadata_checkpoint: false,
+            has_metadata_records: self.end() > Offset::ZERO,
             log_dirs: log_dirs.to_vec(),
             quorum_state: self.quorum_state.clone(),
             snapshot: self.snapshot.clone(),
-            logs: Vec::new(),
-            clean_broker_epoch: None,
+            ..StartupScan::default()
         }
     }
 
@@ -186,6 +185,8 @@ impl Disk {
                 self.derived.update_epochs(|epochs| epochs.truncate_start(below));
                 return None;
             }
+            DiskJob::VerifyMetadata { .. } => DiskReport::MetadataVerified(Ok(Vec::new())),
+            DiskJob::SetAsideQuorumState => return None,
             other => panic!("unexpected disk job for the metadata log: {other:?}"),
         })
     }

@@ -23,3 +23,17 @@ fn log_truncated_to_its_snapshot_ends_with_the_snapshot_epoch() {
     log.truncate(snapshot.end_offset, &mut effects);
     assert_eq!(log.end(), (1, snapshot.end_offset));
 }
+
+/// A flush runs outside the log's job queue, so its report can arrive after a truncation and later appends.
+#[test]
+fn a_late_flush_report_does_not_cover_records_appended_after_a_truncation() {
+    let (mut log, mut effects) = (MetadataLog::new(NodeConfig::default().metadata_log, None), Effects::new());
+    let now = Timestamp::new(1_700_000_000_000);
+    let batch = || encode_records(&[VersionedRecord::of(TopicRecord::default().into())], now).unwrap();
+    (0..2).for_each(|_| _ = log.append(batch(), 1, now, &mut effects));
+    log.flush(&mut effects);
+    log.truncate(Offset::new(1), &mut effects);
+    log.append(batch(), 2, now, &mut effects);
+    log.on_flushed(Offset::new(2));
+    assert_eq!(log.flushed_offset(), Offset::new(1));
+}

@@ -171,7 +171,7 @@ pub(super) fn batch(offset: i64, epoch: i32) -> Bytes {
 /// Builds the contents of a `quorum-state` file.
 pub(super) fn state(epoch: i32, leader: Option<i32>, voted: Option<i32>) -> Option<Bytes> {
     let (leader, voted) = (leader.map(NodeId::new), voted.map(|id| (NodeId::new(id), Uuid::ZERO)));
-    Some(QuorumState { leader_epoch: epoch, leader, voted, data_version: 0, is_recovering: false }.to_json(&[]))
+    Some(QuorumState { leader_epoch: epoch, leader, voted, data_version: 0, recovering: None }.to_json(&[]))
 }
 
 /// Builds a Vote request to voter 1.

@@ -1,7 +1,9 @@
 //! Voters without a log must not endanger the quorum.
 
 use super::cluster::Cluster;
+use super::disk::Disk;
 use super::voters::dynamic_quorum;
+use crate::config::NodeConfig;
 
 /// Yields static and dynamic quorums of three voters as `(cluster, leader, follower)`. The leader and that follower are
 /// nodes 1 and 2, in either order. Node 3 is always a follower too.
@@ -66,4 +68,53 @@ fn static_voters_with_empty_logs_do_not_bootstrap_while_one_is_unreachable() {
         cluster.start(1);
         cluster.run_until(10_000, |cluster| cluster.leader().is_some());
     }
+}
+
+#[test]
+fn a_static_voter_with_an_empty_disk_does_not_elect_a_replica_that_lacks_committed_records() {
+    for seed in 0..8 {
+        let mut cluster = Cluster::new(seed, 0);
+        cluster.run_until(10_000, |cluster| cluster.leader().is_some() && cluster.has_converged());
+        let leader = cluster.leader().unwrap();
+        let (lagging, wiped) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+        cluster.kill(lagging, false);
+        let offset = cluster.append(leader);
+        cluster.run_until(2000, |cluster| cluster.members[&leader].end > offset);
+        [leader, wiped].into_iter().for_each(|id| cluster.kill(id, false));
+        cluster.members.get_mut(&wiped).unwrap().disk = Disk::default();
+        [lagging, wiped].into_iter().for_each(|id| cluster.start(id));
+        cluster.advance(10_000);
+        assert_eq!(cluster.leader(), None);
+        cluster.start(leader);
+        cluster.run_until(10_000, |cluster| cluster.members.values().all(|it| it.applied.contains_key(&offset)));
+    }
+}
+
+/// The recovering voters are needed for a majority, and every other voter has a say, so the best log wins.
+#[test]
+fn recovering_voters_elect_the_best_log_once_they_have_heard_from_all_other_voters() {
+    for (seed, voters) in (0..8).flat_map(|seed| [(seed, 2), (seed, 3)]) {
+        let mut cluster = Cluster::with_voters(seed, voters, 0, NodeConfig::default().metadata_log);
+        cluster.run_until(10_000, |cluster| cluster.leader().is_some());
+        let offset = cluster.append(cluster.leader().unwrap());
+        cluster.run_until(2000, |cluster| cluster.members.values().all(|it| it.end > offset));
+        cluster.kill(1, false);
+        (2..=voters).for_each(|id| cluster.lose_log(id));
+        (2..=voters).for_each(|id| cluster.start(id));
+        cluster.advance(10_000);
+        assert_eq!(cluster.leader(), None);
+        cluster.start(1);
+        (2..=voters).for_each(|id| cluster.recover(id));
+        assert!(cluster.members.values().all(|it| it.applied.contains_key(&offset)));
+    }
+}
+
+#[test]
+fn voters_that_have_all_lost_their_logs_do_not_found_a_new_quorum() {
+    let mut cluster = Cluster::new(0, 0);
+    cluster.run_until(10_000, |cluster| cluster.leader().is_some() && cluster.has_converged());
+    (1..=3).for_each(|id| cluster.lose_log(id));
+    (1..=3).for_each(|id| cluster.start(id));
+    cluster.advance(20_000);
+    assert_eq!(cluster.leader(), None);
 }

@@ -55,6 +55,9 @@ impl LogAliases {
             | DiskJob::WriteQuorumState(_)
             | DiskJob::WriteSnapshot { .. }
             | DiskJob::ReadSnapshot { .. }
+            | DiskJob::VerifyMetadata { .. }
+            | DiskJob::RebuildMetadataLog(_)
+            | DiskJob::SetAsideQuorumState
             | DiskJob::TrimMetadata(_) => return None,
         };
         Some(std::mem::replace(log, self.resolve(*log)))
@@ -79,6 +82,8 @@ impl LogAliases {
             | DiskReport::QuorumStateWritten(_)
             | DiskReport::SnapshotWritten(..)
             | DiskReport::SnapshotRead(_)
+            | DiskReport::MetadataVerified(_)
+            | DiskReport::MetadataLogRebuilt(_)
             | DiskReport::LogDirFailed(_) => {}
         }
     }

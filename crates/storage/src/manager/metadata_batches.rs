@@ -1,0 +1,205 @@
+//! Verifies the batches in the metadata log's segments and snapshots, without modifying a file.
+
+use std::io::{self, ErrorKind};
+use std::ops::Range;
+use std::path::Path;
+
+use bytes::Bytes;
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::log::StorageError;
+use ottla_protocol::records::{BatchHeader, BatchView, ControlType, HEADER_BYTES, batches, parse_header};
+
+use crate::error::IoResultExt;
+use crate::files::names::FileKind;
+use crate::{Disk, FileMode};
+
+/// A disk writes sectors of this many bytes atomically.
+const SECTOR_BYTES: u64 = 512;
+/// The position in a batch of the first byte that its CRC covers.
+const CHECKSUMMED_FROM: usize = 21;
+/// The end of a hole that no intact batch or later segment follows.
+pub(super) const UNBOUNDED: Offset = Offset::new(i64::MAX);
+
+/// A batch with a valid CRC. Its base offset and leader epoch, which the CRC does not cover, agree with its neighbours.
+#[derive(Debug)]
+pub(super) struct IntactBatch {
+    pub(super) header: BatchHeader,
+    pub(super) bytes: Bytes,
+    /// The batch's position in its segment file.
+    position: u64,
+}
+
+impl IntactBatch {
+    pub(super) fn epoch(&self) -> i32 {
+        epoch_of(&self.header)
+    }
+}
+
+/// A range of offsets without intact batches.
+#[derive(Debug)]
+pub(super) struct Hole {
+    pub(super) offsets: Range<Offset>,
+    /// Whether a power loss can leave such a hole in unflushed data.
+    pub(super) may_be_torn: bool,
+    /// The file, the position and the offsets, for the operator.
+    pub(super) detail: String,
+}
+
+/// The content of consecutive segments.
+#[derive(Debug, Default)]
+pub(super) struct Segments {
+    pub(super) batches: Vec<IntactBatch>,
+    pub(super) holes: Vec<Hole>,
+}
+
+impl Segments {
+    /// Reads the segments with these sorted base offsets. May skip the first segment's batches below `from`.
+    pub(super) fn read(disk: &dyn Disk, dir: &Path, bases: &[Offset], from: Offset) -> Result<Self, StorageError> {
+        let mut found = Self::default();
+        for (at, base) in bases.iter().copied().enumerate() {
+            let path = FileKind::Log.path(dir, base);
+            let next_base = bases.get(at + 1).copied().unwrap_or(UNBOUNDED);
+            let (position, first) =
+                if at == 0 { find_indexed(disk, dir, base, from) } else { None }.unwrap_or((0, base));
+            match read_from(disk, &path, position)? {
+                Ok(bytes) => found.add_segment(&path, &bytes, position, first..next_base),
+                Err(error) => found.add_hole(&path, &format!("cannot be read ({error})"), base..next_base, false),
+            }
+        }
+        Ok(found)
+    }
+
+    /// Adds the `bytes` that a segment has at `position` and beyond. They should hold `offsets`.
+    fn add_segment(&mut self, path: &Path, bytes: &Bytes, position: u64, offsets: Range<Offset>) {
+        let (mut at, mut next) = (0, offsets.start);
+        while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
+            let mut position = position + at as u64;
+            let view = parse_checked(rest).filter(|view| view.header().base_offset == next);
+            if let Some(view) = view.filter(|view| self.continues_epoch(view)) {
+                (at, next) = (at + view.bytes().len(), view.header().next_offset());
+                self.batches.push(IntactBatch {
+                    header: *view.header(),
+                    bytes: bytes.slice_ref(view.bytes()),
+                    position,
+                });
+                continue;
+            }
+            let is_later =
+                |view: &BatchView<'_>| next < view.header().base_offset && view.header().base_offset < offsets.end;
+            let resumed = (at + 1..bytes.len())
+                .find_map(|at| Some((at, parse_checked(bytes.get(at..)?).filter(is_later)?.header().base_offset)));
+            let may_be_torn = has_unwritten_sector(rest, position, next) || (resumed.is_none() && is_cut_short(rest));
+            if view.is_some()
+                && let Some(suspect) = self.take_unconfirmed_epoch()
+            {
+                (position, next) = (suspect.position, suspect.header.base_offset);
+            }
+            let (resume_at, end) = resumed.unwrap_or((bytes.len(), offsets.end));
+            self.add_hole(path, &format!("is corrupt at byte {position}"), next..end, may_be_torn);
+            (at, next) = (resume_at, end);
+        }
+        if next != offsets.end && offsets.end != UNBOUNDED {
+            self.add_hole(path, "is not continued by the next segment", next..offsets.end, true);
+        }
+    }
+
+    /// Returns whether a batch has a plausible leader epoch. Only a LeaderChange record starts a new epoch.
+    fn continues_epoch(&self, view: &BatchView<'_>) -> bool {
+        let previous = self.batches.last().filter(|last| last.header.next_offset() == view.header().base_offset);
+        let epoch = epoch_of(view.header());
+        previous.is_none_or(|previous| {
+            epoch == previous.epoch() || (epoch > previous.epoch() && has_control(view, ControlType::LeaderChange))
+        })
+    }
+
+    /// Removes the last batch unless its predecessor has the same epoch. When two batches disagree on the epoch, either
+    /// of them may be the damaged one.
+    fn take_unconfirmed_epoch(&mut self) -> Option<IntactBatch> {
+        let is_confirmed = matches!(self.batches.as_slice(), [.., before, last] if before.epoch() == last.epoch());
+        if is_confirmed { None } else { self.batches.pop() }
+    }
+
+    pub(super) fn add_hole(&mut self, path: &Path, problem: &str, offsets: Range<Offset>, may_be_torn: bool) {
+        let affected = match offsets.end {
+            UNBOUNDED => format!("offsets from {}", offsets.start),
+            end => format!("offsets {} to {}", offsets.start, end.get() - 1),
+        };
+        self.holes.push(Hole { detail: format!("{} {problem} ({affected})", path.display()), offsets, may_be_torn });
+    }
+}
+
+/// Checks that a snapshot consists of intact batches and ends with its footer. Returns the problem otherwise.
+pub(super) fn check_snapshot(bytes: &[u8]) -> Result<(), String> {
+    let (mut position, mut is_complete) = (0, false);
+    for view in batches(bytes) {
+        let view = view.ok().filter(|view| view.check_crc().is_ok());
+        let view = view.ok_or_else(|| format!("is corrupt at byte {position}"))?;
+        position += view.bytes().len();
+        is_complete = has_control(&view, ControlType::SnapshotFooter);
+    }
+    if is_complete { Ok(()) } else { Err(format!("ends at byte {position} without a footer")) }
+}
+
+/// Returns the intact batches at the start of `bytes`.
+pub(super) fn intact_prefix(bytes: &Bytes) -> Bytes {
+    let intact = batches(bytes).map_while(Result::ok).take_while(|view| view.check_crc().is_ok());
+    bytes.slice(..intact.map(|view| view.bytes().len()).sum::<usize>())
+}
+
+/// Reads a file from `position` to its end. The inner error means that the file is missing or that its content is
+/// unreadable. The outer one means that it cannot be opened, which is not a sign of damage.
+pub(super) fn read_from(disk: &dyn Disk, path: &Path, position: u64) -> Result<io::Result<Bytes>, StorageError> {
+    let file = match disk.open(path, FileMode::Read) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Err(error)),
+        opened => opened.context("open", path)?,
+    };
+    Ok(file.len().and_then(|len| {
+        let mut bytes = vec![0; usize::try_from(len.saturating_sub(position)).map_err(io::Error::other)?];
+        file.read_exact_at(position, &mut bytes).map(|()| bytes.into())
+    }))
+}
+
+/// Returns the position and base offset of the last indexed batch below `from`, if the index and the batch agree.
+fn find_indexed(disk: &dyn Disk, dir: &Path, base: Offset, from: Offset) -> Option<(u64, Offset)> {
+    let index = read_from(disk, &FileKind::OffsetIndex.path(dir, base), 0).ok()?.ok()?;
+    let entries = index.as_chunks::<8>().0.iter().map(|entry| u64::from_be_bytes(*entry));
+    let entries = entries.map(|entry| (base.get().saturating_add((entry >> 32).cast_signed()), entry & 0xffff_ffff));
+    let (last_offset, position) = entries.filter(|(offset, _)| *offset < from.get()).max()?;
+    let mut header = [0; HEADER_BYTES];
+    disk.open(&FileKind::Log.path(dir, base), FileMode::Read).ok()?.read_exact_at(position, &mut header).ok()?;
+    let header = parse_header(&header).ok().filter(|header| header.last_offset().get() == last_offset)?;
+    Some((position, header.base_offset))
+}
+
+fn parse_checked(bytes: &[u8]) -> Option<BatchView<'_>> {
+    BatchView::parse(bytes).ok().filter(|view| view.check_crc().is_ok())
+}
+
+fn epoch_of(header: &BatchHeader) -> i32 {
+    header.leader_epoch.map_or(-1, LeaderEpoch::get)
+}
+
+fn has_control(view: &BatchView<'_>, kind: ControlType) -> bool {
+    let mut records = view.records().into_iter().flatten().map_while(Result::ok);
+    view.header().attributes.is_control() && records.any(|it| it.key.and_then(ControlType::from_key) == Some(kind))
+}
+
+/// Returns whether the invalid batch at the start of `rest` overlaps a sector that reads as zeros, as one does that a
+/// power loss kept from being written. `rest` starts at `position` in its file and should start at `base_offset`.
+fn has_unwritten_sector(rest: &[u8], position: u64, base_offset: Offset) -> bool {
+    let size = parse_header(rest).map_or(HEADER_BYTES, |header| header.size_bytes as usize);
+    let first_len = usize::try_from(SECTOR_BYTES - position % SECTOR_BYTES).unwrap_or(0).min(rest.len());
+    let (first, others) = rest.split_at(first_len);
+    let is_zero = |sector: &[u8]| sector.iter().all(|byte| *byte == 0);
+    let sector_bytes = usize::try_from(SECTOR_BYTES).unwrap_or(1);
+    let overlapped = size.saturating_sub(first_len).div_ceil(sector_bytes);
+    (is_zero(first) && !base_offset.get().to_be_bytes().starts_with(first))
+        || others.chunks(sector_bytes).take(overlapped).any(is_zero)
+}
+
+/// Returns whether the file ends inside the batch at the start of `rest`. A complete batch with a corrupt length looks
+/// the same, but its CRC matches.
+fn is_cut_short(rest: &[u8]) -> bool {
+    let Ok(header) = parse_header(rest) else { return rest.len() < HEADER_BYTES };
+    rest.len() < header.size_bytes as usize && rest.get(CHECKSUMMED_FROM..).map(crc32c::crc32c) != Some(header.crc)
+}
