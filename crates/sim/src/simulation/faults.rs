@@ -23,7 +23,11 @@ impl Simulation {
             return;
         }
         let at = self.random_machine();
-        if !self.maybe_target_coordinator() && !self.maybe_isolate(at) && !self.maybe_lose_power(at) {
+        if !self.maybe_swap_or_damage(at)
+            && !self.maybe_target_coordinator()
+            && !self.maybe_isolate(at)
+            && !self.maybe_lose_power(at)
+        {
             self.inject_machine_fault(at);
         }
         let end = self.now + self.plan.work_us;

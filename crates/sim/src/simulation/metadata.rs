@@ -78,6 +78,12 @@ impl MetadataTracker {
         self.controllers.last_key_value().map(|(_, at)| *at)
     }
 
+    /// Returns the latest epoch in which the quorum had a leader.
+    #[cfg(test)]
+    pub(super) fn controller_epoch(&self) -> Option<i32> {
+        self.controllers.last_key_value().map(|(epoch, _)| *epoch)
+    }
+
     /// Records that a machine became the quorum leader, and checks I17.
     pub(super) fn elected(&mut self, epoch: i32, at: usize) -> Option<Anomaly> {
         let first = *self.controllers.entry(epoch).or_insert(at);

@@ -13,6 +13,7 @@ mod compaction;
 mod connections;
 mod coordinator_faults;
 mod damage;
+mod disk_swaps;
 mod dump;
 mod faults;
 mod finish;
@@ -47,6 +48,7 @@ use self::clients::SimClient;
 use self::connections::{Connections, Packet};
 use self::coordinator_faults::CoordinatorFault;
 use self::damage::LogDamage;
+use self::disk_swaps::DiskSwaps;
 use self::images::Images;
 pub use self::injected_bugs::InjectedBug;
 use self::late_requests::{DelayedRequest, LateRequests};
@@ -153,6 +155,7 @@ pub struct Simulation {
     network_faults: Network,
     link_faults: LinkFaults,
     pauses: Pauses,
+    disk_swaps: DiskSwaps,
     late_requests: LateRequests,
     /// The fault to inject into the next coordinator that ends a transaction.
     coordinator_fault: Option<CoordinatorFault>,
@@ -203,6 +206,7 @@ impl Simulation {
             network_faults: Network::new(seed),
             link_faults: LinkFaults::default(),
             pauses: Pauses::default(),
+            disk_swaps: DiskSwaps::new(seed),
             late_requests: LateRequests::new(seed),
             coordinator_fault: None,
             network: Random::stream(seed, "network"),
@@ -345,11 +349,15 @@ impl Simulation {
         }
         if self.history.is_cluster {
             self.track_propagation();
+            self.track_emptied_disks();
         }
     }
 
     fn boot(&mut self, at: usize) {
         let Some(machine) = self.machines.get_mut(at) else { return };
+        if !self.damage.is_outstanding() {
+            machine.keep_old_disk();
+        }
         let found = machine.boot(self.now, self.epoch_ms);
         self.anomalies.extend(found);
     }

@@ -219,6 +219,12 @@ pub struct Plan {
     /// Whether a machine sometimes loses power while its topics have unflushed data. The other machines either keep
     /// running or all crash too. After such a power loss, acknowledged records survive only through replication.
     pub loses_unflushed: bool,
+    /// Whether eligible leader replicas (KIP-966) are enabled.
+    pub has_elr: bool,
+    /// Whether a machine sometimes restarts with an empty disk, or with an image of its disk from an earlier boot.
+    pub swaps_disks: bool,
+    /// Whether faults include damage to the metadata log, its snapshots and `quorum-state`.
+    pub damages_metadata: bool,
     /// Whether any faults are injected.
     pub has_faults: bool,
     /// The approximate mean time between faults, in µs.
@@ -305,6 +311,9 @@ impl Plan {
                 CrashKind::Process
             },
             loses_unflushed: false,
+            has_elr: true,
+            swaps_disks: false,
+            damages_metadata: false,
             isolation: IsolationFaults::default(),
             has_faults: !random.chance(1, 10),
             fault_every_us: random.between(500_000, 6_000_000),
@@ -346,6 +355,10 @@ impl Plan {
             && Random::stream(seed, "unflushed").chance(2, 3);
         plan.damages_logs =
             replication_factor == 3 && !plan.drops_fsyncs && Random::stream(seed, "damages").chance(1, 2);
+        let mut random = Random::stream(seed, "lost data");
+        plan.has_elr = random.chance(2, 3);
+        plan.damages_metadata = random.chance(1, 2);
+        plan.swaps_disks = random.chance(1, 2) && replication_factor > 2 && !plan.drops_fsyncs;
         // Faults are spread over more machines, so inject them more often.
         plan.fault_every_us /= 2;
         let mut random = Random::stream(seed, "replication");

@@ -55,6 +55,11 @@ impl<T> Queue<T> {
         self.next += 1;
     }
 
+    #[cfg(test)]
+    pub(super) fn retain(&mut self, keep: impl Fn(&T) -> bool) {
+        self.items.retain(|Reverse(due)| keep(&due.item));
+    }
+
     pub(super) fn next_time(&self) -> Option<u64> {
         self.items.peek().map(|Reverse(due)| due.at)
     }

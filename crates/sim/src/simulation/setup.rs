@@ -3,7 +3,8 @@
 //! 1. FindCoordinator makes the node create `__consumer_offsets` and, if the plan needs it, `__transaction_state`.
 //! 2. IncrementalAlterConfigs makes those topics compact frequently. It also sets `flush.messages=1` if crashes are
 //!    power failures, and `min.insync.replicas=2` if the first planned topic sets it.
-//! 3. CreateTopics creates the planned topics.
+//! 3. UpdateFeatures disables ELR if the plan requires it.
+//! 4. CreateTopics creates the planned topics.
 
 use std::sync::Arc;
 
@@ -12,9 +13,10 @@ use ottla_engine::input::Origin;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{RequestHeader, decode_request, encode_request};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_protocol::messages::update_features_request::FeatureUpdateKey;
 use ottla_protocol::messages::{
     CreateTopicsRequest, CreateTopicsResponse, FindCoordinatorRequest, IncrementalAlterConfigsRequest, RequestBody,
-    ResponseBody,
+    ResponseBody, UpdateFeaturesRequest,
 };
 use ottla_storage::CrashKind;
 
@@ -60,15 +62,13 @@ impl Simulation {
             },
             ResponseBody::IncrementalAlterConfigs(response) => {
                 match response.responses.iter().find(|it| it.error_code != 0) {
-                    None => {
-                        let mut topics: Vec<_> = self.plan.topics.iter().map(PlannedTopic::to_wire).collect();
-                        self.plan.bug.tamper_with_topics(&mut topics);
-                        let body = CreateTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
-                        self.send_setup_request(7, RequestBody::CreateTopics(body));
-                    }
+                    None if self.plan.has_elr => self.create_topics(),
+                    None => self.disable_elr(),
                     Some(failed) => self.fail_setup(format!("configuring an internal topic failed: {failed:?}")),
                 }
             }
+            ResponseBody::UpdateFeatures(response) if response.error_code == 0 => self.create_topics(),
+            ResponseBody::UpdateFeatures(response) => self.fail_setup(format!("disabling ELR failed: {response:?}")),
             ResponseBody::CreateTopics(response) => self.on_topics_created(response),
             _ => {}
         }
@@ -97,6 +97,20 @@ impl Simulation {
         let resources = [GROUP].into_iter().chain(self.plan.transactions.map(|_| TRANSACTION)).map(resource).collect();
         let body = IncrementalAlterConfigsRequest { resources, ..Default::default() };
         self.send_setup_request(1, RequestBody::IncrementalAlterConfigs(body));
+    }
+
+    fn disable_elr(&mut self) {
+        const SAFE_DOWNGRADE: i8 = 2;
+        let feature = "eligible.leader.replicas.version".to_owned();
+        let feature_updates = vec![FeatureUpdateKey { feature, upgrade_type: SAFE_DOWNGRADE, ..Default::default() }];
+        self.send_setup_request(2, UpdateFeaturesRequest { feature_updates, ..Default::default() }.into());
+    }
+
+    fn create_topics(&mut self) {
+        let mut topics: Vec<_> = self.plan.topics.iter().map(PlannedTopic::to_wire).collect();
+        self.plan.bug.tamper_with_topics(&mut topics);
+        let body = CreateTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
+        self.send_setup_request(7, RequestBody::CreateTopics(body));
     }
 
     pub(super) fn send_setup_request(&mut self, version: i16, body: RequestBody) {

@@ -1,5 +1,6 @@
 //! Tests of cluster formation and restarts.
 
+mod lost_data;
 mod scenarios;
 mod transactions;
 

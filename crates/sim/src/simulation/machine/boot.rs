@@ -13,7 +13,7 @@ use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_storage::{LogManager, LogManagerConfig};
 
 use super::super::InjectedBug;
-use super::{HOUSEKEEPING_US, Machine, NodeProcess, Task};
+use super::{HOUSEKEEPING_US, Machine, NodeProcess, Task, VERIFY_METADATA_MS};
 use crate::checkers::Anomaly;
 use crate::client::SESSION_MS;
 use crate::random::Random;
@@ -40,6 +40,7 @@ impl Machine {
     pub(crate) fn boot(&mut self, now: u64, epoch_ms: i64) -> Option<Anomaly> {
         self.incarnation += 1;
         self.heal_disk();
+        self.forget_damaged_metadata();
         let setup = self.setup();
         let ids = &mut self.ids;
         let mut fresh = || Uuid::random(|| (u128::from(ids.next()) << 64) | u128::from(ids.next()));
@@ -48,11 +49,11 @@ impl Machine {
             Ok(manager) => manager,
             Err(error) => return startup_failure(error.to_string()),
         };
-        let found = match manager.scan() {
+        let incarnation_id = fresh();
+        let found = match self.scan_with_read_errors(|| manager.scan()) {
             Ok(found) => found,
             Err(error) => return startup_failure(error.to_string()),
         };
-        let incarnation_id = fresh();
         let config = match NodeConfig::from_properties(self.properties(manager.cluster_id())) {
             Ok(config) => config,
             Err(errors) => return startup_failure(format!("{errors:?}")),
@@ -137,6 +138,11 @@ impl Machine {
         if self.plan.damages_logs || self.seed.is_multiple_of(3) {
             set("ottla.log.scrub.interval.ms", &Random::stream(self.seed, "scrubber").between(1000, 3000).to_string());
             set("ottla.log.scrub.bytes.per.second", "67108864");
+        }
+        if self.plan.damages_metadata {
+            set("metadata.log.max.record.bytes.between.snapshots", &(1000 + self.seed % 7 * 1000).to_string());
+            set("internal.metadata.log.segment.bytes", "3000");
+            set("ottla.metadata.log.verify.interval.ms", &VERIFY_METADATA_MS.to_string());
         }
         if self.plan.is_cluster() {
             set("broker.heartbeat.interval.ms", "300");

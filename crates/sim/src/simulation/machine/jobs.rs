@@ -50,7 +50,7 @@ impl Machine {
         let original = self.log_aliases.redirect(&mut job);
         let mut report = match job {
             DiskJob::Clean(clean) => self.clean(&clean, original.unwrap_or(clean.log))?,
-            job => self.process.as_ref()?.manager.execute(job)?,
+            job => self.execute_with_read_errors(job)?,
         };
         if let Some(original) = original {
             LogAliases::restore(&mut report, original);
@@ -108,6 +108,12 @@ impl Machine {
                     entry.insert(opened);
                     self.check_recovery(*log, state);
                 }
+            }
+            (DiskJob::RebuildMetadataLog(rebuild), DiskReport::MetadataLogRebuilt(state)) => {
+                self.track_report(
+                    &DiskJob::Open(rebuild.open.clone()),
+                    &DiskReport::Opened(LogId::METADATA, state.clone()),
+                );
             }
             (DiskJob::Truncate(..) | DiskJob::TruncateFully(..), DiskReport::Opened(log, done)) => {
                 if let (Some(opened), Ok(state)) = (process.opened.get_mut(log), done) {

@@ -5,6 +5,7 @@ mod damaged_logs;
 mod disk_bugs;
 mod jobs;
 mod log_aliases;
+mod metadata_faults;
 mod observed;
 mod recovery;
 #[cfg(test)]
@@ -32,6 +33,8 @@ use ottla_storage::{CrashKind, Disk as _, FaultPlan, LogManager, MemDisk, Operat
 
 pub(super) use self::boot::{CLIENTS, CONTROLLER, Listener, host};
 use self::log_aliases::LogAliases;
+use self::metadata_faults::MetadataFaults;
+pub(super) use self::metadata_faults::{FileDamage, VERIFY_METADATA_MS};
 use self::recovery::LogHistory;
 use self::uncommitted::UncommittedBatches;
 use super::plan::Plan;
@@ -127,6 +130,7 @@ pub(crate) struct Machine {
     observations: Vec<Observation>,
     log_aliases: LogAliases,
     log_history: LogHistory,
+    metadata_faults: MetadataFaults,
     transactional_batches: UncommittedBatches,
     truncations: Vec<(LogId, Offset, Offset)>,
     /// The highest end offset that each log had when retention was applied, across incarnations.
@@ -164,6 +168,7 @@ impl Machine {
             observations: Vec::new(),
             log_aliases: LogAliases::default(),
             log_history: LogHistory::default(),
+            metadata_faults: MetadataFaults::default(),
             transactional_batches: UncommittedBatches::default(),
             truncations: Vec::new(),
             retention_ends: BTreeMap::new(),

@@ -69,6 +69,12 @@ impl LogHistory {
         self.flushed.remove(&log);
     }
 
+    /// Drops what is known about a log whose files were damaged on purpose.
+    pub(super) fn forget(&mut self, log: LogId) {
+        self.before_restart.remove(&log);
+        self.flushed.remove(&log);
+    }
+
     /// Records that a log was recovered and now ends at `end`. `first_lost` is the first offset that the last crash
     /// lost to a dropped fsync. Returns the first offset that the log is allowed to have lost in the restart.
     ///

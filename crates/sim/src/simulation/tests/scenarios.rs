@@ -19,33 +19,38 @@ use super::{Plan, Simulation};
 use crate::history::{FaultWindow, MachineFault, OpKind, Outcome};
 use crate::simulation::PlannedTopic;
 
-const SECOND_US: u64 = 1_000_000;
-const MACHINES: usize = 3;
+pub(super) const SECOND_US: u64 = 1_000_000;
+pub(super) const MACHINES: usize = 3;
 
 impl Simulation {
     /// Returns a healthy cluster with active clients.
-    fn under_load(seed: u64, machines: usize, voters: usize) -> Self {
+    pub(super) fn under_load(seed: u64, machines: usize, voters: usize) -> Self {
+        Self::under_plan(seed, Self::loaded_plan(seed, machines, voters))
+    }
+
+    pub(super) fn loaded_plan(seed: u64, machines: usize, voters: usize) -> Plan {
         let topic = PlannedTopic {
             name: Arc::from("topic-0"),
             partitions: 2,
             replication_factor: 3,
             configs: vec![("min.insync.replicas", "2".to_owned())],
         };
-        let mut sim = Self::new(
-            seed,
-            Plan {
-                machines,
-                voters,
-                topics: vec![topic],
-                crash: CrashKind::Process,
-                has_faults: false,
-                drops_fsyncs: false,
-                deletes_records: false,
-                recreates_topics: false,
-                work_us: 600 * SECOND_US,
-                ..Plan::of(seed)
-            },
-        );
+        Plan {
+            machines,
+            voters,
+            topics: vec![topic],
+            crash: CrashKind::Process,
+            has_faults: false,
+            drops_fsyncs: false,
+            deletes_records: false,
+            recreates_topics: false,
+            work_us: 600 * SECOND_US,
+            ..Plan::of(seed)
+        }
+    }
+
+    pub(super) fn under_plan(seed: u64, plan: Plan) -> Self {
+        let mut sim = Self::new(seed, plan);
         sim.run_until("the cluster forms", |sim| sim.is_healthy() && !sim.topics.is_empty());
         sim.await_progress();
         sim
@@ -54,12 +59,15 @@ impl Simulation {
     /// Returns a cluster of four machines. The first is the only controller and hosts no replica of the partition, so
     /// replica faults do not affect it.
     fn with_separate_controller() -> Self {
-        let mut sim = Self::under_load(0, 4, 1);
-        sim.reassign([2, 3, 4]);
-        sim.run_until("the reassignment completes", |sim| {
+        Self::under_load(0, 4, 1).with_replicas_apart_from_controller()
+    }
+
+    pub(super) fn with_replicas_apart_from_controller(mut self) -> Self {
+        self.reassign([2, 3, 4]);
+        self.run_until("the reassignment completes", |sim| {
             sim.metadata.partition(sim.log()).unwrap().replicas == [2, 3, 4].map(NodeId::new)
         });
-        sim
+        self
     }
 
     /// Returns the partition under test.
@@ -71,7 +79,7 @@ impl Simulation {
         self.leader_of(self.log().topic_id, 0)
     }
 
-    fn isr_size(&self) -> usize {
+    pub(super) fn isr_size(&self) -> usize {
         self.metadata.partition(self.log()).map_or(0, |partition| partition.isr.len())
     }
 
@@ -81,13 +89,13 @@ impl Simulation {
     }
 
     /// Runs until more acks=all batches have been acknowledged.
-    fn await_progress(&mut self) {
+    pub(super) fn await_progress(&mut self) {
         let before = self.acknowledged();
         self.run_until("records are acknowledged", |sim| sim.acknowledged() > before + 10);
     }
 
     /// Waits for a full ISR, drains the clients and asserts that there are no anomalies.
-    fn finish_and_verify(mut self) {
+    pub(super) fn finish_and_verify(mut self) {
         self.run_until("all replicas are in sync", |sim| sim.is_healthy() && sim.isr_size() == MACHINES);
         self.await_progress();
         self.drain();
@@ -210,13 +218,6 @@ fn all_nodes_crash_and_one_returns_with_an_empty_disk() {
         for wiped in 0..MACHINES {
             let mut sim =
                 Simulation::under_load(u64::try_from(position * MACHINES + wiped).unwrap(), MACHINES, MACHINES);
-            // Wait for all voters to catch up. A static voter whose disk was wiped votes immediately, and could
-            // otherwise help elect a voter that is behind (ADR 0010).
-            sim.run_until("every voter has the committed metadata", |sim| {
-                sim.machines
-                    .iter()
-                    .all(|it| it.node().is_some_and(|node| node.image().end_offset == sim.metadata.end()))
-            });
             (0..MACHINES).for_each(|at| sim.crash(at));
             sim.machines[wiped].replace_disk();
             for (index, seconds) in (0..MACHINES).zip(1..) {
