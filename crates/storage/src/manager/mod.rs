@@ -7,6 +7,8 @@ mod housekeeping;
 mod jobs;
 mod log_dir;
 mod metadata;
+mod metadata_batches;
+mod metadata_damage;
 mod moved;
 mod opening;
 mod reserve;
@@ -291,6 +293,9 @@ impl LogManager {
     /// # Errors
     /// See [`LogManager::read`].
     pub fn load_records(&self, log: LogId, from: Offset, max_bytes: u32) -> Result<Bytes, StorageError> {
+        if log == LogId::METADATA {
+            return self.load_metadata(from, max_bytes);
+        }
         self.with_log(log, |_, log| log.load(from, max_bytes))
     }
 

@@ -8,12 +8,14 @@ use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::StoredMetadata;
 use ottla_protocol::records::{HEADER_BYTES, is_legacy_message, legacy_message_bytes};
 
-use super::{LogManagerConfig, StartError, log_dir, metadata, reserve};
+use super::{LogManagerConfig, StartError, log_dir, reserve};
 use crate::disk::read_file;
 use crate::files::names::{self, DirName, FileKind};
 use crate::files::properties;
 use crate::segment::{BatchScanner, Step};
 use crate::{Disk, FileMode};
+
+const MAX_SNAPSHOT_BYTES: u64 = 1 << 30;
 
 /// Checks the log directories that Ottla was not the last to use. If there are any, returns the node's metadata for the
 /// engine to check. Does not modify the disk. Skips what it cannot read, because the normal startup reports that.
@@ -83,7 +85,7 @@ fn starts_with_legacy_message(disk: &dyn Disk, segment: &Path) -> io::Result<boo
 fn read_metadata(disk: &dyn Disk, dir: &Path, stored: &mut StoredMetadata) -> io::Result<()> {
     let newest = disk.list(dir)?.iter().filter_map(|entry| names::parse_metadata_snapshot(&entry.name)).max();
     if let Some((end_offset, epoch)) = newest {
-        let content = read_file(disk, &dir.join(names::metadata_snapshot(end_offset, epoch)), metadata::MAX_BYTES)?;
+        let content = read_file(disk, &dir.join(names::metadata_snapshot(end_offset, epoch)), MAX_SNAPSHOT_BYTES)?;
         stored.snapshot = content.map(|content| (end_offset, epoch, Bytes::from(content)));
     }
     let from = newest.map_or(Offset::ZERO, |(end_offset, _)| end_offset);
